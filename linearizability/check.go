@@ -100,6 +100,7 @@ const (
 	RuleHonestNames  = "honest names"
 	RuleResurrection = "no resurrection"
 	RuleBurnt        = "burnt number"
+	RuleLease        = "lease ended early"
 
 	RuleFeedAgreement = "feed agreement"
 	RuleFeedEarly     = "feed early"
@@ -157,7 +158,7 @@ func (r Report) String() string {
 	return b.String()
 }
 
-// Check judges a history: validation, axioms, certificate, search, feeds. It keeps references to
+// Check judges a history: validation, axioms, certificate, search, feeds, leases. It keeps references to
 // h, which must not change meanwhile.
 func Check(h *History, o Options) Report {
 	r := Report{Stats: Stats{Events: h.Len()}}
@@ -196,6 +197,9 @@ func Check(h *History, o Options) Report {
 		r.Core = ev.why(h, &r)
 	}
 	ev.nameRefused(h, &r)
+	if r.Verdict <= Unknown {
+		ev.checkLeases(h, l != nil, &r)
+	}
 	return r
 }
 
@@ -224,7 +228,7 @@ func (o Options) budget() int {
 // breaks an axiom, except that of numbers that were voided, which no order knows.
 func (rec *record) anOrderIsAll(o Options) bool {
 	return rec.meta.Positions == PositionsNone && (o.Search || !o.Certificate) &&
-		len(rec.feeds) == 0 && len(rec.voids) == 0
+		len(rec.feeds) == 0 && len(rec.voids) == 0 && rec.meta.LeaseMs == 0
 }
 
 // engines runs the certificate and the search as far as they are wanted, and the axioms where no order
@@ -315,7 +319,7 @@ func (rec *record) vacuity(r *Report) {
 		switch {
 		case o.unknown():
 			r.Stats.Unknown++
-		case o.code() == "" || inTable(o.code()):
+		case !o.outside():
 			r.Stats.Definite++
 		}
 	}

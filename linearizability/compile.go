@@ -17,8 +17,9 @@ type spec struct {
 
 	keys     []string // sorted
 	devices  []string
-	deviceOf []int32 // the record's number of each
-	signups  []*step // by account
+	deviceOf []int32   // the record's number of each
+	signups  []*step   // by account
+	users    [][]int32 // by key: the device of each signup and login
 
 	accountOf map[*operation]int32
 	owner     map[uint64]int32   // uid → account, where a signup's answer says so
@@ -97,6 +98,7 @@ func (c *compiler) spec(rules Rules, lists ...[]*operation) *spec {
 		pairs:     map[[2]int32]int32{},
 	}
 	c.numberKeys(sp, lists)
+	sp.users = make([][]int32, len(sp.keys))
 	var previous []*operation // by device: the last of its ordinary commands
 	for o := range each(lists...) {
 		dev := c.numberDevice(sp, o)
@@ -107,6 +109,10 @@ func (c *compiler) spec(rules Rules, lists ...[]*operation) *spec {
 			p := previous[dev]
 			sp.numbered[dev] = sp.numbered[dev] || p != nil && !(before(p, o) && p.Dseq < o.Dseq)
 			previous[dev] = o
+		}
+		if o.op == opSignup || o.op == opLogin {
+			key := *c.keys.at(o.key) - 1
+			sp.users[key] = append(sp.users[key], dev)
 		}
 		if o.op == opSignup {
 			c.signup(sp, o)
@@ -136,7 +142,7 @@ func (c *compiler) step(sp *spec, o *operation) step {
 	if o.key != nobody {
 		st.key = *c.keys.at(o.key) - 1
 	}
-	st.still = o.isRead() || o.code() != "" || !st.optional && (o.op == opPasswd || o.op == opVoid)
+	st.still = o.isRead() || o.code() != "" || !st.optional && o.onlyCounts()
 	switch o.op {
 	case opSignup:
 		st.account = sp.accountOf[o]

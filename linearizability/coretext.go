@@ -56,6 +56,9 @@ func (o *operation) deed() string {
 	case opDelete:
 		return "deletes the account"
 	case opPasswd:
+		if o.CloseOthers {
+			return "changes the password and closes the other devices"
+		}
 		return "changes the password"
 	case opBlock, opUnblock:
 		return fmt.Sprintf("%ss %s", ops[o.op], o.userName())

@@ -188,19 +188,11 @@ func (d *decoder) event(b []byte) problem {
 	}
 	// What selects the shape is read first, wherever it stands.
 	for _, p := range pairs {
-		var at any
-		switch string(p.key) {
-		case "e", "op", "id":
-			at = fields[string(p.key)](e)
-		case "kind", "code":
-			at = fields[string(p.key)](e)
-		case "never":
-			at = &e.Never
-		default:
-			continue
-		}
-		if err := d.value(p.raw, at); err != nil {
-			return problem{string(p.key), err.Error()}
+		switch key := string(p.key); key {
+		case "e", "op", "id", "kind", "code", "never":
+			if err := d.value(p.raw, codeOf[key].in(e)); err != nil {
+				return problem{key, err.Error()}
+			}
 		}
 	}
 	op := d.v.opOf(e.ID)

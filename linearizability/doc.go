@@ -47,6 +47,7 @@
 //	model.go, uid.go       the specification, written from the chat semantics, not from the code
 //	certificate.go, entries.go   the claimed order verified
 //	feed.go                what a feed delivered and what was acknowledged, packed
+//	lease.go               when a lease may end
 //	part.go                what shows that a history is only a part
 //	ledger.go, feedcheck.go,
 //	feedfollow.go, feedrest.go   the certified log, and the streams held to it, or to what the answers say

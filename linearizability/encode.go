@@ -113,6 +113,8 @@ func isZero(at any) bool {
 		return *v == 0
 	case *string:
 		return *v == ""
+	case *bool:
+		return !*v
 	}
 	return false
 }

@@ -24,7 +24,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 		named[o.key] = append(named[o.key], uid)
 	}
 	for _, o := range c.ops {
-		if o.code() != "" {
+		if o.code() != "" || o.onlyCounts() {
 			continue
 		}
 		switch o.op {
@@ -38,7 +38,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 			if o.ok() {
 				last[o.ans.UID] = max(last[o.ans.UID], o.ret)
 			}
-		case opLogout, opDelete:
+		case opLogout, opDelete, opPasswd:
 			uid := c.deviceUID[o.device]
 			last[uid] = max(last[uid], o.ret)
 		}

@@ -80,6 +80,9 @@ type Meta struct {
 	Began     uint64 // when a ClockMono stood at 0, in µs since 1970 by the machine's wall clock; see Join
 	Cluster   string // which it was, and since when its positions count; annotation, see Join
 	Seed      uint64 // annotation
+
+	LeaseMs    uint64 // how long a lease lasts after each renewal; 0: not known, and not checked
+	MaxDevices uint64 // of one account; 0: no account meets the limit
 }
 
 // Rules are the settings of the server that change what its clients may see.
@@ -121,7 +124,7 @@ const (
 	Push     Kind = "push"     // Sub T N Pos Kind, then by Kind: event delivered
 	Ack      Kind = "ack"      // Sub T N: events up to N are stored
 	Close    Kind = "close"    // Sub T Why: feed ended
-	Entry    Kind = "entry"    // Pos, then Dev Dseq, or Op (expire) Dev: what the log holds, in its turn; no T
+	Entry    Kind = "entry"    // Pos TimeMs, then Dev Dseq, or Op (expire, renew) Dev: what the log holds, in its turn; no T
 	Phase    Kind = "phase"    // T Name: PhaseHealed, PhaseDrained or any other
 	Fault    Kind = "fault"    // T Until Kind On: annotation
 	End      Kind = "end"      // T Lines: lines before it
@@ -136,7 +139,7 @@ const (
 	OpLogin   Op = "login"   // Dev Name Takeover → UID Epoch Cursor
 	OpLogout  Op = "logout"  // Dev
 	OpDelete  Op = "delete"  // Dev
-	OpPasswd  Op = "passwd"  // Dev
+	OpPasswd  Op = "passwd"  // Dev CloseOthers
 	OpBlock   Op = "block"   // Dev Name → UID: what the account of that name says from now on is not for the device's account
 	OpUnblock Op = "unblock" // Dev Name → UID
 	OpVoid    Op = "void"    // Dev: burns the number Dseq, also of a command that has none else
@@ -144,6 +147,7 @@ const (
 	OpHistory Op = "history" // Dev Conv After Limit → Rows Last
 	OpList    Op = "list"    // Dev Prefix AfterKey Limit → Names More
 	OpExpire  Op = "expire"  // Dev; only in entries, and only where it ended a lease
+	OpRenew   Op = "renew"   // Dev Epoch; only in entries: the device, logged in at that epoch, is attached to a server
 )
 
 // What the kind of a push, and the name of a phase, may be; others are allowed and only numbered.
@@ -202,6 +206,9 @@ type Event struct {
 	On    string
 	Until uint64
 	Lines uint64
+
+	TimeMs      uint64 // entry: its cluster time; 0 where none was given
+	CloseOthers bool   // passwd: it closes the account's other devices
 }
 
 // A Row is one message of a page of history.

@@ -161,7 +161,7 @@ func TestJoinRepeated(t *testing.T) {
 // What has no clock in common, or is of another cluster, is not joined.
 func TestJoinRefuses(t *testing.T) {
 	good := func() *History {
-		return &History{Meta: Meta{ClockMono, PositionsEvery, never0.Rules, 0, 1 << 50, "c-1", 0}}
+		return &History{Meta: Meta{Clock: ClockMono, Positions: PositionsEvery, Rules: never0.Rules, Began: 1 << 50, Cluster: "c-1"}}
 	}
 	for want, change := range map[string]func(*Meta){
 		"part 2: its clock counts events, not time: it was recorded alone":                         func(m *Meta) { m.Clock = ClockEvent },

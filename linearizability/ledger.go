@@ -100,6 +100,12 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 		w.begin(st, out.account)
 	case opLogout:
 		w.end(account, st.device, at)
+	case opPasswd:
+		for _, other := range w.active[account] {
+			if st.CloseOthers && other != st.device {
+				w.end(account, other, at)
+			}
+		}
 	case opDelete:
 		w.end(account, nobody, at)
 	case opSend:

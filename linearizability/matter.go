@@ -40,6 +40,11 @@ func newMatter(c *reduction) *matter {
 	}
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
+		if st.op == opLogin && st.in.meta.MaxDevices > 0 { // it counts the others
+			for _, dev := range c.sp.users[st.key] {
+				m.devices[dev] = true
+			}
+		}
 		switch st.op {
 		case opSignup, opLogin, opSend, opBlock, opUnblock:
 			m.keys[st.key] = true

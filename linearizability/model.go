@@ -21,9 +21,9 @@ func (sp *spec) step(s *state, st *step) (outcome, bool) {
 		sp.expire(s, st.dev)
 		return outcome{}, true
 	}
-	if c := st.code(); c != "" && !inTable(c) {
+	if st.outside() {
 		sp.refusedElsewhere(s, st)
-		return outcome{code: c}, true
+		return outcome{code: st.code()}, true
 	}
 	out := outcome{code: sp.session(s, st)}
 	if out.code == codeNoSession {
@@ -88,6 +88,10 @@ func (sp *spec) execute(s *state, st *step) outcome {
 	switch st.op {
 	case opDelete:
 		return sp.delete(s, st)
+	case opPasswd:
+		if st.CloseOthers {
+			sp.closeOthers(s, st)
+		}
 	case opSend:
 		return sp.send(s, st)
 	case opBlock, opUnblock: // what comes of it, feeds show
@@ -101,9 +105,8 @@ func (sp *spec) execute(s *state, st *step) outcome {
 
 // refuse answers a signup or login. A device refused at first contact never opens.
 func (sp *spec) refuse(s *state, st *step, code string) outcome {
-	if d := s.devices[st.dev]; d.life == unborn {
-		d.life = dead
-		s.setDevice(st.dev, d)
+	if s.devices[st.dev].life == unborn {
+		s.close(st.dev)
 	}
 	return outcome{code: code}
 }
@@ -154,6 +157,9 @@ func (sp *spec) login(s *state, st *step) outcome {
 		a.epoch++
 		a.lease = st.dev
 	}
+	if !sp.makeRoom(s, st, acct) {
+		return sp.refuse(s, st, codeTooMany)
+	}
 	if st.ok() {
 		if st.ans.Cursor < a.cursor {
 			return outcome{code: fmt.Sprintf("a cursor of at least %d", a.cursor)}
@@ -163,6 +169,40 @@ func (sp *spec) login(s *state, st *step) outcome {
 	s.setAccount(acct, a)
 	sp.open(s, st, acct)
 	return outcome{account: acct, epoch: a.epoch}
+}
+
+// makeRoom says whether the account can have the device of a login. Under exclusive it always can: at the limit, the
+// device that was fenced first is closed.
+func (sp *spec) makeRoom(s *state, st *step, acct int32) bool {
+	limit := st.in.meta.MaxDevices
+	if limit == 0 || s.devices[st.dev].life == alive {
+		return true
+	}
+	open := sp.openDevices(s, acct)
+	if uint64(len(open)) < limit {
+		return true
+	}
+	if sp.exclusive {
+		s.close(slices.MinFunc(open, func(a, b int32) int { return compare(s.devices[a].epoch, s.devices[b].epoch) }))
+	}
+	return sp.exclusive
+}
+
+func (sp *spec) closeOthers(s *state, st *step) {
+	for _, dev := range sp.openDevices(s, s.devices[st.dev].account) {
+		if dev != st.dev {
+			s.close(dev)
+		}
+	}
+}
+
+func (sp *spec) openDevices(s *state, acct int32) (open []int32) {
+	for _, dev := range sp.users[sp.signups[acct].key] {
+		if d := &s.devices[dev]; d.life == alive && d.account == acct && !slices.Contains(open, dev) {
+			open = append(open, dev)
+		}
+	}
+	return open
 }
 
 // lapsed says whether the lease may have ended before this login without anybody having seen it.
@@ -175,9 +215,7 @@ func (sp *spec) lapsed(st *step, holder int32) bool {
 
 func (sp *spec) logout(s *state, st *step) outcome {
 	sp.expire(s, st.dev)
-	d := s.devices[st.dev]
-	d.life = dead
-	s.setDevice(st.dev, d)
+	s.close(st.dev)
 	return outcome{}
 }
 

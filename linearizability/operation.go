@@ -26,8 +26,9 @@ type operation struct {
 	user   uint32 // number of the name as it is spelt: of the account, or of the recipient
 	body   uint32 // number of the word
 
-	op       head // its place in ops
-	Takeover bool
+	op          head // its place in ops
+	Takeover    bool
+	CloseOthers bool
 
 	// settled marks an answer that came only after the outcome had been unknown. Others of one
 	// device are held to the order of their numbers.
@@ -76,7 +77,7 @@ type answerDetails struct {
 func (o *operation) event() Event {
 	e := Event{E: Inv, ID: o.ID, T: o.call, Op: ops[o.op], Dev: o.deviceName(), Dseq: o.Dseq, Name: o.userName(),
 		Body: o.text(), Takeover: o.Takeover, Conv: o.Conv, After: o.After, Prefix: o.Prefix, AfterKey: o.AfterKey,
-		Limit: o.Limit}
+		Limit: o.Limit, CloseOthers: o.CloseOthers}
 	if o.op == opSend {
 		e.Name, e.To = "", e.Name
 	}
@@ -117,6 +118,14 @@ func (o *operation) isRead() bool { return o.op == opHistory || o.op == opList }
 // may share its position with a command, and stands behind it.
 func (o *operation) changesNothing() bool { return o.isRead() || o.code() == codeNoSession }
 
+// onlyCounts says that o uses up its number and renews a lease, and changes nothing else that a history shows.
+func (o *operation) onlyCounts() bool { return o.op == opVoid || o.op == opPasswd && !o.CloseOthers }
+
+// outside says that o was refused for a reason that the specification lacks.
+func (o *operation) outside() bool {
+	return o.ans.refused && !inTable(o.ans.Code) && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
+}
+
 // request names a command whatever became of it.
 type request struct {
 	device int32
@@ -150,6 +159,9 @@ type record struct {
 	drained uint64 // time of the last such phase, or 0
 	whole   bool   // all who took part are recorded
 
+	renewals []renewal // by entries
+	times    []logTime // of entries, where it changes
+
 	process map[*operation]uint64 // under a skew only: who called
 
 	sought *sought // what the search found, once it was asked
@@ -178,8 +190,8 @@ type entry struct {
 
 // A lapse is the end of a lease in the log's dump.
 type lapse struct {
-	pos    uint64
-	device int32
+	pos, ms uint64
+	device  int32
 }
 
 // The codes the table knows.
@@ -191,6 +203,7 @@ const (
 	codeNoSuchUser  = "E_NO_SUCH_USER"
 	codeElsewhere   = "E_LOGGED_IN_ELSEWHERE"
 	codeNotMember   = "E_NOT_MEMBER"
+	codeTooMany     = "E_TOO_MANY_DEVICES" // only if the history names the limit
 )
 
 func inTable(code string) bool {
@@ -281,14 +294,7 @@ func (w *recordWriter) add(l *line) {
 		i, _ := w.ids.get(l.ID)
 		w.gone[&w.all[i]] = true
 	case Entry:
-		if device := int32(l.no[cDev]); l.Op == OpExpire {
-			w.r.expires = append(w.r.expires, lapse{l.Pos, device})
-		} else {
-			if w.r.entries == nil {
-				w.r.entries = make([]entry, 0, w.tape.entries)
-			}
-			w.r.entries = append(w.r.entries, entry{l.Pos, l.Dseq, device})
-		}
+		w.entry(l)
 	case Phase:
 		switch w.r.words.at(l.no[cName]) {
 		case PhaseDrained:
@@ -301,10 +307,28 @@ func (w *recordWriter) add(l *line) {
 	}
 }
 
+func (w *recordWriter) entry(l *line) {
+	r, device := w.r, int32(l.no[cDev])
+	if n := len(r.times); l.TimeMs != 0 && (n == 0 || r.times[n-1].ms != l.TimeMs) {
+		r.times = append(r.times, logTime{l.Pos, l.TimeMs})
+	}
+	switch l.Op {
+	case OpExpire:
+		r.expires = append(r.expires, lapse{l.Pos, l.TimeMs, device})
+	case OpRenew:
+		r.renewals = append(r.renewals, renewal{pos: l.Pos, epoch: l.Epoch, device: device})
+	default:
+		if r.entries == nil {
+			r.entries = make([]entry, 0, w.tape.entries)
+		}
+		r.entries = append(r.entries, entry{l.Pos, l.Dseq, device})
+	}
+}
+
 func (w *recordWriter) inv(l *line) {
 	w.ids.put(l.ID, uint32(len(w.all)))
 	w.all = append(w.all, operation{callDetails: w.plain, ID: l.ID, Dseq: l.Dseq, call: w.r.earlier(l.T), ret: forever,
-		device: int32(l.no[cDev]), key: nobody, op: opNo(l.Op), Takeover: l.Takeover})
+		device: int32(l.no[cDev]), key: nobody, op: opNo(l.Op), Takeover: l.Takeover, CloseOthers: l.CloseOthers})
 	o := &w.all[len(w.all)-1]
 	switch o.op {
 	case opSignup, opLogin, opBlock, opUnblock:
@@ -389,13 +413,13 @@ func (r *record) keep(all []operation, gone map[*operation]bool) {
 			r.denied = append(r.denied, o)
 		case o.unknown() && (o.isRead() || o.op == opVoid):
 			// seen by nobody; changes nothing
-		case o.code() != "" && !inTable(o.code()) && traceless(o.op, o.code()):
+		case o.outside() && traceless(o.op, o.code()):
 			r.denied = append(r.denied, o)
 			if o.op != opVoid {
 				r.outside++
 			}
 		default:
-			if o.code() != "" && !inTable(o.code()) {
+			if o.outside() {
 				r.outside++
 			}
 			r.ops = append(r.ops, o)

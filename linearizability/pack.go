@@ -143,7 +143,7 @@ const (
 
 func kindNo(k Kind) head { return head(slices.Index(kinds[:], k)) }
 
-var ops = [...]Op{"", OpSignup, OpLogin, OpLogout, OpDelete, OpPasswd, OpVoid, OpSend, OpHistory, OpList, OpExpire, OpBlock, OpUnblock}
+var ops = [...]Op{"", OpSignup, OpLogin, OpLogout, OpDelete, OpPasswd, OpVoid, OpSend, OpHistory, OpList, OpExpire, OpBlock, OpUnblock, OpRenew}
 
 // Places in ops.
 const (

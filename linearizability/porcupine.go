@@ -62,7 +62,7 @@ func split(steps []step) (firm, idle []*step) {
 	for i := range steps {
 		st := &steps[i]
 		refused := st.code() != "" && inTable(st.code()) && (st.op != opSignup && st.op != opLogin || uses[st.dev] == 1)
-		if st.settled && (refused || st.op == opPasswd || st.op == opVoid) {
+		if st.settled && (refused || st.onlyCounts()) {
 			idle = append(idle, st)
 		} else {
 			firm = append(firm, st)

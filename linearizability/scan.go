@@ -26,7 +26,7 @@ func (s *scanner) scan(b []byte, l *line, v *validator) (h head, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	l.E, l.Pos, l.N, l.Rows = kinds[kind], 0, 0, nil // what else counts is in the shape
+	l.E, l.Pos, l.N, l.TimeMs, l.CloseOthers, l.Rows = kinds[kind], 0, 0, 0, false, nil // what else counts is in the shape
 	switch start := s.at; {
 	case kind == kindAck:
 		h, ok = kindAck<<4, s.mark(l)
@@ -133,7 +133,7 @@ func (s *scanner) op() (head, bool) {
 		return 0, false
 	}
 	for no := range ops {
-		if no > 0 && string(word) == string(ops[no]) && ops[no] != OpExpire {
+		if no > 0 && string(word) == string(ops[no]) && ops[no] != OpExpire && ops[no] != OpRenew {
 			return head(no), true
 		}
 	}

@@ -12,12 +12,12 @@ import (
 //	d1 send bob m1 = 11,12#1 @13          d1 send cat m1 ! E_NO_SUCH_USER @14
 //
 // or, to let calls overlap, "a: d1 send bob m1" and later "a = 11,12#1 @13", "a info", "a fail",
-// "a never" or, after info, an answer again. login! takes over; - is the empty string. Feeds:
+// "a never" or, after info, an answer again. login! takes over, passwd! closes the others; - is the empty string. Feeds:
 //
 //	sub 1 d1 0 [had]  push 1 1 @13 11,12#1 11:m1        push 1 2 @14 catch-up 11,12#2 4
 //	ack 1 1           close 1                           push 1 3 @15 delivered
 //
-// and: entry @13 d1 2; expire @14 d1; phase drained; cut (no end).
+// and: entry @13 d1 2 [ms]; expire @14 d1 [ms]; renew @15 d1 epoch ms; wait 3s; phase drained; cut (no end).
 func script(t testing.TB, meta Meta, text string) *History {
 	t.Helper()
 	s := &scripter{h: &History{Meta: meta}, calls: map[string]*Event{}, info: map[string]bool{}, dseq: map[string]uint64{}}
@@ -95,9 +95,13 @@ func (s *scripter) line(w []string) {
 	case "close":
 		s.emit(Event{E: Close, Sub: num(w[1])})
 	case "entry":
-		s.emit(Event{E: Entry, Pos: num(w[1]), Dev: w[2], Dseq: num(w[3])})
+		s.emit(Event{E: Entry, Pos: num(w[1]), Dev: w[2], Dseq: num(w[3]), TimeMs: num(append(w, "0")[4])})
 	case "expire":
-		s.emit(Event{E: Entry, Pos: num(w[1]), Op: OpExpire, Dev: w[2]})
+		s.emit(Event{E: Entry, Pos: num(w[1]), Op: OpExpire, Dev: w[2], TimeMs: num(append(w, "0")[3])})
+	case "renew":
+		s.emit(Event{E: Entry, Pos: num(w[1]), Op: OpRenew, Dev: w[2], Epoch: num(w[3]), TimeMs: num(w[4])})
+	case "wait":
+		s.t += num(strings.TrimSuffix(w[1], "s")) * 1e9
 	case "phase":
 		s.emit(Event{E: Phase, Name: w[1]})
 	default:
@@ -151,6 +155,8 @@ func (s *scripter) call(label string, w []string) {
 	switch e.Op {
 	case OpSignup, OpLogin, OpBlock, OpUnblock:
 		e.Name = w[2]
+	case OpPasswd:
+		e.Takeover, e.CloseOthers = false, takeover
 	case OpSend:
 		e.To, e.Body = w[2], w[3]
 	case OpHistory:

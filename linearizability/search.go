@@ -80,7 +80,7 @@ func (ev *evidence) relevant(loose []*operation) []*operation {
 	}
 	var kept []*operation
 	for _, o := range loose {
-		if o.place() == 0 && (o.op == opSend && !room[ev.deviceUID[o.device]] || o.op == opPasswd || o.op == opBlock || o.op == opUnblock) {
+		if o.place() == 0 && (o.op == opSend && !room[ev.deviceUID[o.device]] || o.onlyCounts() || o.op == opBlock || o.op == opUnblock) {
 			continue
 		}
 		kept = append(kept, o)

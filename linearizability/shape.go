@@ -14,58 +14,17 @@ type field[T any] struct {
 // A shape is the fields of one kind of object, in the order in which they are written.
 type shape[T any] []field[T]
 
-// fields is the vocabulary of events. Where one JSON name has two types it has two entries here,
-// and the part after the colon tells them apart.
-var fields = map[string]func(*Event) any{
-	"e":         func(e *Event) any { return (*string)(&e.E) },
-	"id":        func(e *Event) any { return &e.ID },
-	"p":         func(e *Event) any { return &e.P },
-	"t":         func(e *Event) any { return &e.T },
-	"op":        func(e *Event) any { return (*string)(&e.Op) },
-	"pos":       func(e *Event) any { return &e.Pos },
-	"dev":       func(e *Event) any { return &e.Dev },
-	"dseq":      func(e *Event) any { return &e.Dseq },
-	"name":      func(e *Event) any { return &e.Name },
-	"takeover":  func(e *Event) any { return &e.Takeover },
-	"to":        func(e *Event) any { return &e.To },
-	"to:seq":    func(e *Event) any { return &e.ToSeq },
-	"body":      func(e *Event) any { return &e.Body },
-	"conv":      func(e *Event) any { return &e.Conv },
-	"after":     func(e *Event) any { return &e.After },
-	"after:key": func(e *Event) any { return &e.AfterKey },
-	"prefix":    func(e *Event) any { return &e.Prefix },
-	"limit":     func(e *Event) any { return &e.Limit },
-	"uid":       func(e *Event) any { return &e.UID },
-	"epoch":     func(e *Event) any { return &e.Epoch },
-	"cursor":    func(e *Event) any { return &e.Cursor },
-	"seq":       func(e *Event) any { return &e.Seq },
-	"rows":      func(e *Event) any { return &e.Rows },
-	"last":      func(e *Event) any { return &e.Last },
-	"names":     func(e *Event) any { return &e.Names },
-	"more":      func(e *Event) any { return &e.More },
-	"code":      func(e *Event) any { return &e.Code },
-	"why":       func(e *Event) any { return &e.Why },
-	"never":     func(e *Event) any { return &e.Never },
-	"sub":       func(e *Event) any { return &e.Sub },
-	"n":         func(e *Event) any { return &e.N },
-	"kind":      func(e *Event) any { return &e.Kind },
-	"from":      func(e *Event) any { return &e.From },
-	"on":        func(e *Event) any { return &e.On },
-	"until":     func(e *Event) any { return &e.Until },
-	"lines":     func(e *Event) any { return &e.Lines },
-}
-
 // shapeOf reads a list of names; a question mark makes one optional.
 func shapeOf(names string) shape[Event] {
 	var s shape[Event]
 	for name := range strings.FieldsSeq(names) {
 		name, optional := strings.CutSuffix(name, "?")
-		at, known := fields[name]
+		c, known := codeOf[name]
 		if !known {
 			panic("linearizability: no field " + name)
 		}
 		json, _, _ := strings.Cut(name, ":")
-		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), codeOf[name], optional, at})
+		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), c, optional, c.in})
 	}
 	return s
 }
@@ -75,7 +34,7 @@ var arguments = map[Op]shape[Event]{
 	OpLogin:   shapeOf("e id p t op dev dseq name takeover"),
 	OpLogout:  shapeOf("e id p t op dev dseq"),
 	OpDelete:  shapeOf("e id p t op dev dseq"),
-	OpPasswd:  shapeOf("e id p t op dev dseq"),
+	OpPasswd:  shapeOf("e id p t op dev dseq close_others?"),
 	OpVoid:    shapeOf("e id p t op dev dseq"),
 	OpBlock:   shapeOf("e id p t op dev dseq name"),
 	OpUnblock: shapeOf("e id p t op dev dseq name"),
@@ -106,8 +65,9 @@ var (
 	catchUpPush = shapeOf("e sub t n pos? kind conv seq to:seq")
 	otherPush   = shapeOf("e sub t n pos? kind")
 
-	commandEntry = shapeOf("e pos? dev dseq")
-	expireEntry  = shapeOf("e pos? op dev")
+	commandEntry = shapeOf("e pos? dev dseq time_ms?")
+	expireEntry  = shapeOf("e pos? op dev time_ms?")
+	renewEntry   = shapeOf("e pos? op dev epoch time_ms?")
 )
 
 var plain = map[Kind]shape[Event]{
@@ -153,6 +113,8 @@ func (e *Event) shape(op Op) shape[Event] {
 			return commandEntry
 		case OpExpire:
 			return expireEntry
+		case OpRenew:
+			return renewEntry
 		}
 		return nil
 	}
@@ -189,6 +151,8 @@ var metaShape = shape[metaLine]{
 	{name: "began", optional: true, at: func(m *metaLine) any { return &m.Began }},
 	{name: "cluster", optional: true, at: func(m *metaLine) any { return &m.Cluster }},
 	{name: "seed", optional: true, at: func(m *metaLine) any { return &m.Seed }},
+	{name: "lease_ms", optional: true, at: func(m *metaLine) any { return &m.LeaseMs }},
+	{name: "max_devices", optional: true, at: func(m *metaLine) any { return &m.MaxDevices }},
 }
 
 // A code names a field of events to code that has no time for names.
@@ -212,6 +176,7 @@ const (
 	cFrom
 	cToSeq
 	cUntil
+	cTimeMs
 	cLines
 
 	cE
@@ -229,6 +194,7 @@ const (
 
 	cTakeover
 	cMore
+	cCloseOthers
 	cNever
 
 	cConv
@@ -237,18 +203,37 @@ const (
 	codes
 )
 
+// codeOf is the vocabulary of events. Where one JSON name has two types it has two entries here,
+// and the part after the colon tells them apart.
 var codeOf = map[string]code{
 	"id": cID, "p": cP, "t": cT, "pos": cPos, "dseq": cDseq, "after": cAfter, "limit": cLimit, "uid": cUID,
 	"epoch": cEpoch, "cursor": cCursor, "seq": cSeq, "last": cLast, "sub": cSub, "n": cN, "from": cFrom,
-	"to:seq": cToSeq, "until": cUntil, "lines": cLines,
+	"to:seq": cToSeq, "until": cUntil, "time_ms": cTimeMs, "lines": cLines,
 	"e": cE, "op": cOp, "dev": cDev, "name": cName, "to": cTo, "body": cBody, "after:key": cAfterKey,
 	"prefix": cPrefix, "code": cCode, "why": cWhy, "kind": cKind, "on": cOn,
-	"takeover": cTakeover, "more": cMore, "never": cNever,
+	"takeover": cTakeover, "more": cMore, "close_others": cCloseOthers, "never": cNever,
 	"conv": cConv, "rows": cRows, "names": cNames,
 }
 
 func (c code) isNumber() bool { return c <= cLines }
 func (c code) isString() bool { return c >= cE && c <= cOn }
+
+// in points to the field in e.
+func (c code) in(e *Event) any {
+	switch {
+	case c.isNumber():
+		return e.num(c)
+	case c.isString():
+		return e.text(c)
+	case c == cConv:
+		return &e.Conv
+	case c == cRows:
+		return &e.Rows
+	case c == cNames:
+		return &e.Names
+	}
+	return e.flag(c)
+}
 
 func (e *Event) num(c code) *uint64 {
 	switch c {
@@ -284,6 +269,8 @@ func (e *Event) num(c code) *uint64 {
 		return &e.From
 	case cToSeq:
 		return &e.ToSeq
+	case cTimeMs:
+		return &e.TimeMs
 	case cUntil:
 		return &e.Until
 	}
@@ -322,6 +309,8 @@ func (e *Event) flag(c code) *bool {
 	switch c {
 	case cTakeover:
 		return &e.Takeover
+	case cCloseOthers:
+		return &e.CloseOthers
 	case cMore:
 		return &e.More
 	}

@@ -177,6 +177,12 @@ func (s *state) setDevice(i int32, v device) {
 	s.devices[i] = v
 }
 
+func (s *state) close(dev int32) {
+	d := s.devices[dev]
+	d.life = dead
+	s.setDevice(dev, d)
+}
+
 func (s *state) setConv(i int32, v *message) {
 	s.convs = own(s, convCell, s.convs)
 	for int(i) >= len(s.convs) {

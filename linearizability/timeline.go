@@ -145,7 +145,7 @@ func drawn(r Report, h *History) []drawnOp {
 		if r.Core.Because != nil {
 			role[r.Core.Because.ID] = "because"
 		}
-		if len(r.Core.Pushes) == 0 {
+		if len(r.Core.Pushes) == 0 && len(r.Core.Ops) > 0 {
 			role[r.Core.Ops[len(r.Core.Ops)-1].ID] = "stuck"
 		}
 	default:

@@ -64,7 +64,7 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 	case opSignup, opLogin, opLogout, opDelete:
 		t.writes = append(t.writes, t.reads...)
 	default:
-		if sp.expiry != ExpiryNever { // it may take back a lease
+		if sp.expiry != ExpiryNever || st.CloseOthers { // it may take back a lease, or closes devices
 			t.writes = append(t.writes, t.reads...)
 		}
 	}
@@ -119,7 +119,7 @@ func (sp *spec) pure(st *step) bool {
 		return true
 	case sp.expiry != ExpiryNever:
 		return false // it may take a lease
-	case st.op == opPasswd || st.op == opVoid:
+	case st.onlyCounts():
 		return true
 	}
 	return st.code() != "" && inTable(st.code()) && st.op != opSignup && st.op != opLogin

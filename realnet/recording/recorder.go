@@ -162,7 +162,7 @@ func arguments(e *lin.Event, o *realnet.Observation) bool {
 	case chat.DeleteAccount:
 		e.Op = lin.OpDelete
 	case chat.Passwd:
-		e.Op = lin.OpPasswd
+		e.Op, e.CloseOthers = lin.OpPasswd, c.CloseOthers
 	case chat.Void:
 		e.Op = lin.OpVoid
 	case chat.Block:
