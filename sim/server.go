@@ -129,7 +129,7 @@ func (w *world) config(s *server) replica.Config {
 		Epoch: 1, KeepEntries: w.plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.plan.Knobs.Effects),
 		Chunk: w.plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: 2 * time.Second,
-		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond,
+		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 	}
 }
 

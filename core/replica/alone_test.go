@@ -37,6 +37,7 @@ type alone struct {
 	held    *[]replica.Fetch // if not nil, what the store is asked for waits here
 	cuts    []replica.Conn
 	answers int // bytes: Config.AnswerBytes
+	share   int // Config.Share
 
 	attached []replica.Attached
 	acked    []ackTo
@@ -68,7 +69,7 @@ func (a *alone) open() {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers}
+	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1, SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -159,6 +159,9 @@ func (m *Machine) noteOutcome(cmd chat.Command, out *Output) {
 	if m.outcome.Result.Code != chat.OK {
 		return
 	}
+	if msg := m.outcome.Message; msg != nil { // so followers know, too, who is active
+		m.shares.saw(msg.Author, m.now)
+	}
 	n := Note{Index: m.applied}
 	switch c := cmd.(type) {
 	case chat.Signup:

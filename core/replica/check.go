@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 )
 
@@ -58,6 +59,7 @@ func (m *Machine) Clone() *Machine {
 	c.overlay, c.door, c.feeds = m.overlay.clone(), m.door.clone(), m.feeds.clone()
 	c.heard, c.courier = m.heard.clone(), m.courier.clone()
 	c.fetches.out, c.turns = slices.Clone(m.fetches.out), m.turns.clone()
+	c.shares.full = maps.Clone(m.shares.full)
 	c.reads.pending = slices.Clone(m.reads.pending)
 	c.log.marks = slices.Clone(m.log.marks)
 	return &c

@@ -25,6 +25,11 @@ type Config struct {
 	OpenCalls   int           // requests that one person may have open, 0: 1,024; sixteen times as many in all
 	TakeWithin  time.Duration // clients have so long to take an answer if others wait for its memory, 0: 5 s; six times that if only their own account does
 	AnswerBytes int           // bytes of long answers that are read or wait for their clients, 0: 128 MiB; of one person an eighth
+
+	Share   int   // percent of the time that one account gets while others are active, 0: all
+	Feeds   int   // that one account may have here, 0: 1,024; 64 times as many in all
+	Guesses int   // wrong passwords that one address may try at one name at once, 0: 10
+	Level   uint8 // the feature level that is put in force unasked, once all members know it; 0: the first
 }
 
 func (c Config) withDefaults() Config {
@@ -35,6 +40,8 @@ func (c Config) withDefaults() Config {
 	c.Chunk = cmp.Or(c.Chunk, 256<<10)
 	c.EffectDelay = cmp.Or(c.EffectDelay, 500*time.Millisecond)
 	c.OpenCalls = cmp.Or(c.OpenCalls, 1024)
+	c.Feeds = cmp.Or(c.Feeds, 1024)
+	c.Guesses = cmp.Or(c.Guesses, 10)
 	c.TakeWithin = cmp.Or(c.TakeWithin, 5*time.Second)
 	c.AnswerBytes = cmp.Or(c.AnswerBytes, 128<<20)
 	c.HoldCalls = cmp.Or(c.HoldCalls, time.Second)

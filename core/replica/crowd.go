@@ -1,6 +1,10 @@
 package replica
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // Crowd decides who stays when more come to a server than it takes: connections, say, or sessions on them. Who has logged in
 // stays as long as he likes. Of the others whoever came first goes, so that nobody keeps the rest out by being there.
@@ -104,6 +108,37 @@ func (c *Crowd[T]) remove(g *Guest[T]) {
 		g.after.before = g.before
 	}
 	g.before, g.after = nil, nil
+}
+
+// Holder is a connection that holds memory of a server.
+type Holder[T any] struct {
+	Of     T // the shell's name for it
+	Origin string
+	Known  bool // somebody has logged in
+	Bytes  int
+}
+
+// Shed says which holders have to go, so that the others hold at most so many bytes. It begins with the address that holds most,
+// and there with the largest. Strangers count apart from those who have logged in at their address. It reorders all.
+func Shed[T any](all []Holder[T], keep int) []Holder[T] {
+	type group struct {
+		origin string
+		known  bool
+	}
+	total, sums := 0, map[group]int{}
+	all = slices.DeleteFunc(all, func(h Holder[T]) bool { return h.Bytes <= 0 })
+	for _, h := range all {
+		total += h.Bytes
+		sums[group{h.Origin, h.Known}] += h.Bytes
+	}
+	slices.SortFunc(all, func(a, b Holder[T]) int {
+		return cmp.Or(sums[group{b.Origin, b.Known}]-sums[group{a.Origin, a.Known}], b.Bytes-a.Bytes)
+	})
+	n := 0
+	for ; total > keep; n++ {
+		total -= all[n].Bytes
+	}
+	return all[:n]
 }
 
 // Pace lets so many calls pass at once, and then one in each Every.

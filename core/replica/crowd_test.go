@@ -93,3 +93,18 @@ func TestPace(t *testing.T) {
 		}
 	}
 }
+
+// Many small connections of strangers go before a large one of somebody who has logged in at the same address.
+func TestShedBeginsWithWhoHoldsMost(t *testing.T) {
+	all := []Holder[string]{{"ada", "office", true, 50}, {"bob", "home", false, 40}, {"idle", "office", false, 0},
+		{"s1", "office", false, 20}, {"s2", "office", false, 30}, {"s3", "office", false, 10}}
+	for keep, want := range map[int][]string{150: nil, 100: {"s2", "s1"}, 89: {"s2", "s1", "s3", "ada"}} {
+		var got []string
+		for _, h := range Shed(slices.Clone(all), keep) {
+			got = append(got, h.Of)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("to keep %d bytes %v go, want %v", keep, got, want)
+		}
+	}
+}

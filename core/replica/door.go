@@ -61,7 +61,9 @@ func (w *waiting) origin() string {
 
 func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	m.date = max(m.date, c.Date)
-	why, known := m.turns.asks(m.who(c), key{c.Conn, c.ID}, said(c), &m.cfg)
+	who := m.who(c)
+	m.shares.saw(who.uid, now)
+	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c), &m.cfg)
 	switch {
 	case known:
 	case why != "":
@@ -213,7 +215,7 @@ func (m *Machine) propose(now time.Duration, out *Output) {
 	}
 	batch, later := d.batch, []waiting(nil)
 	if m.leads() {
-		batch, later = m.turns.share(batch)
+		batch, later = m.share(batch)
 	}
 	if d.batch = later; len(batch) == 0 {
 		return

@@ -42,14 +42,20 @@ type attaching struct {
 	until time.Duration
 }
 
-// maxFeeds is how many feeds all devices of an account may have here: each event goes to all of them.
-const maxFeeds = 1024
+const (
+	feedsShare = 64   // an account gets at most one of so many parts of all feeds
+	maxWaiting = 1024 // attaches that wait for this replica to catch up: each Step tries them all, and strangers can send them
+)
 
 // maxMarks bounds what one subscription may have to report.
 const maxMarks = 1024
 
 func (m *Machine) attach(now time.Duration, in Attach, out *Output) {
-	if !m.tryAttach(now, in, out) {
+	switch {
+	case m.tryAttach(now, in, out):
+	case len(m.feeds.waiting) >= maxWaiting && m.modern():
+		m.decline(in, Resume, out)
+	default:
 		m.feeds.waiting = append(m.feeds.waiting, attaching{in, now + m.cfg.HoldCalls})
 	}
 }
@@ -72,7 +78,7 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 		m.decline(in, Fenced, out)
 		return true
 	}
-	if m.feeds.hub.Readers(uint64(a.UID)) >= maxFeeds {
+	if m.feeds.hub.Readers(uint64(a.UID)) >= min(m.cfg.Feeds, feedsShare*m.cfg.Feeds-len(m.feeds.subs)) {
 		m.decline(in, Resume, out) // the client tries elsewhere, and after a while here
 		return true
 	}
@@ -118,7 +124,7 @@ func (m *Machine) retryAttaches(now time.Duration, out *Output) {
 		return
 	}
 	waiting := f.waiting
-	f.waiting = nil
+	f.waiting = f.waiting[:0]
 	for _, w := range waiting {
 		switch {
 		case m.tryAttach(now, w.in, out):

@@ -110,15 +110,18 @@ func (m *Machine) fetchMore(f fetch, out *Output) {
 // pieceFound goes on with the next piece when its turn comes, or with all of them.
 func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 	f.got = append(append(slices.Clip(f.got), rows...), f.fresh...)
+	size := 0
+	for _, list := range [][]row.Row{rows, f.fresh} {
+		for i := range list {
+			size += chat.BodySize(list[i])
+		}
+	}
+	m.charge(&m.turns.people[f.place], reading, time.Duration(len(rows)+len(f.fresh))*costOfMessage+time.Duration(size)*costOfReading)
 	if len(f.left) == 0 {
 		m.found(f, f.got, out)
 		return
 	}
-	for _, list := range [][]row.Row{rows, f.fresh} {
-		for i := range list {
-			f.size += chat.BodySize(list[i])
-		}
-	}
+	f.size += size
 	m.reserve(&f)
 	m.turns.line(f.place, turn{rest: &f})
 }

@@ -17,25 +17,20 @@ type guesses struct {
 	burst int
 }
 
-var (
-	ofOne     = guesses{30 * time.Second, 10} // one device or address, at one name
-	ofAddress = guesses{10 * time.Second, vainBurst}
-	atName    = guesses{10 * time.Second, 50} // all strangers; beyond, each address has alwaysFree
-)
-
 const alwaysFree = 3
 
 // guesser is whose bucket that is. Empty: of all names, or from everywhere.
 type guesser struct{ name, from string }
 
-func (g guesser) pace() guesses {
+// pace is the size of the bucket, if one device or address may try so many at one name.
+func (g guesser) pace(burst int) guesses {
 	switch "" {
 	case g.from:
-		return atName
+		return guesses{10 * time.Second, 5 * burst} // all strangers; beyond, each address has alwaysFree
 	case g.name:
-		return ofAddress
+		return guesses{10 * time.Second, 10 * burst}
 	}
-	return ofOne
+	return guesses{30 * time.Second, burst}
 }
 
 // guessed is the state of a bucket.
@@ -61,7 +56,7 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	var taken []guesser
 	few := false // were tried by this one
 	for i, g := range list {
-		p, b := g.pace(), d.guesses[g]
+		p, b := g.pace(m.cfg.Guesses), d.guesses[g]
 		full, after := spend(now, b.full, p.every, p.burst)
 		few = few || i == 0 && full <= now+alwaysFree*p.every
 		switch {
@@ -77,7 +72,7 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	}
 	for _, g := range taken {
 		b := d.guesses[g]
-		d.guesses[g] = guessed{max(b.full, now) + g.pace().every, b.open + 1}
+		d.guesses[g] = guessed{max(b.full, now) + g.pace(m.cfg.Guesses).every, b.open + 1}
 	}
 	w.guesses = taken
 	return "", 0
@@ -91,7 +86,7 @@ func (d *door) guessed(w *waiting, wrong bool) {
 			continue
 		}
 		if b.open = max(0, b.open-1); !wrong {
-			b.full -= g.pace().every
+			b.full -= g.pace(0).every
 		}
 		d.guesses[g] = b
 	}

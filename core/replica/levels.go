@@ -14,11 +14,9 @@ import (
 // The feature level (core/chat/level.go) that is in force says what the log may hold. It is part of the replicated
 // state, so it survives whatever the rows survive, and all replicas have it from the same entry on. The leader raises it
 // when somebody needs more and all members have said that they know more. Who has said nothing knows the first level.
-
-// wanted is the level that a cluster is raised to by itself, as soon as all its members know it. A cluster that was raised
-// cannot go back to the version before: so the newer ones wait until somebody asks for them, with Require or with a command
-// that needs them.
-const wanted = chat.FirstLevel
+//
+// A cluster that was raised cannot go back to the version before. So only the level that it was founded with (Config.Level) comes
+// by itself. Newer ones wait until somebody asks for them, with Require or with a command that needs them.
 
 // levels is what a replica has heard of what the members know.
 type levels struct {
@@ -170,7 +168,7 @@ func (m *Machine) raising() (level uint8, due bool) {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
 	case m.leads():
-		level = max(level, wanted)
+		level = max(level, m.cfg.Level)
 		return level, m.ready && !m.resigning && level > m.chat.Level() && len(m.behind(level)) == 0
 	}
 	return level, level > m.chat.Level()

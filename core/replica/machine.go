@@ -38,6 +38,7 @@ type Machine struct {
 	reads   reads
 	feeds   feeds
 	turns   turns
+	shares  shares
 	now     time.Duration // of this Step
 	heard   presence
 	levels  levels
@@ -209,6 +210,7 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.release(now, out)
 	m.punctuate(now, out)
 	m.scrub(now, out)
+	m.resumeShares()
 	m.propose(now, out)
 	m.takeTurns(now, out)
 	m.compact(now, out)
@@ -231,7 +233,7 @@ func (m *Machine) Deadline() time.Duration {
 		m.saveDeadline(), m.readDeadline(), m.door.deadline(), m.feeds.deadline(m),
 		m.leadDeadline(), m.handOverDeadline(), m.presenceDeadline(), m.courierDeadline(),
 		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(),
-		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(),
+		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(),
 	} {
 		d = min(d, t)
 	}

@@ -19,6 +19,10 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.refuse(&w.call, string(Short), out)
 		return
 	}
+	if w.call.Secret && !m.mayHash(&w.call) {
+		m.busy(w, out)
+		return
+	}
 	switch w.call.Command.(type) {
 	case chat.Signup:
 		if !w.call.Secret {

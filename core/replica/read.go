@@ -181,6 +181,7 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		limit := clampPage(q.Limit, 100, m.chat.Settings().PageAccounts)
 		names, more := m.chat.List(q.Prefix, q.After, limit)
 		r.Page = &Page{Names: names, More: more}
+		m.charge(&m.turns.people[f.place], reading, time.Duration(len(names))*costOfName)
 	case ListBlocked:
 		r.Page = &Page{Names: m.chat.Blocked(uid)}
 	case Whoami:

@@ -47,6 +47,8 @@ type person struct {
 	waiting                   bool // in the ring
 	logged                    int  // bytes of commands on their way through the log …
 	behind                    bool // … and another waits until fewer are: so do those that came after it
+	paused                    bool // reads wait for the person's share of the time
+	hashed                    int  // open calls with a password
 }
 
 // key names a call.
@@ -59,6 +61,7 @@ type ticket struct {
 	place  int
 	bytes  int  // of a command
 	logged bool // it is proposed
+	hashed bool // its password has a place in the queue
 }
 
 type untaken struct {
@@ -131,9 +134,9 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	saidInAll := cfg.AnswerBytes / saidShare
 	switch {
 	case p.open >= min(cfg.OpenCalls, openShare*cfg.OpenCalls-t.open):
-		why = fmt.Sprintf("%d of this account's requests wait for an answer, of %d in all", p.open, t.open)
+		why = fmt.Sprintf("%d of this account's requests wait for an answer, of %d in all (--requests)", p.open, t.open)
 	case p.open > 0 && p.said+bytes > min(saidInAll/shareOfOne, saidInAll-t.said):
-		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all", p.said, t.said)
+		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)", p.said, t.said)
 	default:
 		p.open, p.said = p.open+1, p.said+bytes
 		t.open, t.said = t.open+1, t.said+bytes
@@ -154,6 +157,9 @@ func (t *turns) answered(k key) {
 	p := &t.people[c.place]
 	if c.logged {
 		p.logged -= c.bytes
+	}
+	if c.hashed {
+		p.hashed--
 	}
 	p.open, p.said = p.open-1, p.said-c.bytes
 	t.open, t.said = t.open-1, t.said-c.bytes
@@ -254,7 +260,9 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 		r := p.line[0]
 		messages, bytes := m.price(&r)
 		s := noRoom
-		if !short || bytes == 0 {
+		if p.paused = m.overShare(p, reading); p.paused {
+			s = crowded
+		} else if !short || bytes == 0 {
 			s = t.judge(i, messages, bytes, &m.cfg)
 		}
 		switch {
@@ -276,6 +284,7 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 		}
 		p.line = p.line[1:]
 		effort += 1 + messages/4
+		m.charge(p, reading, costOfRequest)
 		owed := t.owed
 		m.read(i, &r, messages, bytes, out)
 		t.enter(i)
@@ -310,7 +319,7 @@ func (m *Machine) takeBy(u *untaken) time.Duration {
 		return never
 	case len(t.ring) > 0 && t.stuck && t.short:
 		return u.since + m.cfg.TakeWithin
-	case len(p.line) > 0 && !p.waiting && p.loading == 0:
+	case len(p.line) > 0 && !p.waiting && !p.paused && p.loading == 0:
 		return u.since + 6*m.cfg.TakeWithin
 	}
 	return never
@@ -526,32 +535,6 @@ func (m *Machine) sendAway(i int, out *Output) {
 	})
 }
 
-// share takes those commands out of a batch that can be proposed now. The others wait until less of the same person is in
-// the log: else everybody's next message would wait until all of that is on the disks.
-func (t *turns) share(batch []waiting) (now, later []waiting) {
-	n := 0
-	for i := range batch {
-		k := key{batch[i].call.Conn, batch[i].call.ID}
-		if c, ok := t.tickets[k]; ok && !c.logged {
-			p := &t.people[c.place]
-			if p.behind = p.behind || p.logged > 0 && p.logged+c.bytes > loggedEach; p.behind {
-				later = append(later, batch[i])
-				continue
-			}
-			p.logged += c.bytes
-			c.logged = true
-			t.tickets[k] = c
-		}
-		batch[n] = batch[i]
-		n++
-	}
-	for i := range later {
-		t.people[t.tickets[key{later[i].call.Conn, later[i].call.ID}].place].behind = false
-	}
-	clear(batch[n:])
-	return batch[:n], later
-}
-
 // check reports the first broken invariant.
 func (t *turns) check() error {
 	var open, said, loading, owed, waiting int
@@ -561,7 +544,7 @@ func (t *turns) check() error {
 		if p.waiting {
 			waiting++
 		}
-		if len(p.line) > 0 && !p.waiting && p.loading == 0 && p.owed == 0 {
+		if len(p.line) > 0 && !p.waiting && !p.paused && p.loading == 0 && p.owed == 0 {
 			return fmt.Errorf("replica: %d reads of person %d wait for nothing", len(p.line), i)
 		}
 	}

@@ -232,3 +232,15 @@ func TestManyFeedsOfOneAccount(t *testing.T) {
 		t.Errorf("%d of 2 feeds are granted after all others have gone", len(a.attached))
 	}
 }
+
+// A stranger asks for feeds from a position that the server will never reach. Only so many of them wait.
+func TestFeedsThatWaitAreBounded(t *testing.T) {
+	a := start(t, nil)
+	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+	for sub := range uint64(1100) {
+		a.step(replica.Attach{Conn: 7, Sub: sub, Pos: replica.Pos{Index: 1 << 40}})
+	}
+	if len(a.closed) != 1100-1024 {
+		t.Errorf("%d of 1,100 are declined at once, want all but 1,024", len(a.closed))
+	}
+}

@@ -28,24 +28,24 @@ var (
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
 
-const newest format = 2
+const newest format = 3
 
-// formerly is how many fields a type had in format 1, if it has more now.
-var formerly = map[reflect.Type]int{
-	reflect.TypeFor[replica.Save]():      11,
-	reflect.TypeFor[replica.Recovered](): 10,
-	reflect.TypeFor[replica.Presence]():  1,
-	reflect.TypeFor[replica.Ack]():       4,
-	reflect.TypeFor[replica.Call]():      13,
-	reflect.TypeFor[replica.Reply]():     13,
-	reflect.TypeFor[replica.Config]():    12,
-	reflect.TypeFor[replica.Output]():    18,
+// formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
+var formerly = map[reflect.Type][]int{
+	reflect.TypeFor[replica.Save]():      {11},
+	reflect.TypeFor[replica.Recovered](): {10},
+	reflect.TypeFor[replica.Presence]():  {1},
+	reflect.TypeFor[replica.Ack]():       {4},
+	reflect.TypeFor[replica.Call]():      {13},
+	reflect.TypeFor[replica.Reply]():     {13},
+	reflect.TypeFor[replica.Config]():    {12, 16},
+	reflect.TypeFor[replica.Output]():    {18},
 }
 
 // fields is how many of a type's fields are in a diary.
 func (f format) fields(t reflect.Type) int {
-	if n, grown := formerly[t]; grown && f == 1 {
-		return n
+	if counts := formerly[t]; int(f) <= len(counts) {
+		return counts[f-1]
 	}
 	return t.NumField()
 }
