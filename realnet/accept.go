@@ -26,7 +26,8 @@ func (s *Server) Link(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerF
 		late.Stop()
 		s.guests.admit(knock, connOf(stream.Context()))
 	}
-	defer admit()
+	defer late.Stop()
+	defer s.guests.admit(knock, nil)
 	s.streams.Go(func() { ended <- s.readLink(stream, admit) })
 	select {
 	case err := <-ended:
@@ -116,14 +117,17 @@ func (s *Server) refused(from string, why error) {
 	}
 }
 
+// mostHello is how many bytes the first frame of a link may have.
+const mostHello = 16 << 10
+
 // acceptLink finds out who dials, and whether it is one of us.
 func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerFrame]) (*peer, *wire.PeerHello, error) {
 	challenge := nonce()
 	if err := stream.Send(&wire.PeerFrame{Challenge: &wire.PeerChallenge{Nonce: challenge, Level: s.tells()}}); err != nil {
 		return nil, nil, err
 	}
-	f, err := stream.Recv()
-	if err != nil {
+	f := &wire.PeerFrame{} // stays empty if it is too large for a hello
+	if err := stream.RecvMsg(&wire.Untrusted{Frame: f, Most: mostHello}); err != nil {
 		return nil, nil, err
 	}
 	h := f.GetHello()

@@ -46,6 +46,12 @@ func (k *knocking) Recv() (*wire.PeerFrame, error) {
 	return f, nil
 }
 
+func (k *knocking) RecvMsg(m any) error {
+	f, _ := k.Recv()
+	b, _ := wire.Codec{}.Marshal(f)
+	return wire.Codec{}.Unmarshal(b, m)
+}
+
 // That a peer is gone is said after the last that it said, or it would count as heard once more.
 func TestTheEndOfAPeerIsToldLast(t *testing.T) {
 	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 2, Address: "127.0.0.1:2"}}, chat.DefaultSettings())

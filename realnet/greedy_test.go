@@ -28,15 +28,8 @@ func TestMoreThanTheServerKeeps(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	ask := &wire.ClientFrame{Hello: &wire.ClientHello{Protocol: wire.Protocol}}
-	for id := range uint64(pages) {
-		w, err := wire.EncodeCall(&replica.Call{ID: id + 1, Device: ada.Device, Query: replica.History{With: "ada", Latest: true, Limit: messages}},
-			&wire.Secrets{Device: ada.Secrets.Device})
-		if err != nil {
-			t.Fatal(err)
-		}
-		ask.Calls = append(ask.Calls, w)
-	}
+	ask := ada.Asking(pages, replica.History{With: "ada", Latest: true, Limit: messages})
+	ask.Hello = &wire.ClientHello{Protocol: wire.Protocol}
 	if err := p.Stream.Send(ask); err != nil {
 		t.Fatal(err)
 	}

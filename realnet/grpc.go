@@ -34,7 +34,7 @@ func serverOptions() []grpc.ServerOption {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: 5 * time.Second, PermitWithoutStream: true,
 		}),
-		grpc.WaitForHandlers(true),
+		grpc.WaitForHandlers(true), grpc.InTapHandle(countStream),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -19,10 +20,12 @@ import (
 // guests are all who are connected to a server, until they show that they are another server. core/replica/crowd.go decides who
 // of them may stay.
 type guests struct {
-	server *Server
-	limits Limits
+	server   *Server
+	limits   Limits
+	buffered atomic.Int64 // bytes that all connections hold: see buffers.go
 
 	mu       sync.Mutex
+	open     map[*guestConn]struct{} // those of conns
 	conns    replica.Crowd[*guestConn]
 	sessions replica.Crowd[*chatSession]
 	links    replica.Crowd[chan error] // that have not shown whose they are
@@ -37,7 +40,7 @@ type (
 
 func newGuests(s *Server) *guests {
 	limits, knocks := s.cfg.Limits.within(descriptors(), len(s.peers))
-	g := &guests{server: s, limits: limits}
+	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}}
 	g.sessions.Most, g.sessions.MostOfOne = limits.Connections, limits.OfOne
 	g.conns.Most, g.conns.MostOfOne = limits.Connections+knocks, limits.OfOne+knocks
 	g.links.Most, g.links.MostOfOne = mostKnocks, mostKnocks
@@ -53,6 +56,13 @@ type guestConn struct {
 	net.Conn
 	guests *guests
 	guest  connGuest
+	origin string // see networkOf
+
+	frames    frameScanner // the reader's
+	buffered  buffered
+	dismissed atomic.Bool // it ends in a moment
+	closing   sync.Once
+	closed    chan struct{}
 
 	free chan struct{} // closed when somebody on it has logged in
 
@@ -74,7 +84,7 @@ func (l guestListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &guestConn{Conn: conn, guests: l.guests, free: make(chan struct{}),
+		c := &guestConn{Conn: conn, guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
 			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		if c.guest.Of = c; l.guests.connected(c) {
 			return c, nil
@@ -87,39 +97,53 @@ const farewell = 200 * time.Millisecond
 
 // connected counts a connection in; false: there is no room for it.
 func (g *guests) connected(c *guestConn) bool {
-	origin := networkOf(c.RemoteAddr())
 	g.mu.Lock()
-	goes, why := g.conns.Arrive(&c.guest, origin)
+	g.open[c] = struct{}{}
+	goes, why := g.conns.Arrive(&c.guest, c.origin)
+	g.mu.Unlock()
 	if goes == nil {
-		g.mu.Unlock()
 		return true
 	}
-	gone := goes.Of
-	last := gone.session // it may end by itself meanwhile
+	g.dismiss(goes.Of, g.excess(why, c.origin))
+	return goes.Of != c
+}
+
+// dismiss closes a connection. If it can, it first tells the client why.
+func (g *guests) dismiss(c *guestConn, why error) {
+	g.mu.Lock()
+	last := c.session // it may end by itself meanwhile
 	told := last != nil && g.leaving < mostKnocks
 	if told {
 		g.leaving++
 	}
 	g.mu.Unlock()
-	err := g.excess(why, origin)
 	if !told {
-		_ = gone.Close()
-		return gone != c
+		c.dismissed.Store(true)
+		_ = c.Close()
+		return
 	}
-	last.finish(err)
+	last.finish(why)
+	c.dismissed.Store(true)
 	time.AfterFunc(farewell, func() {
-		_ = gone.Close()
+		_ = c.Close()
 		g.mu.Lock()
 		g.leaving--
 		g.mu.Unlock()
 	})
-	return true
+}
+
+// forget counts a connection out. The caller holds the lock.
+func (g *guests) forget(c *guestConn) {
+	g.conns.Leave(&c.guest)
+	delete(g.open, c)
+	c.account(func(b *buffered) { b.over = true })
 }
 
 func (c *guestConn) Close() error {
 	c.guests.mu.Lock()
-	c.guests.conns.Leave(&c.guest)
+	c.guests.forget(c)
 	c.guests.mu.Unlock()
+	c.closing.Do(func() { close(c.closed) })
 	return c.Conn.Close()
 }
 
@@ -197,13 +221,13 @@ func (g *guests) knock(l *linkGuest) {
 	}
 }
 
-// admit takes a link for that of another server, or for ended. No limit is for the connections of servers.
+// admit takes a link for that of another server on conn, or for ended if conn is nil. No limit is for the connections of servers.
 func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.links.Leave(l)
 	if conn != nil {
-		g.conns.Leave(&conn.guest)
+		g.forget(conn)
 	}
 }
 

@@ -163,3 +163,9 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	older.Stop()
 	<-ended
 }
+
+// A new cluster has the newest level without anybody asking for it.
+func TestNewClusterHasTheNewestLevel(t *testing.T) {
+	c := realnettest.Start(t, memory(realnettest.Options{}))
+	c.Until("the newest level", func() bool { return c.Status(2).GetLevel() == uint32(chat.NewestLevel) })
+}

@@ -11,11 +11,14 @@ type Limits struct {
 	OfOne       int           // of these, from one address
 	Login       time.Duration // a connection on which nobody is logged in ends after so long
 	Calls       int           // and may ask so many things a second, after the first callsAtOnce
+	Buffers     int           // bytes that gRPC keeps for all clients (buffers.go), and as many in their outboxes
 }
 
 const (
 	mostConnections = 16384
 	loginWithin     = 2 * time.Minute
+	bufferBytes     = 64 << 20
+	timeShare       = 10 // replica.Config.Share
 	callsASecond    = 100
 	callsAtOnce     = 4096 // a program that serves many people may bring them all in one frame
 
@@ -39,5 +42,6 @@ func (l Limits) within(files, peers int) (_ Limits, knocks int) {
 	l.OfOne = min(cmp.Or(l.OfOne, max(1, room*3/4)), room)
 	l.Login = cmp.Or(l.Login, loginWithin)
 	l.Calls = cmp.Or(l.Calls, callsASecond)
+	l.Buffers = cmp.Or(l.Buffers, bufferBytes)
 	return l, knocks
 }

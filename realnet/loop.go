@@ -22,6 +22,7 @@ type happening struct {
 	question replica.Query
 	answer   chan<- replica.Reply
 	took     time.Duration // with a Stored: how long the save took
+	reached  func()        // is called when the loop has taken what came before; it must not wait
 }
 
 type keptSecret struct {
@@ -186,6 +187,8 @@ func (l *loop) take(h happening) {
 		l.takeCalls(&h)
 	case h.input != nil:
 		l.takeInput(&h)
+	case h.reached != nil:
+		h.reached()
 	case h.join != nil:
 		l.conns[h.join.conn] = h.join
 	case h.ask != nil:

@@ -17,8 +17,9 @@ import (
 type outbox struct {
 	wake chan struct{} // cap 1: the session's handler is to send
 
-	roomy chan struct{} // cap 1: there may be room again
-	all   *atomic.Int64 // bytes of pushes and short replies that wait in all outboxes
+	roomy     chan struct{} // cap 1: there may be room again
+	all       *atomic.Int64 // bytes of pushes and short replies that wait in all outboxes …
+	mostInAll int           // … and how many may. Nobody gets more than what is left for the others
 
 	mu      sync.Mutex
 	frames  []outFrame
@@ -41,9 +42,8 @@ type outFrame struct {
 }
 
 const (
-	maxPushed    = 4 << 20  // beyond, feeds are closed
-	maxOwed      = 1 << 20  // beyond, nothing more is read of what the client asks
-	maxUnsent    = 64 << 20 // of all outboxes. Nobody gets more than what is left for the others
+	maxPushed    = 4 << 20 // beyond, feeds are closed
+	maxOwed      = 1 << 20 // beyond, nothing more is read of what the client asks
 	frameParts   = 512
 	longPart     = 8 << 10 // so many bytes more count as another part
 	partOverhead = 128
@@ -71,7 +71,7 @@ func (o *outbox) frame(rank, size int) *wire.ServerFrame {
 
 // mayHold says whether an outbox that holds so much of a kind may get more.
 func (o *outbox) mayHold(bytes, most int) bool {
-	return bytes <= min(most, maxUnsent-int(o.all.Load()))
+	return bytes <= min(most, o.mostInAll-int(o.all.Load()))
 }
 
 func (o *outbox) signal() {

@@ -187,6 +187,7 @@ func (s *Server) recover() error {
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
+		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		s.boot = rec.Boot
@@ -346,6 +347,7 @@ func (s *Server) tell(to chan<- happening, h happening) bool {
 
 // Status answers for operators.
 func (s *Server) Status(ctx context.Context, _ *wire.StatusRequest) (*wire.StatusReply, error) {
+	connOf(ctx).account(func(b *buffered) { b.unread -= messageHead })
 	keepPace(ctx, s.now(), 1)
 	answer := make(chan *wire.StatusReply, 1)
 	s.post(happening{ask: answer})

@@ -37,6 +37,7 @@ type chatSession struct {
 	origin string // the client's network: see networkOf
 	stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
 	out    outbox
+	socket *guestConn // nil: the stream did not come through the server's listener
 
 	writing sync.Mutex // held by who sends
 	waiting wire.Meter
@@ -63,6 +64,8 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 		end: make(chan struct{}), subs: map[uint64]struct{}{}, secrets: map[uint64]wire.Secrets{},
 	}
 	c.out.wake, c.out.roomy, c.out.all = make(chan struct{}, 1), make(chan struct{}, 1), &s.unsent
+	c.out.mostInAll, c.socket = s.guests.limits.Buffers, connOf(stream.Context())
+	c.waiting.Holds = c.socket.hold
 	if p, ok := grpcpeer.FromContext(stream.Context()); ok {
 		c.origin = networkOf(p.Addr)
 	}
@@ -71,6 +74,8 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 		return c.turnAway(err)
 	}
 	defer s.guests.end(c)
+	c.socket.hold(-streamCost) // sessions have a limit of their own
+	defer c.socket.hold(streamCost)
 	s.sessions.Add(1)
 	defer s.sessions.Add(-1)
 	s.streams.Go(c.read)
@@ -93,7 +98,8 @@ func originOf(ctx context.Context) string {
 func (c *chatSession) turnAway(why error) error {
 	first := make(chan *wire.ClientFrame, 1)
 	c.server.streams.Go(func() {
-		f, _ := c.stream.Recv() // ends with the handler
+		f, held, _ := c.socket.receive(c.stream) // ends with the handler
+		context.AfterFunc(c.stream.Context(), func() { c.socket.hold(-held) })
 		first <- f
 	})
 	select {
@@ -103,7 +109,7 @@ func (c *chatSession) turnAway(why error) error {
 			answer.Replies = append(answer.Replies, &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
 				Code: string(replica.Busy), AfterMs: comeAgain.Milliseconds(), Why: status.Convert(why).Message()})
 		}
-		_ = c.stream.Send(answer) // or the client has gone
+		_ = c.stream.SendMsg(&wire.Metered{Frame: answer, Meter: &c.waiting}) // or the client has gone
 	case <-time.After(comeAgain):
 	case <-c.server.ending:
 	}
@@ -115,7 +121,16 @@ func (c *chatSession) finish(why error) {
 	c.once.Do(func() {
 		c.why = why
 		close(c.end)
+		time.AfterFunc(stopGrace, c.dropUnwritten)
 	})
+}
+
+// dropUnwritten closes the connection of a session that has ended, if its client does not read: until then gRPC keeps what is
+// not written, and the handler may wait for it.
+func (c *chatSession) dropUnwritten() {
+	if c.waiting.Unwritten() > 0 && c.socket != nil && status.Code(c.why) != codes.Canceled {
+		_ = c.socket.Close()
+	}
 }
 
 // write sends what is left in the outbox until the session ends. When the client goes, the reader says so.
@@ -176,19 +191,30 @@ func (c *chatSession) sendAll(frames []outFrame) error {
 // read takes frames until there are no more, then hangs up. Only it speaks for this connection, so
 // the loop hears of everything in order.
 func (c *chatSession) read() {
-	err := c.greet()
+	err := c.next(c.greet)
 	for err == nil {
 		c.awaitRoom()
-		var f *wire.ClientFrame
-		if f, err = c.stream.Recv(); err == nil {
-			err = c.frame(f)
-		}
+		err = c.next(c.frame)
 	}
 	c.server.said(happening{input: replica.Hangup{Conn: c.conn}}) // harmless if it never joined
 	if errors.Is(err, io.EOF) {
 		err = nil // the client has gone, as it may
 	}
 	c.finish(err)
+}
+
+// next receives a frame, and has it handled.
+func (c *chatSession) next(handle func(*wire.ClientFrame) error) error {
+	f, held, err := c.socket.receive(c.stream)
+	if err != nil {
+		return err
+	}
+	err = handle(f)
+	// A large one counts while it waits for the loop, too.
+	if held < wire.AtOnce || !c.server.said(happening{reached: func() { c.socket.hold(-held) }}) {
+		c.socket.hold(-held)
+	}
+	return err
 }
 
 // mostPause is how long nothing is read of a connection on which too much was asked: some clients ask again at once, and a
@@ -217,12 +243,8 @@ func (c *chatSession) awaitRoom() {
 	}
 }
 
-// greet reads the first frame and answers with our hello.
-func (c *chatSession) greet() error {
-	f, err := c.stream.Recv()
-	if err != nil {
-		return err
-	}
+// greet answers the first frame with our hello.
+func (c *chatSession) greet(f *wire.ClientFrame) error {
 	hello, s := f.GetHello(), c.server
 	if hello == nil {
 		return status.Error(codes.InvalidArgument, "the first frame must hold a hello")
@@ -271,6 +293,9 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	keepPace(c.stream.Context(), c.server.now(), len(f.GetCalls())+len(f.GetAttaches())+len(f.GetAcks())+len(f.GetDetaches()))
+	if c.socket != nil && c.socket.dismissed.Load() {
+		return status.Error(codes.ResourceExhausted, "the server closes this connection")
+	}
 	if err := c.calls(f.GetCalls()); err != nil {
 		return err
 	}
@@ -407,5 +432,5 @@ func (c *chatSession) reply(r *replica.Reply, leader string) {
 
 // cut ends the session: its client takes no answers, and others wait for the memory.
 func (c *chatSession) cut() {
-	c.finish(status.Error(codes.ResourceExhausted, "the client does not take its answers, and the server needs their memory"))
+	c.finish(status.Error(codes.ResourceExhausted, "the client does not take its answers, and the server needs their memory (--answers)"))
 }

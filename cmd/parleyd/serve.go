@@ -17,16 +17,16 @@ import (
 )
 
 type serveFlags struct {
-	data, listen, log, diary string
-	insecure, attached       bool
-	ballast, answers         size
-	requests                 int
-	limits                   realnet.Limits
-	password                 int
+	data, listen, log, diary        string
+	insecure, attached              bool
+	ballast, answers, buffers       size
+	requests, share, feeds, guesses int
+	limits                          realnet.Limits
+	password                        int
 }
 
 func newServe(io stdio) *cobra.Command {
-	f := serveFlags{ballast: 64 << 20, answers: 128 << 20}
+	f := serveFlags{ballast: 64 << 20, answers: 128 << 20, buffers: 64 << 20}
 	cmd := &cobra.Command{
 		Use:   "serve --data DIR",
 		Short: "Run a server in the foreground",
@@ -44,6 +44,10 @@ func newServe(io stdio) *cobra.Command {
 	fl.Var(&f.ballast, "ballast", "room kept in the directory, so that the server can start when the disk is full")
 	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")
 	fl.IntVar(&f.requests, "requests", 1024, "requests that one account may have open; all together 16 times as many")
+	fl.Var(&f.buffers, "buffers", "memory for requests and answers that are on their way, of all clients")
+	fl.IntVar(&f.share, "share", 10, "`percent` of the server's time that one account gets while others are active; 100: no limit")
+	fl.IntVar(&f.feeds, "feeds", 1024, "feeds that one account may have open; all together 64 times as many")
+	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
 	fl.IntVar(&f.password, "min-password", 0, "`characters` that a new password has at least; the same on all servers")
 	fl.StringVar(&f.diary, "diary", "", "write down in `DIR` all that this server is told, messages included, for parleysim replay --diary")
 	fl.IntVar(&f.limits.Connections, "max-connections", 0, "so many clients may be connected (default: what file descriptors allow, at most 16384)")
@@ -61,6 +65,12 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 	}
 	if f.answers < 1<<20 || f.requests < 1 || f.requests > 1<<20 {
 		return usage("--answers is %v and --requests %d: want at least 1MiB, and 1 to %d", &f.answers, f.requests, 1<<20)
+	}
+	if f.buffers < 1<<20 || f.share < 1 || f.share > 100 {
+		return usage("--buffers is %v and --share %d: want at least 1MiB, and 1 to 100", &f.buffers, f.share)
+	}
+	if min(f.feeds, f.guesses) < 1 || max(f.feeds, f.guesses) > 1<<20 {
+		return usage("--feeds is %d and --guesses %d: want 1 to %d", f.feeds, f.guesses, 1<<20)
 	}
 	if l := f.limits; l.Connections < 0 || l.OfOne < 0 || l.Login <= 0 || l.Calls <= 0 {
 		return usage("a limit is more than nothing: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
@@ -97,6 +107,7 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) error {
 	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
+	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	if f.diary != "" {
 		d := diary.New(f.diary)
 		defer d.Close()

@@ -14,6 +14,7 @@ import (
 func (b *Backup) Birth(name string, members []realnet.Member) (realnet.Birth, error) {
 	birth, err := realnet.NewBirth(name, members, b.Head.Settings)
 	birth.Epoch, birth.Backup = b.Head.Epoch+1, b.Sum
+	birth.Level = 0 // it keeps the backup's
 	return birth, err
 }
 

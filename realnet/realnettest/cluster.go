@@ -93,6 +93,9 @@ func Start(t testing.TB, o Options) *Cluster {
 	if c.Birth, err = realnet.NewBirth("test", members, settings); err != nil {
 		t.Fatal(err)
 	}
+	if o.Older != nil { // such a cluster was founded by an older version
+		c.Birth.Level = 0
+	}
 	for i, m := range members {
 		h := realnet.Home{Birth: c.Birth, ID: m.ID, Listen: m.Address}
 		if err := realnet.CreateHome(c.Dir(i), h, o.MakeStore); err != nil {

@@ -45,6 +45,9 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 		if tell != nil {
 			return mem.BufferSlice{mem.NewBuffer(buf, &written{meter, *tell})}, nil
 		}
+		if meter.Holds != nil {
+			meter.Holds(cap(b))
+		}
 		return mem.BufferSlice{mem.NewBuffer(buf, meter)}, nil
 	}
 	return mem.BufferSlice{mem.NewBuffer(buf, buffers)}, nil
@@ -89,6 +92,9 @@ func appendFrame(b []byte, m proto.Message) ([]byte, error) {
 
 // Unmarshal reads a message. Its byte slices are parts of one copy of data.
 func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
+	if u, ok := v.(*Untrusted); ok {
+		return u.read(data)
+	}
 	m, ok := v.(proto.Message)
 	if !ok {
 		return fmt.Errorf("unmarshal %T: it is not a message", v)

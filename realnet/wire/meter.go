@@ -11,6 +11,7 @@ import (
 type Meter struct {
 	Drained func() // told when it shows less than AtOnce again, if there is one; it must not wait
 	bytes   atomic.Int64
+	Holds   func(bytes int) // told of memory that frames without Written take and give back, if there is one; it must not wait
 }
 
 // AtOnce is far enough from those 64 KiB for the few bytes that gRPC adds to each message.
@@ -31,7 +32,7 @@ type written struct {
 
 // Put implements mem.BufferPool.
 func (w *written) Put(b *[]byte) {
-	w.Meter.Put(b)
+	w.free(b)
 	w.tell()
 }
 
@@ -43,6 +44,13 @@ func (m *Meter) Get(room int) *[]byte { return buffers.Get(room) }
 
 // Put implements mem.BufferPool: gRPC gives a buffer back when its bytes are written, or never will be.
 func (m *Meter) Put(b *[]byte) {
+	if m.Holds != nil {
+		m.Holds(-cap(*b))
+	}
+	m.free(b)
+}
+
+func (m *Meter) free(b *[]byte) {
 	n := int64(len(*b))
 	buffers.Put(b)
 	if now := m.bytes.Add(-n); now < AtOnce && now+n >= AtOnce && m.Drained != nil {

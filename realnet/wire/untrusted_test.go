@@ -1,0 +1,32 @@
+package wire
+
+import (
+	"bytes"
+	"testing"
+
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// No frame becomes more parts than were counted before it was decoded, or than may be.
+func FuzzUntrusted(f *testing.F) {
+	call, mark := []byte{2<<3 | 2, 0}, []byte{3<<3 | 2, 0}
+	for _, n := range []int{3, mostMarks + 1} {
+		f.Add(bytes.Repeat(call, n))
+		f.Add(protowire.AppendBytes([]byte{acksField<<3 | 2}, bytes.Repeat(mark, n)))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		frame := &ClientFrame{}
+		in := Untrusted{Frame: frame, Most: MaxFrame}
+		if (Codec{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, &in) != nil {
+			return
+		}
+		parts, marks := len(frame.Calls)+len(frame.Attaches)+len(frame.Acks)+len(frame.Detaches), 0
+		for _, a := range frame.Acks {
+			marks += len(a.Marks)
+		}
+		if parts > mostParts || marks > mostMarks || parts*partMemory+marks*markMemory > in.Memory {
+			t.Errorf("%d parts and %d marks count as %d bytes", parts, marks, in.Memory)
+		}
+	})
+}
