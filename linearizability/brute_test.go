@@ -118,7 +118,7 @@ func (b *brute) search(n *naive, done []bool) bool {
 // outcomes are the states in which the operation, done now, can leave a server that gave the
 // recorded answer.
 func (b *brute) outcomes(n *naive, o *bruteOp) []*naive {
-	starts := []*naive{n.clone()}
+	starts := []*naive{n}
 	if uid, ok := n.names[n.key(o.call.Name)]; ok && o.call.Op == OpLogin && b.mayLapse(n.users[uid].lease) {
 		lapsed := n.clone()
 		lapsed.users[uid].lease = ""

@@ -50,7 +50,7 @@ func (n *naive) clone() *naive {
 	c.users, c.devices, c.convs = map[uint64]*naiveUser{}, map[string]*naiveDevice{}, map[convID][]Row{}
 	for k, v := range n.users {
 		u := *v
-		u.feed = slices.Clone(v.feed)
+		u.feed = slices.Clip(v.feed)
 		c.users[k] = &u
 	}
 	for k, v := range n.devices {
