@@ -136,10 +136,7 @@ func (d *decoder) decode(line int, b []byte) error {
 	case !utf8.Valid(b):
 		p = problem{"", "not UTF-8"}
 	case !json.Valid(b):
-		p = problem{"", "not JSON"}
-		if i := bytes.Index(b, []byte(`}{"`)); i > 0 && json.Valid(b[:i+1]) {
-			p.text = "two events on one line: the newline between them is missing"
-		}
+		p = problem{"", notJSON(b)}
 	case !d.begun:
 		p = d.meta(b)
 	default:
@@ -149,6 +146,25 @@ func (d *decoder) decode(line int, b []byte) error {
 		return &FormatError{line, p.field, p.text}
 	}
 	return nil
+}
+
+// notJSON says what is wrong with a line.
+func notJSON(b []byte) string {
+	switch i := bytes.Index(b, []byte(`}{"`)); {
+	case i > 0 && json.Valid(b[:i+1]):
+		return "two events on one line: the newline between them is missing"
+	case bytes.HasPrefix(b, byteOrderMark):
+		return "not JSON: a byte-order mark, so another file begins here (several are joined by parley check --join)"
+	case bytes.Contains(b, []byte("}\r{")):
+		return `not JSON: its lines end in a carriage return alone (tr '\r' '\n' converts them)`
+	case string(b) == "[":
+		return "not JSON lines, but a JSON array (jq -c '.[]' converts it)"
+	case string(b) == "{":
+		return "not JSON lines: each event must stand on one line (jq -c . converts it)"
+	case b[0] == '#' || b[0] == '/' || b[0] == '`':
+		return "not JSON: a comment or a Markdown fence; remove the line"
+	}
+	return "not JSON"
 }
 
 func (d *decoder) meta(b []byte) problem {

@@ -50,3 +50,16 @@ func TestFeedCores(t *testing.T) {
 		t.Errorf("only %d of %d fail alone", alone, len(plantedFeeds))
 	}
 }
+
+// Without positions, too, the core of a feed's fault names the send and is a history of its own.
+func TestFeedCoresWithoutPositions(t *testing.T) {
+	for _, text := range []string{
+		"a: d1 send bob m1; sub 1 d2 1; a = 11,12#1",
+		"d1 send bob m1 = 11,12#1; sub 1 d2 0; push 1 1 @0 11,12#1 11:other",
+	} {
+		r := checkFile(t, withoutPositions(never0), annAndBob+text)
+		if r.Core == nil || len(r.Core.Ops) != 1 || r.Core.History == nil || Check(r.Core.History, Options{}).Verdict != Illegal {
+			t.Errorf("%s: %v", text, r)
+		}
+	}
+}

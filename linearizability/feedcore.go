@@ -229,7 +229,11 @@ func (ev *evidence) feedExcerpt(h *History, p *feedProof, core *Core) *History {
 func verdictOf(h *History) Report {
 	var r Report
 	ev := newEvidence(newRecord(h))
-	ev.checkFeeds(ev.certify(DefaultBudget, &r), &r)
+	var l *ledger
+	if h.Meta.Positions == PositionsEvery {
+		l = ev.certify(DefaultBudget, &r)
+	}
+	ev.checkFeeds(l, &r)
 	return r
 }
 

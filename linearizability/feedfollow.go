@@ -48,7 +48,7 @@ func (w *follower) begins(i int) {
 		}
 		var o *operation
 		if had == w.number { // so what nobody was shown came next
-			if lost, what := w.unshown(f.t); lost != nil {
+			if lost, what := w.unshown(f.t, true); lost != nil {
 				o, text = lost, what+" never came: "+text
 			}
 		}
@@ -352,7 +352,7 @@ func (w *follower) complete() {
 				came, furthest.sub, shortened(furthest.dev), furthest.high)
 		}
 	}
-	if o, what := w.unshown(w.drained); o != nil {
+	if o, what := w.unshown(w.drained, false); o != nil {
 		w.add(Illegal, RuleFeedComplete, w.rest, nil, "%s never came", what).against(o)
 	}
 }

@@ -47,8 +47,8 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 }
 
 // unshown finds the first message to the account, sent before t, that no stream has shown so far although it had
-// to, and says which it is.
-func (w *follower) unshown(t uint64) (*operation, string) {
+// to, and says which it is. Without a ledger, a send that was under way at t counts only if underWay is set.
+func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 	if w.l != nil {
 		if m := w.missing(forever, t); w.known && m != nil {
 			return m.op, fmt.Sprintf("%s, at %d,", quoted(m.op.text()), m.pos)
@@ -61,7 +61,7 @@ func (w *follower) unshown(t uint64) (*operation, string) {
 		if at.round != w.round {
 			at.seq = 0
 		}
-		if o.ret < t && o.ans.Seq > at.seq && (at.round == w.round || w.whole) && !w.mayYetCome(o) &&
+		if (o.ret < t || underWay && o.call < t) && o.ans.Seq > at.seq && (at.round == w.round || w.whole) && !w.mayYetCome(o) &&
 			w.nextDue(w.convs[o.ans.conv], o.ans.Seq) == o.ans.Seq {
 			return o, quoted(o.text())
 		}

@@ -8,10 +8,15 @@ import "fmt"
 func (ev *evidence) missing() string {
 	const nobodyHere = "whom nobody signed up here"
 	opened, made := make([]bool, len(ev.devices)), map[string]bool{}
+	begun, since := make([]bool, len(ev.devices)), map[int32]uint64{} // seen from number 1 on; by key, the first signup
 	first, unsure := uint64(forever), false
 	for o := range each(ev.ops, ev.denied) {
 		opened[o.device] = opened[o.device] || o.op == opSignup || o.op == opLogin
+		begun[o.device] = begun[o.device] || o.Dseq == 1
 		if o.op == opSignup && o.code() == "" {
+			if t, known := since[o.key]; !known || o.call < t {
+				since[o.key] = o.call
+			}
 			made[fold(o.userName())] = true
 			unsure = unsure || o.unknown()
 		}
@@ -25,12 +30,14 @@ func (ev *evidence) missing() string {
 	unknown := func(uid uint64) bool { return !unsure && ev.signupOf[uid] == nil && strange(uid) }
 	for _, o := range ev.ops {
 		switch {
-		case o.code() == codeNameTaken && !made[fold(o.userName())] && strange(0):
+		case (o.code() == codeNameTaken || o.code() == codeElsewhere) && !made[fold(o.userName())] && strange(0):
 			return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
-		case !o.ok():
-		case !opened[o.device]:
+		case o.ok() && !opened[o.device], inTable(o.code()) && o.code() != codeNoSession && !begun[o.device] && strange(0):
 			return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
-		case o.op == opLogin && !made[fold(o.userName())] && strange(o.ans.UID):
+		case !o.ok():
+		case (o.op == opBlock || o.op == opUnblock) && !made[fold(o.userName())] && strange(o.ans.UID):
+			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), nobodyHere)
+		case o.op == opLogin && (!made[fold(o.userName())] || o.ret < since[o.key] && ev.signupOf[o.ans.UID] == nil) && strange(o.ans.UID):
 			return fmt.Sprintf("%s logs in as %s, %s", o.who(), quoted(o.userName()), nobodyHere)
 		case o.op == opSend && !made[fold(o.userName())]:
 			for _, uid := range o.ans.Conv {

@@ -20,7 +20,11 @@ func unwrap(r io.Reader) (*bufio.Reader, error) {
 		}
 		in = bufio.NewReaderSize(gzipped{unpacked}, 1<<16)
 	}
-	head, _ := in.Peek(4)
+	const tarMagicEnd = 262
+	head, _ := in.Peek(tarMagicEnd)
+	if bytes.HasSuffix(head, []byte("\x00ustar")) {
+		return nil, &FormatError{1, "", "it is packed with tar: unpack it first"}
+	}
 	for magic, name := range map[string]string{"\x28\xb5\x2f\xfd": "zstd", "\xfd7zX": "xz", "BZh": "bzip2", "PK\x03\x04": "zip", "\x1f\x8b": "gzip"} {
 		if bytes.HasPrefix(head, []byte(magic)) {
 			return nil, &FormatError{1, "", "it is packed with " + name + ": unpack it first"}

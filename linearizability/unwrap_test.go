@@ -59,3 +59,25 @@ func TestReadFilesAsPeopleHaveThem(t *testing.T) {
 		t.Errorf("half of a packed file: %v", err)
 	}
 }
+
+// What is not one JSON object a line is refused with what it is.
+func TestReadNamesTheCause(t *testing.T) {
+	var b bytes.Buffer
+	if err := script(t, never0, annAndBob).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	clean := b.String()
+	for text, want := range map[string]string{
+		"\n":                                              "no meta line",
+		"\ufeff" + clean + "\ufeff" + clean:               "line 7: not JSON: a byte-order mark",
+		strings.ReplaceAll(clean, "\n", "\r"):             "carriage return",
+		"[\n" + clean:                                     "JSON array",
+		strings.ReplaceAll(clean, "{", "{\n"):             "one line",
+		"# of Monday\n" + clean:                           "a comment",
+		strings.Repeat("\x00", 257) + "ustar\x00" + clean: "packed with tar",
+	} {
+		if _, err := Read(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q, got %v", want, err)
+		}
+	}
+}
