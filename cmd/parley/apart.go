@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -24,6 +25,9 @@ func (c *checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	real, ok := c.stderr.(*os.File)
 	if !ok || runtime.GOOS == "windows" || c.getenv(apart) != "" || !isLarge(files) {
 		return false, nil
+	}
+	if slices.ContainsFunc(files, func(file string) bool { return strings.HasSuffix(file, "/fd/3") }) {
+		return false, nil // the other process has its stderr there
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -53,19 +57,30 @@ func (c *checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 // outOfMemory is what the runtime says when it gets no memory, or none for the stack of a thread.
 var outOfMemory = regexp.MustCompile(`out of memory|annot allocate memory|failed to reserve|pthread_create failed|new OS thread`)
 
-// isLarge says that files together could take more memory than people would expect of any program. What is no file may
-// have any length.
+// isLarge says that files together could take more memory than people would expect of any program. A pipe, and
+// what is packed, may have any length.
 func isLarge(files []string) bool {
 	total := int64(0)
 	for _, file := range files {
-		if info, err := os.Stat(file); err == nil {
+		switch info, err := os.Stat(file); {
+		case file == "-", err == nil && (!info.Mode().IsRegular() || isGzip(file)):
+			return true
+		case err == nil:
 			total += info.Size()
-		}
-		if file == "-" {
-			total += large
 		}
 	}
 	return total >= large/8
+}
+
+func isGzip(file string) bool {
+	f, err := os.Open(file)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var magic [2]byte
+	n, _ := f.Read(magic[:])
+	return string(magic[:n]) == "\x1f\x8b"
 }
 
 // ownStderr is where a process that judges for another writes: what stands on the usual one is taken for a crash.

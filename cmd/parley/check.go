@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,8 @@ type checker struct {
 	core    output
 	join    string        // or "": each file is judged for itself
 	skew    time.Duration // of joined files
+	lease   time.Duration // or 0: as the file says
+	devices uint64        // the same
 }
 
 func checkCommand(a *app) *cobra.Command {
@@ -55,6 +58,8 @@ The exit code is that of the worst file:
 			switch {
 			case c.options.Budget < 0:
 				return usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
+			case c.lease != 0 && c.lease < time.Millisecond:
+				return usage("--lease %v: at least 1ms", c.lease)
 			case c.skew < 0:
 				return usage("--skew %v: clocks differ by 0 or more", c.skew)
 			}
@@ -75,6 +80,8 @@ The exit code is that of the worst file:
 	f.StringVar(&c.join, "join", "", "judge all files as one history, which is written to `OUT`")
 	f.DurationVar(&c.skew, "skew", time.Second, "by how much the clocks of joined recorders may have differed")
 	f.StringVar(&c.html.path, "html", "", "draw what was found: the page `OUT`, or one for each file in the directory OUT")
+	f.DurationVar(&c.lease, "lease", 0, "how long the cluster's leases last, usually 30s; one that ends sooner is illegal (default: as the file says)")
+	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster allows `N` devices an account, usually 16 (default: as the file says)")
 	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("`CONFIGURATIONS` per engine, then it gives up; the search adds 16 for each operation (default %d)", lin.DefaultBudget))
 	return cmd
 }
@@ -135,6 +142,8 @@ func (c *checker) check(file string) (lin.Report, error) {
 		return lin.Report{}, err
 	}
 	defer spare(size)()
+	h.Meta.LeaseMs = cmp.Or(uint64(c.lease.Milliseconds()), h.Meta.LeaseMs)
+	h.Meta.MaxDevices = cmp.Or(c.devices, h.Meta.MaxDevices)
 	r := lin.Check(h, c.options)
 	if r.Verdict > lin.Unknown {
 		c.doubtClocks(h)
