@@ -3,6 +3,7 @@ package linearizability
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -27,19 +28,7 @@ func illegal(r *Report, rule string, pos uint64, ops []uint64, text string, args
 	r.add(Finding{Illegal, rule, ops, pos, fmt.Sprintf(text, args...)})
 }
 
-func (s *sighting) ids() []uint64 {
-	if s.op == nil {
-		return nil
-	}
-	return ids(s.op)
-}
-
-func (p place) String() string {
-	if p.conv[1] == 0 {
-		return fmt.Sprintf("message %d of [%d]", p.seq, p.conv[0])
-	}
-	return fmt.Sprintf("message %d of [%d %d]", p.seq, p.conv[0], p.conv[1])
-}
+func (p place) String() string { return fmt.Sprintf("message %d of %v", p.seq, p.conv.uids()) }
 
 func (ev *evidence) place(s *sighting) place { return place{ev.convs[s.conv], s.seq} }
 
@@ -52,12 +41,12 @@ func (ev *evidence) onePlace(r *Report) {
 	ev.eachSighting(func(s *sighting) {
 		at := seen.earliest(s.conv, s.seq)
 		if at.body != s.body || at.from != s.from && at.from != 0 && s.from != 0 {
-			illegal(r, RuleDuplicate, s.pos, append(s.ids(), at.ids()...), "%v is %d:%s and also %d:%s", ev.place(s),
+			illegal(r, RuleDuplicate, s.pos, ids(s.op, at.op), "%v is %d:%s and also %d:%s", ev.place(s),
 				at.from, quoted(ev.words.at(at.body)), s.from, quoted(ev.words.at(s.body)))
 		}
 		if seen.first[s.body] != (firstPlace{s.seq, s.conv}) && ev.bodies[s.body]&sentAgain == 0 {
 			other := seen.firstOf(s.body)
-			illegal(r, RuleDuplicate, s.pos, append(s.ids(), other.ids()...), "%s is %v and also %v", quoted(ev.words.at(s.body)),
+			illegal(r, RuleDuplicate, s.pos, ids(s.op, other.op), "%s is %v and also %v", quoted(ev.words.at(s.body)),
 				ev.place(&other), ev.place(s))
 		}
 	})
@@ -77,11 +66,11 @@ func (ev *evidence) noPhantom(r *Report) {
 		switch {
 		case !sent || early:
 			why, o := ev.unsent(s.body)
-			illegal(r, RulePhantom, s.pos, append(s.ids(), ids(o)...), "%v is %s, %s", ev.place(s), quoted(ev.words.at(s.body)), why)
+			illegal(r, RulePhantom, s.pos, ids(s.op, o), "%v is %s, %s", ev.place(s), quoted(ev.words.at(s.body)), why)
 		case foreign:
-			illegal(r, RulePhantom, s.pos, s.ids(), "%v is %s by %d, who never sent it", ev.place(s), quoted(ev.words.at(s.body)), s.from)
+			illegal(r, RulePhantom, s.pos, ids(s.op), "%v is %s by %d, who never sent it", ev.place(s), quoted(ev.words.at(s.body)), s.from)
 		case !ev.convs[s.conv].has(s.from):
-			illegal(r, RulePhantom, s.pos, s.ids(), "%v is by %d, who is not in it", ev.place(s), s.from)
+			illegal(r, RulePhantom, s.pos, ids(s.op), "%v is by %d, who is not in it", ev.place(s), s.from)
 		}
 	})
 }
@@ -117,11 +106,7 @@ func (ev *evidence) noHole(r *Report) {
 			hidden[ev.deviceUID[o.device]]++
 		}
 	}
-	convs := make([]convID, 0, len(seen.top))
-	for conv := range seen.top {
-		convs = append(convs, conv)
-	}
-	slices.SortFunc(convs, func(a, b convID) int { return slices.Compare(a[:], b[:]) })
+	convs := slices.SortedFunc(maps.Keys(seen.top), func(a, b convID) int { return slices.Compare(a[:], b[:]) })
 	for _, conv := range convs {
 		room := hidden[0] + hidden[conv[0]]
 		if conv[1] != 0 && conv[1] != conv[0] {
@@ -255,7 +240,7 @@ func (ev *evidence) honestNames(r *Report) {
 			if key <= last || !strings.HasPrefix(key, prefix) {
 				illegal(r, RuleHonestNames, o.pos(), ids(o), "%s shows %s, which is out of order or does not belong", o.name(), name)
 			}
-			if n := known.find(key); n == nil || n.firstCall > o.ret || n.gone(o.call, o.ret) {
+			if n := known.find(key); n == nil || n.gone(o.call, o.ret) {
 				illegal(r, RuleHonestNames, o.pos(), ids(o), "%s shows %s, which was surely not there", o.name(), name)
 			}
 			last = max(last, key)

@@ -56,14 +56,7 @@ type candidate struct {
 // certified.
 func (ev *evidence) certify(budget int, r *Report) *ledger {
 	before := len(r.Findings)
-	known, loose := ev.resolve()
-	known, loose = ev.placeEntries(known, loose, r)
-	if ev.meta.Rules.Expiry != ExpiryLogged { // else a send may matter for the lease it takes
-		loose = ev.relevant(loose)
-	}
-	c := &certificate{stopped: -1}
-	c.prepare(ev, known, loose)
-	c.left = budget + len(c.order)
+	c := ev.newCertificate(budget, r)
 	defer func() { r.Stats.Certificate += budget + len(c.order) - c.left }()
 	c.sharedPositions(r)
 	c.sweep(r)
@@ -97,7 +90,13 @@ func (o *operation) place() uint64 {
 	return o.ans.Pos
 }
 
-func (c *certificate) prepare(ev *evidence, known, loose []*operation) {
+func (ev *evidence) newCertificate(budget int, r *Report) *certificate {
+	known, loose := ev.resolve()
+	known, loose = ev.placeEntries(known, loose, r)
+	if ev.meta.Rules.Expiry != ExpiryLogged { // else a send may matter for the lease it takes
+		loose = ev.relevant(loose)
+	}
+	c := &certificate{stopped: -1}
 	expires := make([]*operation, 0, len(ev.expires))
 	for _, e := range ev.expires {
 		expires = append(expires, ev.expire(e))
@@ -122,6 +121,8 @@ func (c *certificate) prepare(ev *evidence, known, loose []*operation) {
 			}
 		}
 	})
+	c.left = budget + len(c.order)
+	return c
 }
 
 // each goes through lists one after the other: a copy of a million would only take room.

@@ -346,7 +346,7 @@ func wellFormed(h *History) (Finding, bool) {
 	if err := m.valid(); err != nil {
 		return Finding{Unknown, RuleWellFormed, nil, 0, err.Error()}, false
 	}
-	v, number := newValidator(h.Meta), 1
+	v, number := validator{meta: h.Meta}, 1
 	for e := range h.All() {
 		number++
 		p := v.event(&e)

@@ -49,12 +49,7 @@ func (ev *evidence) claimed(h *History, r *Report) *Core {
 // named makes a core of the operations that the worst finding names: two answers that an axiom holds
 // against each other need no state.
 func (ev *evidence) named(h *History, r *Report) *Core {
-	var worst *Finding
-	for i, f := range r.Findings {
-		if len(f.Ops) > 0 && (worst == nil || f.Verdict > worst.Verdict) {
-			worst = &r.Findings[i]
-		}
-	}
+	worst := r.worstWithOps()
 	if worst == nil || worst.Verdict < r.Verdict {
 		return nil
 	}
@@ -67,6 +62,16 @@ func (ev *evidence) named(h *History, r *Report) *Core {
 	core.say("so", "%s", worst.Text)
 	core.say("core", "%d of %d operations", len(core.Ops), core.Of)
 	return core
+}
+
+// worstWithOps is the worst finding that names operations, or nil.
+func (r *Report) worstWithOps() (worst *Finding) {
+	for i, f := range r.Findings {
+		if len(f.Ops) > 0 && (worst == nil || f.Verdict > worst.Verdict) {
+			worst = &r.Findings[i]
+		}
+	}
+	return worst
 }
 
 // nameRefused adds to a core which send was refused or failed, though its message was shown.
@@ -119,14 +124,8 @@ func (ev *evidence) twoAtOdds(h *History, f Finding) *Core {
 // misplaced is for an answer that does not come out when the log before it is replayed.
 func (ev *evidence) misplaced(h *History, f Finding) *Core {
 	ev = newEvidence(newRecord(h)) // the certificate has used up what it needs
-	known, loose := ev.resolve()
-	known, loose = ev.placeEntries(known, loose, &Report{})
-	if ev.meta.Rules.Expiry != ExpiryLogged {
-		loose = ev.relevant(loose)
-	}
-	cert := &certificate{stopped: -1, watch: true}
-	cert.prepare(ev, known, loose)
-	cert.left = DefaultBudget + len(cert.order)
+	cert := ev.newCertificate(DefaultBudget, &Report{})
+	cert.watch = true
 	if cert.fits() || cert.spent || cert.stopped < 0 {
 		return nil
 	}
@@ -157,10 +156,6 @@ func (ev *evidence) misplaced(h *History, f Finding) *Core {
 
 // excerpt is the part of a history about the folded operations that matter and the rest.
 func (c *reduction) excerpt(h *History, kept map[*step]bool) *History {
-	type named struct {
-		dev  string
-		dseq uint64
-	}
 	ids, requests, leases := map[uint64]bool{}, map[named]bool{}, map[uint64]bool{}
 	for _, st := range append(slices.Clone(c.order), c.rest...) {
 		switch {

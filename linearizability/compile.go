@@ -15,11 +15,10 @@ type spec struct {
 
 	numbered []bool // devices with commands that only their numbers keep in order
 
-	keys     []string // sorted
-	devices  []string
-	deviceOf []int32   // the record's number of each
-	signups  []*step   // by account
-	users    [][]int32 // by key: the device of each signup and login
+	keys    []string // sorted
+	devices []string
+	signups []*step   // by account
+	users   [][]int32 // by key: the device of each signup and login
 
 	accountOf map[*operation]int32
 	owner     map[uint64]int32   // uid → account, where a signup's answer says so
@@ -50,11 +49,6 @@ type step struct {
 // by its effect alone.
 func (o *operation) ordinary() bool { return !o.isRead() && !o.unknown() && !o.settled }
 
-// compile numbers what the operations mention. The answers' positions are not looked at.
-func compile(rules Rules, ops []*operation) (*spec, []step) {
-	return new(compiler).compile(rules, ops)
-}
-
 // A compiler keeps room for one specification after the other: the steps of one are those of the
 // next. What it numbers has numbers already, but those of a whole record.
 type compiler struct {
@@ -73,8 +67,17 @@ func (n *smallNumbers) at(i int32) *int32 {
 	return &(*n)[i]
 }
 
-func (c *compiler) compile(rules Rules, ops []*operation) (*spec, []step) {
-	sp := c.spec(rules, ops)
+// compile numbers what the operations mention. The answers' positions are not looked at.
+func (c *compiler) compile(r *record, ops []*operation) (*spec, []step) {
+	sp := c.spec(r.meta.Rules, ops)
+	if sp.expiry == ExpiryLogged {
+		sp.lapsing = make([]bool, len(sp.devices))
+		for _, e := range r.expires {
+			if no := *c.devices.at(e.device); no > 0 {
+				sp.lapsing[no-1] = true
+			}
+		}
+	}
 	c.steps = slices.Grow(c.steps[:0], len(ops))[:len(ops)]
 	for i, o := range ops {
 		c.steps[i] = c.step(sp, o)
@@ -178,7 +181,7 @@ func (c *compiler) numberKeys(sp *spec, lists [][]*operation) {
 func (c *compiler) numberDevice(sp *spec, o *operation) int32 {
 	no := c.devices.at(o.device)
 	if *no == 0 {
-		sp.devices, sp.deviceOf = append(sp.devices, o.deviceName()), append(sp.deviceOf, o.device)
+		sp.devices = append(sp.devices, o.deviceName())
 		*no = int32(len(sp.devices))
 	}
 	return *no - 1

@@ -100,10 +100,7 @@ func (ev *evidence) reduce(h *History, r *Report, budget int) *Core {
 	for _, part := range ev.suspects(slices.Concat(known, ev.relevant(loose)), r) {
 		c := &reduction{evidence: ev}
 		var steps []step
-		c.sp, steps = compiler.compile(ev.meta.Rules, part)
-		if ev.meta.Rules.Expiry == ExpiryLogged {
-			c.sp.markLapsing(ev.expires)
-		}
+		c.sp, steps = compiler.compile(ev.record, part)
 		for i := range steps {
 			c.steps = append(c.steps, &steps[i])
 		}

@@ -206,7 +206,7 @@ type reduced struct {
 func (r *reduced) foldEarlier(when func(int) bool) {
 	c := r.c
 	s := newStream(c.sp, c.steps, c.left)
-	s.slotOf, s.configs = map[*step]int{}, []*configuration{{state: c.sp.initial()}}
+	s.configs = []*configuration{{state: c.sp.initial()}}
 	var at []*configuration
 	for _, m := range moments(c.steps) {
 		switch {
@@ -258,7 +258,7 @@ func stillLegal(t *testing.T, seeds uint64, mistake func(*reduced)) (tried, wron
 		for _, part := range partition(append(known, loose...)) {
 			c := &reduction{evidence: ev, left: reductionBudget}
 			var steps []step
-			c.sp, steps = compile(rules, part)
+			c.sp, steps = new(compiler).compile(ev.record, part)
 			for i := range steps {
 				c.steps = append(c.steps, &steps[i])
 			}

@@ -38,13 +38,8 @@ func (w *coreWriter) answer(st *step, ans *Event) {
 	}
 	e := *ans
 	e.ID = st.ID
-	switch {
-	case st.settled || st.optional:
+	if st.settled || st.optional {
 		e.E = Resolved
-	case e.Code != "":
-		e.E = Err
-	default:
-		e.E = OK
 	}
 	w.emit(e)
 }
@@ -139,10 +134,7 @@ func (c *reduction) told(st *step, out outcome) *Event {
 		if min(a, b) == 0 {
 			return nil
 		}
-		e.Conv, e.Seq = []uint64{min(a, b), max(a, b)}, uint64(out.last.seq)
-		if a == b {
-			e.Conv = e.Conv[:1]
-		}
+		e.Conv, e.Seq = convBetween(a, b).uids(), uint64(out.last.seq)
 	}
 	return e
 }

@@ -2,6 +2,7 @@ package linearizability
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -25,12 +26,8 @@ func linesOf(h *History) map[uint64][2]int {
 
 func (c *reduction) name(st *step, lines map[uint64][2]int) CoreOp {
 	l := lines[st.ID]
-	return CoreOp{ID: st.ID, Pos: st.pos(), Called: l[0], Line: l[1], Text: c.sentence(st)}
-}
-
-// sentence says who did what, and what came of it.
-func (c *reduction) sentence(st *step) string {
-	return fmt.Sprintf("%s %s → %s", c.who(st), st.deed(), st.answer())
+	return CoreOp{ID: st.ID, Pos: st.pos(), Called: l[0], Line: l[1],
+		Text: fmt.Sprintf("%s %s → %s", c.who(st), st.deed(), st.answer())}
 }
 
 // who is the account's name, if the device has one, and the device.
@@ -90,7 +87,7 @@ func (c *reduction) explain(core *Core, lines map[uint64][2]int) {
 	for _, op := range core.Ops[:len(core.Ops)-1] {
 		say("with", "line %d: %s", op.Line, op.Text)
 	}
-	until, because := c.lastTrue(stuck)
+	ever, because := c.lastTrue(stuck)
 	if because != nil {
 		op := c.name(because, lines)
 		core.Because = &op
@@ -105,7 +102,7 @@ func (c *reduction) explain(core *Core, lines map[uint64][2]int) {
 	switch {
 	case because != nil:
 		say("so", "the answer was true until then; from then on it is %s", strings.Join(expected, ", or "))
-	case until == untrue:
+	case !ever:
 		say("so", "the answer was true at no moment before; it would be %s", strings.Join(expected, ", or "))
 	default:
 		say("so", "in no order do all of these come true: the answer to the first would be %s", strings.Join(expected, ", or "))
@@ -155,27 +152,18 @@ func when(because, stuck *step) string {
 	return fmt.Sprintf("called at %d", because.call)
 }
 
-// Where an answer was true.
-type truth uint8
-
-const (
-	untrue truth = iota
-	once
-	atLast
-)
-
 // lastTrue looks for the last moment of the fold at which the answer would have been true, and for
 // the step that made it untrue. An answer that the device could not have had then, for it was not
 // open yet, counts where it would have been true otherwise.
-func (c *reduction) lastTrue(stuck *step) (truth, *step) {
+func (c *reduction) lastTrue(stuck *step) (bool, *step) {
 	found, because := c.trueUntil(stuck, false)
-	if found == untrue && c.state.devices[stuck.dev].life == alive {
+	if !found && c.state.devices[stuck.dev].life == alive {
 		return c.trueUntil(stuck, true)
 	}
 	return found, because
 }
 
-func (c *reduction) trueUntil(stuck *step, open bool) (truth, *step) {
+func (c *reduction) trueUntil(stuck *step, open bool) (bool, *step) {
 	s := c.sp.initial()
 	s.journal = &journal{}
 	fits := func() bool {
@@ -201,27 +189,22 @@ func (c *reduction) trueUntil(stuck *step, open bool) (truth, *step) {
 		}
 		was = is
 	}
-	switch {
-	case was && !open:
-		return atLast, nil
-	case because != nil:
-		return once, because
+	if was && !open {
+		return true, nil
 	}
-	return untrue, nil
+	return because != nil, because
 }
 
 // expected are the answers that the specification gives in the configurations still possible.
 func (c *reduction) expected(stuck *step) []string {
 	var list []string
-	seen := map[string]bool{}
 	for _, conf := range c.why.tried {
 		s := conf.state.clone()
 		out, ok := c.sp.step(s, stuck)
 		if ok {
 			continue
 		}
-		if text := c.sp.expected(s, stuck, out); !seen[text] {
-			seen[text] = true
+		if text := c.sp.expected(s, stuck, out); !slices.Contains(list, text) {
 			list = append(list, text)
 		}
 		if len(list) == shown {

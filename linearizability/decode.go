@@ -64,7 +64,7 @@ func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
 				return nil, &FormatError{1, "", "no meta line"}
 			}
 			d.t.words.done()
-			return &History{Meta: d.h.Meta, packed: d.t}, nil
+			return &History{Meta: d.v.meta, packed: d.t}, nil
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read history: %w", err)
@@ -105,7 +105,6 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 
 type decoder struct {
 	begun bool // the meta line is read
-	h     History
 	v     validator
 	t     *tape
 	scan  scanner
@@ -115,7 +114,7 @@ type decoder struct {
 
 func newDecoder() *decoder {
 	t := newTape()
-	return &decoder{h: History{packed: t}, t: t, scan: scanner{words: t.words}}
+	return &decoder{t: t, scan: scanner{words: t.words}}
 }
 
 // A pair is one member of a JSON object, its value still as it stands in the file.
@@ -175,7 +174,7 @@ func (d *decoder) meta(b []byte) problem {
 	if err := m.valid(); err != nil {
 		return problem{"", err.Error()}
 	}
-	d.h.Meta, d.v, d.begun = m.Meta, newValidator(m.Meta), true
+	d.v, d.begun = validator{meta: m.Meta}, true
 	return none
 }
 

@@ -174,7 +174,7 @@ func (a *agreement) count(t *testing.T, seed uint64, tr trial, votes []vote, h *
 func (ev *evidence) oracle() searched {
 	known, loose := ev.resolve()
 	loose = ev.relevant(loose)
-	s := searcher{rules: ev.meta.Rules, expires: ev.expires}
+	s := searcher{record: ev.record}
 	found := s.oracle(known, confirmSteps)
 	if found == foundOrder || len(loose) == 0 {
 		return found

@@ -166,12 +166,19 @@ func (ev *evidence) resolveAll() (known, loose []*operation) {
 	}
 	known = make([]*operation, 0, len(ev.ops))
 	openers := map[int32][]*operation{}
+	signups, logins := map[int32]int{}, map[int32][]*operation{} // by key: unknown signups, and logins to such accounts
 	for _, o := range ev.ops {
 		if (o.op == opSignup || o.op == opLogin) && o.Dseq == 1 {
 			openers[o.device] = append(openers[o.device], o)
 		}
+		switch {
+		case o.op == opSignup && o.unknown():
+			signups[o.key]++
+		case o.op == opLogin && o.ok() && ev.signupOf[o.ans.UID] == nil:
+			logins[o.key] = append(logins[o.key], o)
+		}
 	}
-	logins, signups, opened, shown := ev.byUID(), ev.unknownSignups(), ev.firstSuccesses(), ev.doubtful()
+	opened, shown := ev.firstSuccesses(), ev.doubtful()
 	for _, o := range ev.ops {
 		if !o.unknown() {
 			known = append(known, o)
@@ -182,8 +189,8 @@ func (ev *evidence) resolveAll() (known, loose []*operation) {
 		case opSend:
 			ev.resolveSend(&r, shown[o.body])
 		case opSignup:
-			if same := signups[fold(o.userName())]; len(same) == 1 {
-				ev.resolveSignup(&r, logins[fold(o.userName())])
+			if signups[o.key] == 1 {
+				ev.resolveSignup(&r, logins[o.key])
 			}
 		}
 		if len(openers[o.device]) == 1 && openers[o.device][0] == o {
@@ -221,33 +228,8 @@ func (ev *evidence) resolveSend(o *operation, s sighting) {
 	if s.conv == 0 || ev.bodies[o.body]&sentAgain != 0 || s.t < o.call {
 		return
 	}
-	conv := ev.convs[s.conv][:]
-	if conv[1] == 0 {
-		conv = conv[:1]
-	}
-	o.ans = answer{answerDetails: &answerDetails{Conv: conv}, Pos: s.pos, Seq: s.seq, conv: s.conv}
+	o.ans = answer{answerDetails: &answerDetails{Conv: ev.convs[s.conv].uids()}, Pos: s.pos, Seq: s.seq, conv: s.conv}
 	o.ret, o.settled = s.t, true
-}
-
-// byUID returns, by key, logins to accounts whose signup was not answered.
-func (ev *evidence) byUID() map[string][]*operation {
-	m := map[string][]*operation{}
-	for _, o := range ev.ops {
-		if o.op == opLogin && o.ok() && ev.signupOf[o.ans.UID] == nil {
-			m[fold(o.userName())] = append(m[fold(o.userName())], o)
-		}
-	}
-	return m
-}
-
-func (ev *evidence) unknownSignups() map[string][]*operation {
-	m := map[string][]*operation{}
-	for _, o := range ev.ops {
-		if o.op == opSignup && o.unknown() {
-			m[fold(o.userName())] = append(m[fold(o.userName())], o)
-		}
-	}
-	return m
 }
 
 // resolveSignup takes the uid of the only unknown signup of a name from logins to that name.

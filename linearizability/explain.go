@@ -121,10 +121,7 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 			return "another order of this device's numbers"
 		}
 		a, b := s.accounts[out.author].uid, s.accounts[out.account].uid
-		if a == b {
-			return fmt.Sprintf("[%d] seq %d", a, out.last.seq)
-		}
-		return fmt.Sprintf("[%d %d] seq %d", min(a, b), max(a, b), out.last.seq)
+		return fmt.Sprintf("%v seq %d", convBetween(a, b).uids(), out.last.seq)
 	case opHistory:
 		return fmt.Sprintf("%s last %d", sp.rowsExpected(s, st, out.last), out.last.count())
 	case opList:

@@ -131,19 +131,6 @@ type firstEvents struct {
 	list  blocks[firstEvent]
 }
 
-// first is the event that was first shown under a number, or nil.
-func (f *firstEvents) first(n uint64) *firstEvent {
-	if i, seen := f.at.get(n); seen {
-		return f.list.at(int(i))
-	}
-	return nil
-}
-
-func (f *firstEvents) add(n uint64, e firstEvent) {
-	f.at.put(n, uint32(f.list.len()))
-	f.list.add(e)
-}
-
 type span struct{ from, to uint64 }
 
 func (f *firstEvents) isAsked(n uint64) bool {
@@ -207,10 +194,14 @@ func askedTwice(list []*feed) []span {
 }
 
 func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
-	other := events.first(e.N)
-	switch now := (firstEvent{e.hash(), e.Pos, f.sub}); {
-	case other == nil:
-		events.add(e.N, now)
+	now := firstEvent{e.hash(), e.Pos, f.sub}
+	i, seen := events.at.get(e.N)
+	if !seen {
+		events.at.put(e.N, uint32(events.list.len()))
+		events.list.add(now)
+		return
+	}
+	switch other := events.list.at(int(i)); {
 	case other.hash != now.hash:
 		c.add(Illegal, RuleFeedAgreement, f, e, "feed %d shows another event %d", other.sub, e.N).other = c.feed(other.sub)
 	case other.pos != e.Pos:
@@ -235,10 +226,8 @@ func (c *feedCheck) logged(e *push) *message {
 
 // truePos is where the certified log has an event, or what the push claims.
 func truePos(m *message, e *push) uint64 {
-	if m != nil {
-		if pos := m.pos; pos != 0 {
-			return pos
-		}
+	if m != nil && m.pos != 0 {
+		return m.pos
 	}
 	return e.Pos
 }

@@ -91,10 +91,7 @@ func (core *Core) picture() string {
 	}
 	ev := newEvidence(newRecord(core.History))
 	known, loose := ev.resolve()
-	sp, steps := compile(core.History.Meta.Rules, append(known, loose...))
-	if core.History.Meta.Rules.Expiry == ExpiryLogged {
-		sp.markLapsing(ev.expires)
-	}
+	sp, steps := new(compiler).compile(ev.record, append(known, loose...))
 	byID := map[uint64]*step{}
 	for i := range steps {
 		byID[steps[i].ID] = &steps[i]
@@ -120,17 +117,7 @@ func (core *Core) picture() string {
 			})
 		}
 	}
-	model := porcupine.Model{
-		Init: func() any { return start },
-		Step: func(from, input, _ any) (bool, any) {
-			next := from.(*state).clone()
-			_, ok := sp.step(next, input.(*step))
-			return ok, next
-		},
-		Equal:             func(a, b any) bool { return a.(*state).equal(b.(*state)) },
-		DescribeOperation: func(input, _ any) string { return harmless(input.(*step).describe()) },
-		DescribeState:     func(s any) string { return harmless(sp.describe(s.(*state))) },
-	}
+	model := sp.model(start)
 	_, info := porcupine.CheckOperationsVerbose(model, ops, backstop)
 	var b bytes.Buffer
 	if porcupine.Visualize(model, info, &b) != nil {
@@ -162,9 +149,9 @@ func harmless(text string) string {
 // describe says in one line what a state holds.
 func (sp *spec) describe(s *state) string {
 	var parts []string
-	for k, acct := range s.names {
+	for _, acct := range s.names {
 		if acct != nobody {
-			parts = append(parts, sp.describeAccount(s, acct, int32(k)))
+			parts = append(parts, sp.describeAccount(s, acct))
 		}
 	}
 	if len(parts) > shown {

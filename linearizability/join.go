@@ -26,7 +26,7 @@ func Join(parts []*History, skew uint64) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &joiner{v: newValidator(meta), began: meta.Began, ids: map[partID]uint64{}, last: map[Kind]uint64{}, again: repeats(parts)}
+	j := &joiner{v: validator{meta: meta}, began: meta.Began, ids: map[partID]uint64{}, last: map[Kind]uint64{}, again: repeats(parts)}
 	for i, h := range parts {
 		next, stop := iter.Pull(h.All())
 		defer stop()

@@ -20,13 +20,7 @@ type session struct {
 // from is the uid of a message's author.
 func (l *ledger) from(m *message) uint64 { return l.s.accounts[m.author].uid }
 
-func (l *ledger) conv(m *message) convID {
-	a, b := l.from(m), l.s.accounts[m.other].uid
-	if a == b {
-		return convID{a, 0}
-	}
-	return convID{min(a, b), max(a, b)}
-}
+func (l *ledger) conv(m *message) convID { return convBetween(l.from(m), l.s.accounts[m.other].uid) }
 
 // ledger is what was noted when the certified order was replayed. With unknown commands in it, it
 // is replayed once more, from the start.

@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -172,11 +173,9 @@ type record struct {
 
 // operation finds one by its id; nil: it never took effect. It is slow.
 func (r *record) operation(id uint64) *operation {
-	for _, list := range [][]*operation{r.ops, r.denied} {
-		for _, o := range list {
-			if o.ID == id {
-				return o
-			}
+	for o := range each(r.ops, r.denied) {
+		if o.ID == id {
+			return o
 		}
 	}
 	return nil
@@ -432,15 +431,7 @@ func (r *record) keep(all []operation, gone map[*operation]bool) {
 func (r *record) earlier(t uint64) uint64 { return t - min(t, r.meta.Skew/2) }
 func (r *record) later(t uint64) uint64   { return t + (r.meta.Skew+1)/2 }
 
-func compare(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
+func compare(a, b uint64) int { return cmp.Compare(a, b) }
 
 // fold is a name's key: A–Z become a–z, byte by byte, and nothing else changes.
 func fold(name string) string {
@@ -471,6 +462,13 @@ func convOf(uids []uint64) convID {
 	var c convID
 	copy(c[:], uids)
 	return c
+}
+
+func convBetween(a, b uint64) convID {
+	if a == b {
+		return convID{a, 0}
+	}
+	return convID{min(a, b), max(a, b)}
 }
 
 func (c convID) has(uid uint64) bool { return uid != 0 && (c[0] == uid || c[1] == uid) }

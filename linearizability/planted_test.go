@@ -775,7 +775,7 @@ func TestSmallBudget(t *testing.T) {
 		}
 	}
 	known := newRecord(newWorld(3, never0.Rules, worldPlan{clients: 5, ops: 60, accounts: 3}).run()).ops
-	s := searcher{rules: never0.Rules, left: 20}
+	s := searcher{record: known[0].in, left: 20}
 	if found := s.component(known); found != gaveUp || s.left > 0 {
 		t.Errorf("20 configurations for 60 operations: got %v, %d left", found, s.left)
 	}

@@ -217,11 +217,11 @@ func BenchmarkSearch(b *testing.B) {
 		ops := append(known, ev.relevant(loose)...)
 		engines := map[string]func() searched{
 			"engine": func() searched {
-				s := searcher{rules: never0.Rules, left: 20 * DefaultBudget}
+				s := searcher{record: ev.record, left: 20 * DefaultBudget}
 				return s.component(ops)
 			},
 			"porcupine": func() searched {
-				s := searcher{rules: never0.Rules}
+				s := searcher{record: ev.record}
 				return s.oracle(ops, 2*DefaultBudget)
 			},
 			"certificate": func() searched {

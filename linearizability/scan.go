@@ -103,25 +103,10 @@ func (s *scanner) kind() (head, bool) {
 	if !s.is('"') {
 		return 0, false
 	}
-	switch string(word) {
-	case "push":
-		return kindPush, true
-	case "ack":
-		return kindAck, true
-	case "inv":
-		return kindInv, true
-	case "ok":
-		return kindOK, true
-	case "err":
-		return kindErr, true
-	case "entry":
-		return kindEntry, true
-	case "sub":
-		return kindSub, true
-	case "close":
-		return kindClose, true
-	case "try":
-		return kindTry, true
+	for _, kind := range [...]head{kindPush, kindAck, kindInv, kindOK, kindEntry, kindErr, kindSub, kindClose, kindTry} {
+		if string(word) == string(kinds[kind]) {
+			return kind, true
+		}
 	}
 	return 0, false
 }

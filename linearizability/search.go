@@ -44,7 +44,7 @@ type sought struct {
 func (rec *record) searchFor(ops []*operation, budget int, stats *Stats) (searched, []*operation) {
 	if rec.sought == nil {
 		budget += sharePerOperation * len(ops)
-		s := searcher{rules: rec.meta.Rules, expires: rec.expires, left: budget}
+		s := searcher{record: rec, left: budget}
 		parts := s.parts.partition(ops)
 		rec.sought = s.components(parts, stats)
 		stats.Components, stats.Search = len(parts), budget-s.left
@@ -89,8 +89,7 @@ func (ev *evidence) relevant(loose []*operation) []*operation {
 }
 
 type searcher struct {
-	rules    Rules
-	expires  []lapse
+	record   *record
 	engine   engine
 	compiler compiler
 	parts    parts
@@ -156,7 +155,7 @@ func (s *searcher) part(ops []*operation, budget int) searched {
 	return s.search(budget, 0)
 }
 
-func (s *searcher) load(ops []*operation) { s.engine.load(s.compile(ops)) }
+func (s *searcher) load(ops []*operation) { s.engine.load(s.compiler.compile(s.record, ops)) }
 
 func (s *searcher) search(budget, patience int) searched {
 	budget = min(budget, s.left)
@@ -170,24 +169,4 @@ func (s *searcher) search(budget, patience int) searched {
 		return guessed
 	}
 	return found
-}
-
-func (s *searcher) compile(ops []*operation) (*spec, []step) {
-	sp, steps := s.compiler.compile(s.rules, ops)
-	if s.rules.Expiry == ExpiryLogged {
-		sp.markLapsing(s.expires)
-	}
-	return sp, steps
-}
-
-// markLapsing notes whose leases ended some time: when, only positions could tell.
-func (sp *spec) markLapsing(expires []lapse) {
-	ended := map[int32]bool{}
-	for _, e := range expires {
-		ended[e.device] = true
-	}
-	sp.lapsing = make([]bool, len(sp.devices))
-	for no, device := range sp.deviceOf {
-		sp.lapsing[no] = ended[device]
-	}
 }

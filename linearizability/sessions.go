@@ -1,23 +1,18 @@
 package linearizability
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
-
-// An ending is when a device surely was in no session any more, and what ended it.
-type ending struct {
-	t  uint64
-	by *operation
-}
 
 // oneSession: no success on a device after its end was answered.
 func (ev *evidence) oneSession(r *Report) {
 	ends := ev.endings()
 	for _, o := range ev.ops {
-		if end := ends[o.device]; end.by != nil && o.ok() && o.call > end.t && o != end.by {
-			illegal(r, RuleOneSession, o.pos(), ids(o, end.by), "%s succeeded after %s, answered at %d, had ended the device",
-				o.name(), end.by.name(), end.t)
+		if end := ends[o.device]; end != nil && o.ok() && before(end, o) {
+			illegal(r, RuleOneSession, o.pos(), ids(o, end), "%s succeeded after %s, answered at %d, had ended the device",
+				o.name(), end.name(), end.ret)
 		}
 	}
 	if ev.meta.Rules.Login == LoginExclusive {
@@ -25,12 +20,12 @@ func (ev *evidence) oneSession(r *Report) {
 	}
 }
 
-// endings finds, by device, those that are closed for good: logged out, or of a deleted account.
-func (ev *evidence) endings() []ending {
-	ends := make([]ending, len(ev.devices))
+// endings finds, by device, what closed it for good: its logout, or the deletion of its account.
+func (ev *evidence) endings() []*operation {
+	ends := make([]*operation, len(ev.devices))
 	note := func(device int32, o *operation) {
-		if end := ends[device]; end.by == nil || o.ret < end.t {
-			ends[device] = ending{o.ret, o}
+		if end := ends[device]; end == nil || o.ret < end.ret {
+			ends[device] = o
 		}
 	}
 	devices := map[uint64][]*operation{} // uid → what opened its devices
@@ -115,11 +110,10 @@ func lastBefore(list []*operation, t uint64) *operation {
 
 // nameTimes is what is sure about one name.
 type nameTimes struct {
-	key       string
-	firstCall uint64 // of a signup that may have made it
-	signups   []*operation
-	deletes   []*operation // that may have ended an account of this name
-	ends      []*operation // deletes that did
+	key     string
+	signups []*operation
+	deletes []*operation // that may have ended an account of this name
+	ends    []*operation // deletes that did
 }
 
 // A nameTable is sorted by key.
@@ -146,10 +140,9 @@ func (ev *evidence) nameTable() nameTable {
 		key := fold(o.userName())
 		n := m[key]
 		if n == nil {
-			n = &nameTimes{key: key, firstCall: o.call}
+			n = &nameTimes{key: key}
 			m[key] = n
 		}
-		n.firstCall = min(n.firstCall, o.call)
 		n.signups = append(n.signups, o)
 	}
 	for _, o := range ev.ops {
@@ -169,12 +162,7 @@ func (ev *evidence) nameTable() nameTable {
 			n.deletes = append(n.deletes, o)
 		}
 	}
-	table := make(nameTable, 0, len(m))
-	for _, n := range m {
-		table = append(table, n)
-	}
-	slices.SortFunc(table, func(a, b *nameTimes) int { return strings.Compare(a.key, b.key) })
-	return table
+	return slices.SortedFunc(maps.Values(m), func(a, b *nameTimes) int { return strings.Compare(a.key, b.key) })
 }
 
 // there says that the name surely exists all through an interval: a signup was answered before,

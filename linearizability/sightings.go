@@ -98,12 +98,7 @@ func (seen *sightings) firstOf(body uint32) sighting {
 func (seen *sightings) collect(s *sighting) {
 	c := &seen.shown[s.conv]
 	at := c.at(s.seq)
-	old := sighting{}
-	if at != nil {
-		old = *at
-	} else {
-		old = c.far[s.seq]
-	}
+	old := seen.earliest(s.conv, s.seq)
 	first := seen.firstOf(s.body)
 	switch {
 	case old.conv == 0:

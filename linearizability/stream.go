@@ -1,6 +1,9 @@
 package linearizability
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A stream follows a history event by event and keeps every configuration that a correct server
 // could be in: just-in-time linearization (Lowe, "Testing for linearizability", 2017). An operation
@@ -13,7 +16,6 @@ type stream struct {
 	touches map[*step]touched
 
 	slots   []*step // called, not answered; a configuration has a bit for each
-	slotOf  map[*step]int
 	configs []*configuration
 	close   []*step // what could matter for the answer that came last
 	left    int     // steps of the specification, weighed by the size of its state
@@ -100,17 +102,7 @@ func moments(steps []*step) []moment {
 			list = append(list, moment{st.ret, true, st})
 		}
 	}
-	slices.SortStableFunc(list, func(a, b moment) int {
-		switch {
-		case a.t != b.t:
-			return compare(a.t, b.t)
-		case a.ret != b.ret && b.ret:
-			return -1
-		case a.ret != b.ret:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(list, func(a, b moment) int { return cmp.Or(compare(a.t, b.t), cmp.Compare(bit(a.ret), bit(b.ret))) })
 	return list
 }
 
@@ -144,7 +136,7 @@ type refutation struct {
 // refute runs steps from a state and returns nil if they have an order, or if the budget ends.
 // What cannot be decided ends s.left.
 func (s *stream) refute(from *state, steps []*step) *refutation {
-	s.slots, s.slotOf = nil, map[*step]int{}
+	s.slots = nil
 	s.configs = []*configuration{{state: from}}
 	list := moments(steps)
 	var folded *link
@@ -222,7 +214,7 @@ func (s *stream) call(st *step) {
 		slot = len(s.slots)
 		s.slots = append(s.slots, nil)
 	}
-	s.slots[slot], s.slotOf[st] = st, slot
+	s.slots[slot] = st
 	if s.sp.pure(st) {
 		for i, c := range s.configs {
 			s.configs[i] = s.eager(c, slot)
@@ -245,7 +237,7 @@ func (s *stream) eager(c *configuration, slot int) *configuration {
 // returned leaves the configurations in which st has happened. If there are none, it returns those
 // in which it could not.
 func (s *stream) returned(st *step) (tried []*configuration) {
-	slot := s.slotOf[st]
+	slot := slices.Index(s.slots, st)
 	var near []int
 	var found, open []*configuration
 	seen := map[key][]*configuration{}
@@ -280,7 +272,6 @@ func (s *stream) returned(st *step) (tried []*configuration) {
 		}
 	}
 	s.slots[slot] = nil
-	delete(s.slotOf, st)
 	delete(s.touches, st)
 	for i, c := range found {
 		found[i] = &configuration{c.state, c.done.without(slot), c.last}
@@ -348,7 +339,7 @@ func (s *stream) undominated(list []*configuration) []*configuration {
 		}
 	}
 	dominates := func(a, b *configuration) bool {
-		if a.hash != b.hash || !a.done.within(b.done) || !a.equal(b.state) {
+		if !a.done.within(b.done) || !a.equal(b.state) {
 			return false
 		}
 		for k := range s.slots {
@@ -362,7 +353,7 @@ func (s *stream) undominated(list []*configuration) []*configuration {
 	for i, b := range list {
 		out := false
 		for j, a := range list {
-			out = out || i != j && dominates(a, b) && (j < i || !dominates(b, a))
+			out = out || i != j && a.hash == b.hash && dominates(a, b) && (j < i || !dominates(b, a))
 		}
 		if !out {
 			kept = append(kept, b)

@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -29,7 +30,6 @@ type lane struct {
 type bar struct {
 	X, Y, W    int
 	Role       string // stuck, because, with, open
-	Open       bool   // no answer, or only later
 	Text, Note string
 	mid        int
 	pos        uint64
@@ -57,7 +57,7 @@ type dot struct {
 	Role            string
 }
 
-type arrow struct{ X1, Y1, X2, Y2, MX, MY int }
+type arrow struct{ X1, Y1, X2, Y2, MX int }
 
 // The measures of the drawing, in pixels.
 const (
@@ -105,7 +105,6 @@ func newTimeline(r Report, h *History) *timeline {
 		if !o.unknown() {
 			end = x(o.ret)
 		}
-		b.Open = o.unknown()
 		b.W = max(end-b.X, 6)
 		b.mid = b.X + b.W/2
 		b.Note = o.note()
@@ -149,12 +148,7 @@ func drawn(r Report, h *History) []drawnOp {
 			role[r.Core.Ops[len(r.Core.Ops)-1].ID] = "stuck"
 		}
 	default:
-		var worst *Finding
-		for i, f := range r.Findings {
-			if len(f.Ops) > 0 && (worst == nil || f.Verdict > worst.Verdict) {
-				worst = &r.Findings[i]
-			}
-		}
+		worst := r.worstWithOps()
 		if worst == nil {
 			return nil
 		}
@@ -170,12 +164,7 @@ func drawn(r Report, h *History) []drawnOp {
 			list = append(list, drawnOp{o, as})
 		}
 	}
-	slices.SortFunc(list, func(a, b drawnOp) int {
-		if d := compare(a.call, b.call); d != 0 {
-			return d
-		}
-		return compare(a.ID, b.ID)
-	})
+	slices.SortFunc(list, func(a, b drawnOp) int { return cmp.Or(compare(a.call, b.call), compare(a.ID, b.ID)) })
 	return list
 }
 
@@ -313,7 +302,7 @@ func (t *timeline) connect() {
 	}
 	if from != nil && to != nil {
 		x1, x2 := from.X+from.W, to.X
-		t.Link = &arrow{x1, from.Y + 8, x2, to.Y + 8, (x1 + x2) / 2, (from.Y+to.Y)/2 + 8}
+		t.Link = &arrow{x1, from.Y + 8, x2, to.Y + 8, (x1 + x2) / 2}
 	}
 }
 
@@ -335,7 +324,7 @@ func (o *operation) note() string {
 	return fmt.Sprintf("operation %d, called at %d, %s: %s → %s", o.ID, o.call, end, o.deed(), o.answer())
 }
 
-func (sp *spec) describeAccount(s *state, acct, key int32) string {
+func (sp *spec) describeAccount(s *state, acct int32) string {
 	a := s.accounts[acct]
 	text := fmt.Sprintf("%s uid %d", sp.signups[acct].userName(), a.uid)
 	if sp.exclusive {

@@ -67,13 +67,6 @@ type call struct {
 	retired bool // its process is: it was unknown once, and nothing frees it
 }
 
-func (c *call) op() Op {
-	if int(c.opNo) < len(ops) {
-		return ops[c.opNo]
-	}
-	return ""
-}
-
 type callState uint8
 
 const (
@@ -87,10 +80,6 @@ type feedState struct {
 	closed bool
 }
 
-func newValidator(m Meta) validator {
-	return validator{meta: m}
-}
-
 func (v *validator) call(id uint64) *call {
 	if i, known := v.ids.get(id); known {
 		return v.calls.at(int(i))
@@ -99,8 +88,8 @@ func (v *validator) call(id uint64) *call {
 }
 
 func (v *validator) opOf(id uint64) Op {
-	if c := v.call(id); c != nil {
-		return c.op()
+	if c := v.call(id); c != nil && int(c.opNo) < len(ops) {
+		return ops[c.opNo]
 	}
 	return ""
 }
