@@ -154,7 +154,7 @@ func (r *Request) done(o Outcome) {
 // input is what the machine needs to know of a request.
 func (c *Client) input(id uint64, o *op) (session.ClientInput, error) {
 	r := &o.request
-	if err := wire.Check(r.Command, r.Query, &wire.Secrets{Password: r.Password, NewPassword: r.NewPassword}); err != nil {
+	if err := wire.Check(r.Command, r.Query, &wire.Secrets{Password: r.Password, NewPassword: r.NewPassword, Invite: string(r.Invite)}); err != nil {
 		return nil, err
 	}
 	switch {
@@ -181,7 +181,7 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 	o.command = chat.EncodeCommand(r.Command)
 	in := session.Submit{
 		ID: id, Command: o.command, Timeout: r.Timeout, Patient: r.Patient, Persist: c.cfg.Store != nil,
-		Secret: r.Password != "" || r.NewPassword != "",
+		Secret: r.Password != "" || r.NewPassword != "" || len(r.Invite) > 0,
 	}
 	switch r.Command.(type) {
 	case chat.Signup:
@@ -190,6 +190,8 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 		in.First, in.Alone, in.Again, in.Ahead = !c.opened, true, true, true
 	case chat.Passwd, chat.DeleteAccount:
 		in.Alone, in.Again = true, true
+	case chat.ResetPassword:
+		in.Alone = true
 	case chat.Logout:
 		in.Ahead = true
 	}
@@ -355,6 +357,7 @@ func (c *Client) send(s *session.ClientSend) {
 	}
 	if s.Secret && o != nil {
 		secrets.Password, secrets.NewPassword = o.request.Password, o.request.NewPassword
+		secrets.Invite = string(o.request.Invite)
 	}
 	if err == nil {
 		c.observeSend(s, o, &call)

@@ -61,6 +61,7 @@ type ServerPolicy struct {
 	ClosedRegistration bool
 	MaxBody            int // bytes
 	MinPassword        int // characters of a new one
+	InviteOnly         bool
 }
 
 // Status asks all servers at the same time, those too that only the cluster told of; each has as
@@ -143,7 +144,7 @@ func policyOf(p *wire.Policy) ServerPolicy {
 	return ServerPolicy{
 		OpenAuth: p.GetOpenAuth(), MultiLogin: p.GetMultiLogin(),
 		ClosedRegistration: p.GetClosedRegistration(), MaxBody: int(p.GetMaxBody()),
-		MinPassword: int(p.GetMinPassword()),
+		MinPassword: int(p.GetMinPassword()), InviteOnly: p.GetInviteOnly(),
 	}
 }
 

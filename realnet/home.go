@@ -121,16 +121,26 @@ func (h *Home) seed(boot uint64) uint64 {
 
 const tokenPrefix = "parley1-"
 
+// inviteOnlyPrefix is refused by programs that would overlook InviteOnly, and found an open cluster with the token.
+const inviteOnlyPrefix = "parley2-"
+
 // Token is the birth as one word, to be given to the other founders. Whoever has it can pose as one.
 func (b *Birth) Token() string {
 	text, _ := json.Marshal(b.file()) // plain data
 	sum := sha256.Sum256(text)
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(text, sum[:4]...))
+	prefix := tokenPrefix
+	if b.Settings.InviteOnly {
+		prefix = inviteOnlyPrefix
+	}
+	return prefix + base64.RawURLEncoding.EncodeToString(append(text, sum[:4]...))
 }
 
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(token), tokenPrefix)
+	if !ok {
+		rest, ok = strings.CutPrefix(rest, inviteOnlyPrefix)
+	}
 	if !ok {
 		return Birth{}, fmt.Errorf("not a cluster token: those begin with %q", tokenPrefix)
 	}

@@ -67,25 +67,25 @@ func (l *loop) noteLevel() {
 
 // Upgrade implements the wire's Admin.
 func (a *admin) Upgrade(ctx context.Context, _ *wire.UpgradeRequest) (*wire.UpgradeReply, error) {
-	if err := a.server.require(ctx, a.server.knows()); err != nil {
+	if _, err := a.server.askUntilDecided(ctx, replica.Require{Level: a.server.knows()}); err != nil {
 		return nil, err
 	}
 	return &wire.UpgradeReply{Level: a.server.level.Load()}, nil
 }
 
-// require returns when a level is in force here, or says what keeps it from that.
-func (s *Server) require(ctx context.Context, level uint8) error {
+// askUntilDecided repeats a question until it is done or rejected, or says what keeps it from that.
+func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
 	for {
-		r, err := s.askSelf(ctx, replica.Require{Level: level})
+		r, err := s.askSelf(ctx, q)
 		switch {
 		case err != nil:
-			return err
-		case r.Class == session.Applied:
-			return nil
+			return r, err
+		case r.Class == session.Applied || r.Class == session.Rejected:
+			return r, nil
 		case r.Code == string(replica.OlderServer):
-			return status.Error(codes.FailedPrecondition, r.Why)
+			return r, status.Error(codes.FailedPrecondition, r.Why)
 		}
 		select {
 		case <-again.C:
@@ -116,13 +116,19 @@ func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	}
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Upgrade(ctx, &wire.UpgradeRequest{})
-	switch status.Code(err) {
-	case codes.OK:
-		return reply.GetLevel(), nil
-	case codes.Unimplemented:
-		return 0, errors.New("the server that runs there is still of an older version: end it, and start it with this one")
-	case codes.DeadlineExceeded, codes.Unavailable:
-		return 0, errors.New("no answer in time: is there a majority? The new level may still come into force")
+	if err != nil {
+		return 0, adminError(err, errors.New("no answer in time: is there a majority? The new level may still come into force"))
 	}
-	return 0, errors.New(status.Convert(err).Message())
+	return reply.GetLevel(), nil
+}
+
+// adminError says in plain words why a call on a server's socket failed; undecided is for one that got no answer.
+func adminError(err, undecided error) error {
+	switch status.Code(err) {
+	case codes.Unimplemented:
+		return errors.New("the server that runs there is still of an older version: end it, and start it with this one")
+	case codes.DeadlineExceeded, codes.Unavailable:
+		return undecided
+	}
+	return errors.New(status.Convert(err).Message())
 }

@@ -77,7 +77,7 @@ func tooShort(cmd chat.Command, s *wire.Secrets, least int) bool {
 	switch cmd.(type) {
 	case chat.Signup:
 		return utf8.RuneCountInString(s.Password) < least
-	case chat.Passwd:
+	case chat.Passwd, chat.ResetPassword:
 		return utf8.RuneCountInString(s.NewPassword) < least
 	}
 	return false

@@ -86,7 +86,7 @@ func behind(rec replica.Recovered, from raft.Mark) ([]raft.Entry, error) {
 func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, replica.Recovered, error) {
 	id, tables := h.identity(), replica.Catalogue()
 	id.Chain = chain
-	make := func() error { return sqlite.Init(dir, id, replica.Genesis(h.Settings), tables) }
+	make := func() error { return sqlite.Init(dir, id, h.Genesis(), tables) }
 	if from.Load != nil {
 		make = func() error { return sqlite.Restore(dir, id, from.Snapshot, from.Load, tables) }
 	}

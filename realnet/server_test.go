@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/realnet"
@@ -30,7 +29,7 @@ func memory(o realnettest.Options) realnettest.Options {
 		mu.Lock()
 		defer mu.Unlock()
 		sites[key(h)] = storagetest.NewMemory(storagetest.Birth{
-			Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: chat.Genesis(h.Settings), Tables: replica.Catalogue(),
+			Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: h.Genesis(), Tables: replica.Catalogue(),
 		})
 		return nil
 	}

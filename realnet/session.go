@@ -280,7 +280,7 @@ func (s *Server) policy() *wire.Policy {
 	return &wire.Policy{
 		OpenAuth: s.settings.OpenAuth, MultiLogin: s.settings.MultiLogin,
 		ClosedRegistration: s.settings.ClosedRegistration, MaxBody: uint64(s.settings.MaxBody),
-		MinPassword: uint32(s.cfg.Password),
+		MinPassword: uint32(s.cfg.Password), InviteOnly: s.settings.InviteOnly,
 	}
 }
 

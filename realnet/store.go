@@ -20,7 +20,7 @@ func createStore(dir string, h *Home) error {
 	if h.Backup != "" { // an empty founder could help others like it to outvote those that remember
 		return errors.New("this cluster begins with a backup, and so must each of its founders: parleyd backup restore FILE --cluster TOKEN")
 	}
-	return sqlite.Init(dir, h.identity(), replica.Genesis(h.Settings), replica.Catalogue())
+	return sqlite.Init(dir, h.identity(), h.Genesis(), replica.Catalogue())
 }
 
 func openStore(dir string, h *Home) (replica.Store, error) {

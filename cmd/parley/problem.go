@@ -115,6 +115,13 @@ var sentences = map[string]sentence{
 	"E_SHORT_PASSWORD":      {exitRefused, "the password is too short for this cluster", "choose a longer one"},
 	"E_NOT_MEMBER":          {exitRefused, "this conversation is not yours", ""},
 
+	"E_INVITE_NEEDED":    {exitRefused, "this cluster takes new accounts only by invite", "ask an administrator for one, then run parley join"},
+	"E_NO_SUCH_INVITE":   {exitRefused, "this invite has expired, is used up or was withdrawn", "ask an administrator for a new one"},
+	"E_BAD_INVITE":       {exitData, "such an invite cannot be made", "an invite has 1 to 10000 uses, and lasts 365 days at most"},
+	"E_TOO_MANY_INVITES": {exitRefused, "the cluster has too many open invites", "wait until some are used up or expire"},
+	"E_NOT_ADMIN":        {exitRefused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
+	"E_SUSPENDED":        {exitRefused, "this account is suspended", "ask an administrator to resume it"},
+
 	"E_LOGGED_IN_ELSEWHERE": {exitElsewhere, "already logged in on {label} since {since}", "parley login {bare} --takeover ends that one"},
 }
 

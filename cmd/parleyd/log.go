@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet"
@@ -133,9 +134,16 @@ func describeEntry(e *raft.Entry) (device, number, what string) {
 	if err != nil {
 		return "-", "-", fmt.Sprintf("unreadable: %v", err)
 	}
-	what = strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", req.Command), "chat."))
+	what = commandName(req.Command)
+	if c, ok := req.Command.(chat.ByOperator); ok {
+		return "operator", fmt.Sprint(c.Seq), commandName(c.Command)
+	}
 	if !req.Numbered {
 		return "-", "-", what
 	}
 	return fmt.Sprintf("%.4x", req.Device), fmt.Sprint(req.DSeq), what
+}
+
+func commandName(cmd chat.Command) string {
+	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", cmd), "chat."))
 }

@@ -98,6 +98,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd init      make a server's directory\n" +
 			"  parleyd serve     run it\n" +
 			"  parleyd status    see how the cluster is\n" +
+			"  parleyd user      say who is an administrator\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    look whether a server's data is sound\n" +
 			"  parleyd condemn   say whose data is wrong, when servers differ and none is known to be right\n" +
@@ -117,7 +118,7 @@ func newRoot(io stdio) *cobra.Command {
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}
-	root.AddCommand(newBackup(io), newLog(io))
+	root.AddCommand(newBackup(io), newLog(io), newUser(io))
 	return root
 }
 

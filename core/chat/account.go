@@ -36,6 +36,9 @@ type account struct {
 	blocked       []*account      // by this one, by uid …
 	blockedBy     []*account      // … and those who have blocked it
 
+	admin     bool
+	suspended bool // it has no devices, and gets none
+
 	dirty, busy bool // the account row, the mailbox row differs from what was flushed
 }
 
@@ -71,10 +74,16 @@ func (a *account) queued() uint64 { return a.length - a.cursor }
 
 // signup makes an account. The order of the refusals is part of the meaning, here and below.
 func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outcome) {
-	key := fold(c.Name)
+	key, invited := fold(c.Name), ev.Invite != InviteHash{}
 	switch {
 	case s.settings.ClosedRegistration:
 		out.Result.Code = RegistrationClosed
+		return
+	case s.settings.InviteOnly && !invited:
+		out.Result.Code = InviteNeeded
+		return
+	case invited && s.findInvite(ev.Invite) < 0:
+		out.Result.Code = NoSuchInvite
 		return
 	case s.devices[dev] != nil:
 		out.Result.Code = DeviceInUse
@@ -95,6 +104,9 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	s.touch(a)
 	s.touchMailbox(a)
 	s.open(at, a, dev, c.Label)
+	if invited {
+		s.useInvite(ev.Invite, a)
+	}
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
 }

@@ -34,7 +34,22 @@ func (s *State) Check() error {
 	if err := s.checkLeases(); err != nil {
 		return err
 	}
+	for i := range s.invites {
+		if err := s.checkInvite(&s.invites[i]); err != nil {
+			return fmt.Errorf("invite %.4x: %w", s.invites[i].hash[:], err)
+		}
+	}
 	return s.checkConversations()
+}
+
+func (s *State) checkInvite(v *invite) error {
+	if v.uses == 0 || v.uses > MaxInviteUses || v.admins > v.uses {
+		return fmt.Errorf("%d uses, %d of them for administrators", v.uses, v.admins)
+	}
+	if a := s.byUID[v.by]; v.by != 0 && (a == nil || !a.admin || a.suspended) {
+		return fmt.Errorf("made by account %d, which may not invite", v.by)
+	}
+	return nil
 }
 
 // checkNames: names and living accounts correspond, one to one.
@@ -69,6 +84,8 @@ func (s *State) checkAccount(a *account) error {
 		return fmt.Errorf("bad name, key %q", a.key)
 	case a.ended != 0:
 		return a.checkEnded()
+	case a.suspended && len(a.devices) > 0:
+		return fmt.Errorf("suspended, but has %d devices", len(a.devices))
 	case a.epoch < 1:
 		return fmt.Errorf("epoch %d", a.epoch)
 	case a.version < uint64(a.uid):

@@ -7,6 +7,7 @@ import "slices"
 func (s *State) Clone() *State {
 	c := New(s.settings)
 	c.level = s.level
+	c.invites, c.operatorSeq = slices.Clone(s.invites), s.operatorSeq
 	for _, a := range s.accounts {
 		c.cloneAccount(a)
 	}
@@ -53,6 +54,7 @@ func (s *State) cloneAccount(a *account) {
 
 func (s *State) cloneChanges(of *changes) {
 	s.changed.level, s.changed.blocks = of.level, slices.Clone(of.blocks)
+	s.changed.admin = slices.Clone(of.admin)
 	for _, a := range of.accounts {
 		s.changed.accounts = append(s.changed.accounts, s.byUID[a.uid])
 	}

@@ -61,6 +61,18 @@ func (r *reader) command(kind byte) Command {
 		return Block{Name: r.text()}
 	case kindUnblock:
 		return Unblock{Name: r.text()}
+	case kindCreateInvite:
+		return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag()}
+	case kindSetRole:
+		return SetRole{Name: r.text(), Admin: r.flag()}
+	case kindSuspend:
+		return Suspend{Name: r.text()}
+	case kindResume:
+		return Resume{Name: r.text()}
+	case kindResetPassword:
+		return ResetPassword{Name: r.text()}
+	case kindByOperator:
+		return r.byOperator()
 	case kindHeard:
 		return Heard{Items: r.heard()}
 	case kindExpire:
@@ -72,6 +84,17 @@ func (r *reader) command(kind byte) Command {
 	}
 	r.fail(errKind)
 	return nil
+}
+
+func (r *reader) byOperator() ByOperator {
+	c := ByOperator{Seq: r.number()}
+	if kind := r.byte(); kind != kindByOperator { // bytes must not choose the depth of the stack
+		c.Command = r.command(kind)
+	}
+	if !OperatorMay(c.Command) {
+		r.fail(errKind)
+	}
+	return c
 }
 
 func (r *reader) heard() []HeardItem {
@@ -127,6 +150,12 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	}
 	r := reader{rest: b}
 	ev := Evidence{Hash: r.text(), Version: r.number()}
+	if ev == (Evidence{}) && len(r.rest) > 0 {
+		ev = Evidence{Invite: InviteHash(r.token()), Hash: r.text(), Version: r.number()}
+		if ev.Invite == (InviteHash{}) {
+			r.fail(errCanonical)
+		}
+	}
 	if ev == (Evidence{}) {
 		r.fail(errCanonical)
 	}

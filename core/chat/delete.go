@@ -36,6 +36,7 @@ func (s *State) discard(at Stamp, a *account, out *Outcome) {
 
 // forget frees the name and keeps of the account what is shown of it.
 func (s *State) forget(at Stamp, a *account) {
+	s.setAdmin(a, false)
 	s.forgetBlocks(a)
 	delete(s.names, a.key)
 	s.removeKey(a.key)

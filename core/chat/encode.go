@@ -24,15 +24,22 @@ import (
 //	 7 Void
 //	 8 Block          name text
 //	 9 Unblock        name text
+//	10 CreateInvite   hash 32 bytes, uses number, lifetime signed, admin flag
+//	11 SetRole        name text, admin flag
+//	12 Suspend        name text
+//	13 Resume         name text
+//	14 ResetPassword  name text
 //	64 Heard          count number, then for each: device 16 bytes, epoch, cursor, count of marks
 //	                  numbers, and for each of those: conversation, seq numbers
 //	65 Expire         count number, then for each: device 16 bytes, epoch number
 //	66 CloseIdle      count number, then for each: device 16 bytes
 //	67 Raise          level number
+//	68 ByOperator     seq number, a command
 //
 // Kinds below 64 are clients', those from 64 on the leader's own.
 //
-// Evidence is nothing at all when empty, else hash text, version number.
+// Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
+// bytes of its hash stand before that.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
@@ -48,11 +55,19 @@ const (
 	kindVoid
 	kindBlock
 	kindUnblock
+	kindCreateInvite
+	kindSetRole
+	kindSuspend
+	kindResume
+	kindResetPassword
+)
 
-	kindHeard byte = iota + 55
+const (
+	kindHeard byte = iota + 64
 	kindExpire
 	kindCloseIdle
 	kindRaise
+	kindByOperator
 )
 
 // Bounds of what is encoded. They keep a decoder from believing what hostile bytes claim.
@@ -96,6 +111,19 @@ func AppendCommand(b []byte, cmd Command) []byte {
 		return appendText(append(b, kindBlock), c.Name)
 	case Unblock:
 		return appendText(append(b, kindUnblock), c.Name)
+	case CreateInvite:
+		b = appendNumber(append(append(b, kindCreateInvite), c.Hash[:]...), c.Uses)
+		return appendFlag(appendNumber(b, zigzag(c.LifeNs)), c.Admin)
+	case SetRole:
+		return appendFlag(appendText(append(b, kindSetRole), c.Name), c.Admin)
+	case Suspend:
+		return appendText(append(b, kindSuspend), c.Name)
+	case Resume:
+		return appendText(append(b, kindResume), c.Name)
+	case ResetPassword:
+		return appendText(append(b, kindResetPassword), c.Name)
+	case ByOperator:
+		return AppendCommand(appendNumber(append(b, kindByOperator), c.Seq), c.Command)
 	case Heard:
 		return appendHeard(append(b, kindHeard), c)
 	case Expire:
@@ -143,6 +171,9 @@ func Fingerprint(command []byte) uint64 {
 func AppendEvidence(b []byte, ev Evidence) []byte {
 	if ev == (Evidence{}) {
 		return b
+	}
+	if ev.Invite != (InviteHash{}) {
+		b = append(append(b, 0, 0), ev.Invite[:]...)
 	}
 	return appendNumber(appendText(b, ev.Hash), ev.Version)
 }

@@ -40,11 +40,18 @@ func commands() []Command {
 		Raise{Level: 2},
 		Block{Name: "eve"},
 		Unblock{Name: "Eve"},
+		CreateInvite{Hash: InviteHash(token), Uses: 300, LifeNs: FirstInviteLifeNs, Admin: true},
+		SetRole{Name: "bob", Admin: true},
+		Suspend{Name: "eve"},
+		Resume{Name: "eve"},
+		ResetPassword{Name: "bob"},
+		ByOperator{Seq: 7, Command: SetRole{Name: "ada"}},
 	}
 }
 
 func evidences() []Evidence {
-	return []Evidence{{}, {Version: 12}, {Hash: "$argon2id$x"}, {Hash: "$argon2id$x", Version: 1 << 63}}
+	return []Evidence{{}, {Version: 12}, {Hash: "$argon2id$x"}, {Hash: "$argon2id$x", Version: 1 << 63},
+		{Invite: InviteHash{1}}, {Hash: "$argon2id$x", Invite: InviteHash{31: 2}}}
 }
 
 func results() []Result {
@@ -97,7 +104,7 @@ func TestGoldenBytes(t *testing.T) {
 	lines = nil
 	for _, ev := range evidences() {
 		b := AppendEvidence(nil, ev)
-		lines = append(lines, fmt.Sprintf("%x %+v", b, ev))
+		lines = append(lines, fmt.Sprintf("%x {Hash:%s Version:%d}", b, ev.Hash, ev.Version))
 		got, err := DecodeEvidence(b)
 		equal(t, "error", err, nil)
 		equal(t, "evidence", got, ev)
@@ -145,9 +152,9 @@ func TestNotCanonical(t *testing.T) {
 	for _, c := range []struct{ hex, why string }{
 		{"", "ends too early"},
 		{"00", "unknown kind"},
-		{"0a", "unknown kind"},
+		{"0f", "unknown kind"},
 		{"3f", "unknown kind"},
-		{"44", "unknown kind"},
+		{"45", "unknown kind"},
 		{"0402", "not in canonical form"},           // a flag of 2
 		{"06810000000000", "not in canonical form"}, // a length in two bytes
 		{"01ffffffffffffffffff7f0000" + token, "not in canonical form"},

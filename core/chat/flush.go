@@ -14,6 +14,7 @@ import (
 type changes struct {
 	blocks        [][2]UID // by whom, whom; these may be named again
 	level         bool
+	admin         []row.Row // by key: see admin_rows.go
 	accounts      []*account
 	mailboxes     []*account
 	devices       []DeviceID
@@ -56,6 +57,7 @@ func (s *State) Flush(eff []row.Effect) []row.Effect {
 		eff = append(eff, row.Effect{Op: row.Put, Row: levelRow(s.level)})
 		s.changed.level = false
 	}
+	eff = s.flushAdmin(eff)
 	eff = s.flushAccounts(eff)
 	eff = s.flushMailboxes(eff)
 	eff = s.flushDevices(eff)
@@ -171,7 +173,7 @@ func (s *State) conversationRow(c *conversation) row.Row {
 // hotRows calls f with every hot row, table by table, by key but for the devices, which come by
 // account.
 func (s *State) hotRows(f func(row.Row)) {
-	for _, r := range Genesis(s.settings) {
+	for _, r := range append(listedRows(s.settings), s.adminRows()...) {
 		f(r)
 	}
 	if s.level != 0 {

@@ -19,9 +19,11 @@ const (
 	// InboxIsKept: an account may block others, the last places of its queue are for those who have little in it, and a
 	// reply names a message that is there.
 	InboxIsKept uint8 = 3
+	// Administrators: invites, roles, suspensions, and commands of operators.
+	Administrators uint8 = 4
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = InboxIsKept
+	NewestLevel = Administrators
 )
 
 // LevelOf is the level that a command needs: no entry of a lower one may hold it. A new kind of command, and an old one
@@ -32,6 +34,10 @@ func LevelOf(cmd Command) uint8 {
 		return c.Level // so that a program which does not know that level stops before it, and not somewhere behind
 	case Block, Unblock:
 		return InboxIsKept
+	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
+		return Administrators
+	case ByOperator:
+		return max(Administrators, LevelOf(c.Command))
 	}
 	return FirstLevel
 }

@@ -15,6 +15,10 @@ import (
 func (s *State) Load(rows []row.Row) error {
 	s.empty()
 	settings, rest := split(rows, settingTable)
+	if len(settings) == 0 && s.settings.InviteOnly {
+		settings = Genesis(s.settings)
+	}
+	admin, settings := splitAdmin(settings)
 	blocks, settings := splitBlocks(settings)
 	settings, err := s.loadLevel(settings)
 	if err != nil {
@@ -45,6 +49,9 @@ func (s *State) Load(rows []row.Row) error {
 		return err
 	}
 	if err := s.loadBlocks(blocks); err != nil {
+		return err
+	}
+	if err := s.loadAdmin(admin); err != nil {
 		return err
 	}
 	return s.Check()

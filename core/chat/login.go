@@ -33,6 +33,8 @@ func (s *State) refuseLogin(a *account, d *device, c Login, ev Evidence) Result 
 		return Result{Code: DeviceInUse}
 	case s.stale(a, ev):
 		return Result{Code: Retry}
+	case a.suspended:
+		return Result{Code: Suspended}
 	}
 	if s.settings.MultiLogin {
 		if d == nil && len(a.devices) >= s.settings.MaxDevices {

@@ -37,6 +37,8 @@ type Settings struct {
 	SendPerSec   int // per account, at the leader's door; 0: unlimited
 	SendBurst    int
 	LeaseNs      int64 // cluster time
+
+	InviteOnly bool `json:",omitempty"` // a signup needs an invite
 }
 
 // DefaultSettings are those of a new cluster.
@@ -55,6 +57,7 @@ type Identity struct {
 	Label  string
 	Cursor uint64 // this device's
 	Queued uint64 // events above it
+	Admin  bool
 }
 
 // Attachment is what a feed needs to know of the device that wants it.

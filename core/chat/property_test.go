@@ -25,12 +25,14 @@ func TestAgreesWithTwin(t *testing.T) {
 			s.MaxQueue = rapid.SampledFrom([]int{1, 2, 3, 11, 1000}).Draw(t, "queue")
 			s.MaxDevices = rapid.IntRange(1, 3).Draw(t, "devices")
 			s.MaxBody = 5
+			s.InviteOnly = rapid.IntRange(0, 4).Draw(t, "registration") == 4
 		})
 		w.every = rapid.Uint64Range(1, 9).Draw(t, "entries between flushes")
-		p := &pair{w, &twin{set: w.s.Settings()}, map[DeviceID]bool{}}
+		p := &pair{w, &twin{set: w.s.Settings(), invites: map[InviteHash]*twinInvite{}}, map[DeviceID]bool{}}
 		t.Repeat(map[string]func(*rapid.T){
 			"first": p.first, "command": p.command, "send": p.say, "burst": p.burst, "heard": p.report,
 			"expire": p.expire, "idle": p.idle, "wait": p.wait, "reload": p.restart, "raise": p.raise, "": p.compare,
+			"administer": p.administer, "join": p.join,
 		})
 	})
 }
@@ -104,6 +106,35 @@ func (p *pair) command(t *rapid.T) {
 		Block{"ada"}, Block{"EVE"}, Unblock{"ada"}, Unblock{"eve"}, Block{"nobody"},
 	}).Draw(t, "command")
 	p.both(t, id, cmd, p.draw(t, id, cmd))
+}
+
+// administer is a command of an operator, or of the owner of some open device.
+func (p *pair) administer(t *rapid.T) {
+	name := rapid.SampledFrom(people).Draw(t, "name")
+	cmd := rapid.SampledFrom([]Command{
+		p.invite(t), SetRole{name, true}, SetRole{name, true}, SetRole{name, false}, Suspend{name}, Resume{name}, ResetPassword{name},
+	}).Draw(t, "command")
+	if a := p.twin.named(rapid.SampledFrom(people).Draw(t, "caller")); a != nil && len(a.devices) > 0 {
+		p.both(t, a.devices[len(a.devices)-1].id, cmd, Evidence{Hash: "reset"})
+	} else if OperatorMay(cmd) {
+		p.inside(t, ByOperator{p.twin.operated + rapid.SampledFrom([]uint64{1, 1, 1, 0, 2}).Draw(t, "number"), cmd})
+	}
+}
+
+func (p *pair) invite(t *rapid.T) CreateInvite {
+	return CreateInvite{
+		Hash: InviteHash{rapid.ByteRange(1, 3).Draw(t, "code")}, Uses: rapid.SampledFrom([]uint64{1, 2, 3, 0}).Draw(t, "uses"),
+		LifeNs: rapid.SampledFrom([]int64{1000, 20, 2, 1, 0}).Draw(t, "life") * second, Admin: rapid.Bool().Draw(t, "admin"),
+	}
+}
+
+// join is a signup with a code, for which an operator may just have made an invite.
+func (p *pair) join(t *rapid.T) {
+	invite := p.invite(t)
+	if rapid.Bool().Draw(t, "new") {
+		p.inside(t, ByOperator{p.twin.operated + 1, invite})
+	}
+	p.both(t, p.device(t), Signup{Name: rapid.SampledFrom(people).Draw(t, "name")}, Evidence{Hash: "joined", Invite: invite.Hash})
 }
 
 func (p *pair) say(t *rapid.T) {

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ type setting struct {
 	min, max int64
 }
 
-// list has all settings, by name.
+// list has the settings of the first level, by name.
 func (s *Settings) list() []setting {
 	const day = 24 * 3600 * second
 	list := []setting{
@@ -63,6 +64,9 @@ func (f setting) set(v int64) {
 
 // Check says what is wrong with the settings, if anything is: each has a least and a most.
 func (s Settings) Check() error {
+	if s.InviteOnly && s.ClosedRegistration {
+		return errors.New("registration is both closed and by invite")
+	}
 	for _, f := range s.list() {
 		if err := f.bound(f.value()); err != nil {
 			return err
@@ -79,8 +83,18 @@ func (f setting) bound(v int64) error {
 }
 
 // Genesis gives the rows that stores hold at the birth of a cluster, at index 0. They are the same
-// in all of them.
+// in all of them. With InviteOnly they have its feature level, so that no older program opens them.
 func Genesis(settings Settings) []row.Row {
+	rows := listedRows(settings)
+	if settings.InviteOnly {
+		rows = append(rows, levelRow(Administrators), settingRow(inviteOnlyName, 1))
+		slices.SortFunc(rows, compareSettings)
+	}
+	return rows
+}
+
+// listedRows are the settings that every store has.
+func listedRows(settings Settings) []row.Row {
 	var rows []row.Row
 	for _, f := range settings.list() {
 		rows = append(rows, row.Row{

@@ -70,6 +70,7 @@ const lostBody = "[This message was lost: the server's disk was damaged.]"
 func Sound(left Remains) ([]row.Row, []Lost) {
 	m, by := gathered(left)
 	blocks, settings := splitBlocks(by[settingTable])
+	admin, settings := splitAdmin(settings)
 	settings, err := m.s.loadLevel(settings)
 	if err != nil || len(settings) == 0 || m.s.loadSettings(settings) != nil {
 		m.lose(Lost{What: LostSettings})
@@ -83,6 +84,11 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 	m.devices(by[deviceTable])
 	for _, r := range blocks {
 		_ = m.s.loadBlocks([]row.Row{r}) // one of an account that is gone needs no block
+	}
+	m.s.settings.InviteOnly = left.Settings.InviteOnly // a lost row must not open the cluster
+	_ = m.s.loadAdmin(admin)                           // an account that is gone has no role and no invites
+	if len(admin) > 0 {
+		m.s.level = max(m.s.level, Administrators)
 	}
 	for _, id := range m.order {
 		m.conversation(id, m.threads[id])

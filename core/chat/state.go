@@ -9,7 +9,7 @@
 // Hot state changes in memory at once; Flush tells afterwards which hot rows differ, so that a row
 // that changed a hundred times in a batch is written once.
 //
-// The files: account, login, lease, send, feed, delete, blocking, name say what the commands do; read what may
+// The files: account, login, lease, send, feed, delete, blocking, invite, admin, name say what the commands do; read what may
 // be asked; encode and decode give bytes to commands, evidence and results; rows, flush and load
 // give rows to the state; check says what is always true.
 package chat
@@ -39,6 +39,9 @@ type State struct {
 	byID          map[ConversationID]*conversation
 	pairs         map[[2]UID]*conversation // members, sorted
 
+	invites     []invite // in the order in which they expire
+	operatorSeq uint64   // see ByOperator
+
 	changed changes
 	chained []byte      // scratch of Chain
 	values  []row.Value // what is left of the block that rows are cut from …
@@ -50,6 +53,9 @@ type State struct {
 func New(settings Settings) *State {
 	s := &State{settings: settings}
 	s.empty()
+	if settings.InviteOnly {
+		s.level = Administrators // as Genesis says
+	}
 	return s
 }
 
@@ -71,6 +77,7 @@ func (s *State) Len() int { return len(s.byKey) }
 // Apply executes a numbered command of dev: steps 5 and 6 of the preamble, and of step 7 the lease.
 // The session table has seen to the rest. It appends to out, which the caller has reset.
 func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Outcome) {
+	s.expireInvites(at)
 	d := s.devices[dev]
 	if !s.admits(d, cmd) {
 		out.Result = Result{Code: Fenced}
@@ -115,6 +122,8 @@ func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evide
 		s.block(d, c.Name, out)
 	case Unblock:
 		s.unblock(d, c.Name, out)
+	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
+		s.byAdmin(at, d.owner, cmd, ev, out)
 	case Send:
 		s.send(at, d, &c, out)
 	case *Send: // from Decode
@@ -125,6 +134,7 @@ func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evide
 // ApplyInternal executes what the leader itself asked for. Each item is checked again; those that
 // have become stale do nothing.
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
+	s.expireInvites(at)
 	switch c := cmd.(type) {
 	case Heard:
 		for i := range c.Items {
@@ -140,5 +150,7 @@ func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 		}
 	case Raise:
 		s.raise(c.Level)
+	case ByOperator:
+		s.byOperator(at, c, out)
 	}
 }

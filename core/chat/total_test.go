@@ -22,6 +22,7 @@ func sorted(t *row.Table, rows []row.Row) []row.Row {
 func FuzzApply(f *testing.F) {
 	f.Add([]byte("\x00aaa\x01baa\x02caa"))
 	f.Add([]byte{0, 6, 1, 1, 1, 6, 0, 1, 3, 8, 0, 9, 0x42, 2, 0, 1, 3, 9, 0, 2, 1, 5, 0, 0, 0, 6, 1, 1})
+	f.Add([]byte{7, 216, 0, 0, 0, 193, 129, 98, 6, 1, 2, 1, 2, 194, 0, 0, 7, 235, 0, 0, 2, 196, 1, 0})
 	f.Fuzz(func(t *testing.T, script []byte) {
 		w := newWorld(t, queue(2), devices(2), func(s *Settings) { s.MultiLogin = len(script)%2 == 0 })
 		w.signup("ada", "bob")
@@ -44,7 +45,7 @@ func (w *world) step(who, kind, x, y byte) {
 	case who%8 == 7:
 		w.internal(cmd)
 	case who%8 == 6:
-		w.try(id, cmd, Evidence{Version: uint64(y)})
+		w.try(id, cmd, Evidence{Version: uint64(y), Invite: InviteHash{y % 4}})
 	default:
 		w.do(id, cmd)
 	}
@@ -56,6 +57,16 @@ func fuzzDevice(b byte) DeviceID {
 
 func command(kind, x, y byte) Command {
 	name := []string{"ada", "BOB", "a", "system", "é", ""}[x%6]
+	if kind >= 192 {
+		cmd := []Command{
+			SetRole{name, y%2 == 0}, CreateInvite{InviteHash{x % 4}, uint64(y % 4), int64(y) * second, x > 127},
+			Suspend{name}, Resume{name}, ResetPassword{name}, Block{name}, Unblock{name}, SetRole{name, true},
+		}[kind%8]
+		if kind&8 != 0 {
+			return ByOperator{uint64(kind >> 4 & 3), cmd}
+		}
+		return cmd
+	}
 	switch kind % 12 {
 	case 1:
 		return Signup{Name: name, Label: string([]byte{y})}
@@ -94,6 +105,7 @@ func FuzzLoad(f *testing.F) {
 		w.reload()
 		f.Add(packed(w.store.hot()))
 	}
+	f.Add(packed(administered(f).store.hot()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rows := unpacked(b)
 		s := New(DefaultSettings())

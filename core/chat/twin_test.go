@@ -18,6 +18,8 @@ type twin struct {
 	set      Settings
 	accounts []*twinAccount
 	convs    []*twinConv
+	invites  map[InviteHash]*twinInvite
+	operated uint64
 }
 
 type twinAccount struct {
@@ -26,6 +28,8 @@ type twinAccount struct {
 	recreated int64
 	blocked   map[*twinAccount]bool
 	gone      bool
+	admin     bool
+	suspended bool
 	goneDate  int64
 	epoch     uint64
 	hash      string
@@ -118,6 +122,8 @@ func (a *twinAccount) leased() *twinDevice {
 
 // apply is steps 5 to 7 of the preamble.
 func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outcome) {
+	defer w.sweep(at)
+	w.sweep(at)
 	a, d := w.owner(id)
 	_, login := cmd.(Login)
 	_, logout := cmd.(Logout)
@@ -153,6 +159,8 @@ func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outco
 		w.block(a, c.Name, true, out)
 	case Unblock:
 		w.block(a, c.Name, false, out)
+	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
+		w.administer(at, a, cmd, ev, out)
 	case Send:
 		w.send(at, a, c, out)
 	}
@@ -180,11 +188,71 @@ func (w *twin) block(a *twinAccount, name string, on bool, out *Outcome) {
 	}
 }
 
+type twinInvite struct {
+	CreateInvite
+	by   *twinAccount // nil: an operator
+	made int64
+}
+
+// sweep forgets the invites that are of no use any more.
+func (w *twin) sweep(at Stamp) {
+	for hash, v := range w.invites {
+		if v.Uses == 0 || at.Time-v.made >= v.LifeNs || v.by != nil && (!v.by.admin || v.by.suspended || v.by.gone) {
+			delete(w.invites, hash)
+		}
+	}
+}
+
+// administer is a command of by, or of an operator if that is nil.
+func (w *twin) administer(at Stamp, by *twinAccount, cmd Command, ev Evidence, out *Outcome) {
+	if by != nil && !by.admin {
+		out.Result.Code = NotAdmin
+		return
+	}
+	if c, ok := cmd.(CreateInvite); ok {
+		if old := w.invites[c.Hash]; c.Uses == 0 || c.LifeNs <= 0 || old != nil && old.by != by {
+			out.Result.Code = BadInvite
+		} else if old == nil {
+			w.invites[c.Hash] = &twinInvite{c, by, at.Time}
+		}
+		return
+	}
+	a := w.named(reflect.ValueOf(cmd).FieldByName("Name").String())
+	switch a {
+	case nil:
+		out.Result.Code = NoSuchUser
+		return
+	case by:
+		out.Result.Code = Yourself
+		return
+	}
+	out.Result.UID = a.uid
+	switch c := cmd.(type) {
+	case SetRole:
+		a.admin = c.Admin
+		return
+	case Resume:
+		a.suspended = false
+		return
+	case Suspend:
+		a.suspended = true
+	case ResetPassword:
+		a.hash, a.version = ev.Hash, at.Index
+	}
+	for _, d := range slices.Clone(a.devices) {
+		w.close(a, d, DeviceClosed, out)
+	}
+}
+
 func (w *twin) signup(at Stamp, id DeviceID, c Signup, ev Evidence, out *Outcome) {
 	_, d := w.owner(id)
 	switch {
 	case w.set.ClosedRegistration:
 		out.Result.Code = RegistrationClosed
+	case ev.Invite == InviteHash{} && w.set.InviteOnly:
+		out.Result.Code = InviteNeeded
+	case ev.Invite != InviteHash{} && w.invites[ev.Invite] == nil:
+		out.Result.Code = NoSuchInvite
 	case d != nil:
 		out.Result.Code = DeviceInUse
 	case !twinName(c.Name):
@@ -202,6 +270,10 @@ func (w *twin) signup(at Stamp, id DeviceID, c Signup, ev Evidence, out *Outcome
 		}
 	}
 	w.accounts = append(w.accounts, a)
+	if v := w.invites[ev.Invite]; v != nil {
+		v.Uses--
+		a.admin = v.Admin
+	}
 	a.devices = []*twinDevice{{id: id, label: c.Label, epoch: 1, since: at.Date}}
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
@@ -217,6 +289,8 @@ func (w *twin) login(at Stamp, id DeviceID, c Login, ev Evidence, out *Outcome) 
 		out.Result.Code = DeviceInUse
 	case !w.set.OpenAuth && ev.Version != a.version:
 		out.Result.Code = Retry
+	case a.suspended:
+		out.Result.Code = Suspended
 	case !w.set.MultiLogin && a.leased() != nil && a.leased() != d && !c.Takeover:
 		out.Result = Result{Code: LoggedInElsewhere, Label: a.leased().label, Since: a.leased().since}
 	case w.set.MultiLogin && d == nil && len(a.devices) >= w.set.MaxDevices:
@@ -401,7 +475,16 @@ func (w *twin) delete(at Stamp, a *twinAccount, ev Evidence, out *Outcome) {
 }
 
 func (w *twin) internal(at Stamp, cmd Command, out *Outcome) {
+	defer w.sweep(at)
+	w.sweep(at)
 	switch c := cmd.(type) {
+	case ByOperator:
+		if c.Seq != w.operated+1 {
+			out.Result.Code = Retry
+			break
+		}
+		w.operated++
+		w.administer(at, nil, c.Command, Evidence{}, out)
 	case Heard:
 		for _, item := range c.Items {
 			w.heard(at, item, out)
@@ -493,6 +576,9 @@ func (w *twin) differsIn(s *State, rows store) error {
 	if got, more := s.List("", "", 1000); !slices.Equal(got, names) || more {
 		return fmt.Errorf("list: got %v %t, want %v", got, more, names)
 	}
+	if len(s.invites) != len(w.invites) {
+		return fmt.Errorf("%d invites, want %d", len(s.invites), len(w.invites))
+	}
 	return w.differsRows(s, rows)
 }
 
@@ -500,11 +586,14 @@ func (w *twin) differsAt(s *State, a *twinAccount) error {
 	if name, deleted := s.Name(a.uid); name != a.name || deleted != a.gone {
 		return fmt.Errorf("name %q, deleted %t", name, deleted)
 	}
+	if _, hash, version, _ := s.Credential(a.name); !a.gone && (hash != a.hash || version != a.version) {
+		return fmt.Errorf("credential %q of %d, want %q of %d", hash, version, a.hash, a.version)
+	}
 	for _, d := range a.devices {
 		cursor := d.cursor
 		id := Identity{
 			UID: a.uid, Name: a.name, Epoch: d.epoch, Label: d.label, Cursor: cursor,
-			Queued: uint64(len(a.feed)) - cursor,
+			Queued: uint64(len(a.feed)) - cursor, Admin: a.admin,
 		}
 		uid, code := s.Access(d.id)
 		if uid != a.uid || (code == Fenced) != w.fenced(a, d) {

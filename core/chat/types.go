@@ -109,11 +109,13 @@ func (CloseIdle) isCommand()     {}
 
 // Evidence is what Apply can neither compute nor look up, gathered by the leader before the log.
 type Evidence struct {
-	// Hash is the encoded, salted password hash that Signup and Passwd install.
+	// Hash is the encoded, salted password hash that Signup, Passwd and ResetPassword install.
 	Hash string
 	// Version is the credential version against which the caller's password was checked
 	// (Login, DeleteAccount, Passwd). If it has changed since, the answer is E_RETRY.
 	Version uint64
+	// Invite is the hash of the code that came with a Signup, if one did.
+	Invite InviteHash
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -142,6 +144,12 @@ const (
 	Yourself           Code = "E_YOURSELF"
 	NotBlocked         Code = "E_NOT_BLOCKED"
 	TooManyBlocked     Code = "E_TOO_MANY_BLOCKED"
+	InviteNeeded       Code = "E_INVITE_NEEDED"
+	NoSuchInvite       Code = "E_NO_SUCH_INVITE" // or not any more
+	BadInvite          Code = "E_BAD_INVITE"     // CreateInvite: its uses, lifetime or hash
+	TooManyInvites     Code = "E_TOO_MANY_INVITES"
+	NotAdmin           Code = "E_NOT_ADMIN"
+	Suspended          Code = "E_SUSPENDED"
 )
 
 // Result is the answer to a command; which fields count depends on it. Its bytes are what the
@@ -149,7 +157,7 @@ const (
 type Result struct {
 	Code Code
 
-	UID       UID   // Signup, Login; Block and Unblock: the other's
+	UID       UID   // Signup, Login; other commands with a Name: that account's
 	Recreated int64 // date at which an earlier account of this name was deleted; 0: none. Signup,
 	// E_RECREATED, and the first Send to such an account. Recorded also with the first one from it: see State.Warning
 	Epoch  uint64 // Login

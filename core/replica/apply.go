@@ -49,6 +49,9 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 	if !ent.numbered {
 		m.chat.ApplyInternal(at, cmd, &m.outcome)
 		m.closeDevices(at)
+		if c, ok := cmd.(chat.ByOperator); ok {
+			m.operated(c, out)
+		}
 		for _, d := range m.outcome.Lapsed {
 			out.Notes = append(out.Notes, Note{Kind: LeaseEnded, Device: d, Index: e.Index})
 		}
@@ -74,7 +77,7 @@ func (m *Machine) applyNumbered(at chat.Stamp, ent *entry, cmd chat.Command, ev 
 		m.chat.Apply(at, chat.DeviceID(req.Device), cmd, ev, &m.outcome)
 		m.record(at, req, v.Decision, token)
 		m.closeDevices(at)
-		m.noteOutcome(cmd, out)
+		m.noteOutcome(req.Device, cmd, out)
 		reply.setResult(m.outcome.Result)
 	default:
 		reply = m.settled(v, reply.Pos)
@@ -155,7 +158,7 @@ func firstContact(cmd chat.Command) (chat.Token, bool) {
 	return chat.Token{}, false
 }
 
-func (m *Machine) noteOutcome(cmd chat.Command, out *Output) {
+func (m *Machine) noteOutcome(dev session.DeviceID, cmd chat.Command, out *Output) {
 	if m.outcome.Result.Code != chat.OK {
 		return
 	}
@@ -172,6 +175,9 @@ func (m *Machine) noteOutcome(cmd chat.Command, out *Output) {
 		n.Kind, n.Name = LoggedOff, m.outcome.Name
 	case chat.DeleteAccount:
 		n.Kind, n.Name = AccountEnded, m.outcome.Name
+	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword:
+		m.noteAdministered(m.chat.Whoami(chat.DeviceID(dev)).Name, cmd, out)
+		return
 	default:
 		return
 	}

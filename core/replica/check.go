@@ -61,6 +61,7 @@ func (m *Machine) Clone() *Machine {
 	c.fetches.out, c.turns = slices.Clone(m.fetches.out), m.turns.clone()
 	c.shares.full = maps.Clone(m.shares.full)
 	c.reads.pending = slices.Clone(m.reads.pending)
+	c.operations = slices.Clone(m.operations)
 	c.log.marks = slices.Clone(m.log.marks)
 	return &c
 }
@@ -90,6 +91,9 @@ func (m *Machine) Hash() uint64 {
 		var b [8]byte
 		binary.BigEndian.PutUint64(b[:], v)
 		f.Write(b[:])
+	}
+	for _, o := range m.operations {
+		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
 	}
 	return f.Sum64()
 }

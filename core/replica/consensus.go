@@ -81,6 +81,8 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 	case p.Presence != nil:
 		m.hearItems(p.Presence.Items, p.Presence.Now)
 		m.demand(p.Presence.Level)
+	case p.Operator != nil:
+		m.proposeOperation(now, *p.Operator, out)
 	case p.Chunk != nil:
 		m.chunk(now, p.From, p.Chunk, out)
 	case p.ChunkAck != nil:

@@ -92,7 +92,7 @@ func said(c *Call) int {
 // numbered tells the commands that clients may give from the leader's own.
 func numbered(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Heard, chat.Expire, chat.CloseIdle, chat.Raise:
+	case chat.Heard, chat.Expire, chat.CloseIdle, chat.Raise, chat.ByOperator:
 		return false
 	}
 	return true
@@ -245,6 +245,9 @@ func (m *Machine) entries(batch []waiting) [][]byte {
 		w := &batch[i]
 		m.command = chat.AppendCommand(m.command[:0], w.call.Command)
 		e := entry{level: m.chat.Level(), date: m.date, numbered: true, request: m.request(w), command: m.command}
+		if e.level >= chat.Administrators { // below, there are no invites, and some replica could not read one
+			w.evidence.Invite = w.call.Invite
+		}
 		if w.evidence != (chat.Evidence{}) {
 			e.evidence = chat.AppendEvidence(nil, w.evidence)
 		}

@@ -164,7 +164,9 @@ type Call struct {
 	Stale  bool   // queries: answer from what is here, however old
 	Origin string // where first contacts are counted: the client's address
 	Date   int64  // the shell's wall clock, Unix milliseconds
-	Short  bool   // Signup, Passwd: the new password is shorter than this server takes
+	Short  bool   // the new password is shorter than this server takes
+
+	Invite chat.InviteHash // Signup: SHA-256 of the code that the client presented; zero: none
 }
 
 // Query is a read; the set is closed.
@@ -322,6 +324,7 @@ type PeerMessage struct {
 	Refill   *Refill
 	Missing  *Missing
 	Entries  *Entries
+	Operator *chat.ByOperator // to the leader: see operator.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
@@ -425,6 +428,7 @@ const (
 	LogMended
 	EntriesRotten // found by the scrubber, up to Index; Name says what
 	LoggedOff     // Name closed one of the devices
+	Administered  // Name says who did what
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any

@@ -101,6 +101,9 @@ func needs(c *Call) uint8 {
 	if r, ok := c.Query.(Require); ok {
 		return r.Level
 	}
+	if o, ok := c.Query.(Operate); ok {
+		return chat.LevelOf(chat.ByOperator{Command: o.Command})
+	}
 	if c.Command != nil {
 		return chat.LevelOf(c.Command)
 	}
@@ -113,6 +116,9 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	level := needs(c)
 	if m.unfit() || level <= m.chat.Level() {
 		return false
+	}
+	if c.Command != nil && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
+		return false // a stranger raises no level: identify turns the call away
 	}
 	if why := m.whoIsBehind(level); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)

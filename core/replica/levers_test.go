@@ -158,6 +158,22 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 				Command: chat.Signup{Name: "cat", Token: chat.Token(p.tok)}})
 		}},
 		{"E_YOURSELF", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Block{Name: "ada"}) }},
+		{"E_NOT_ADMIN", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Suspend{Name: "bob"}) }},
+		{"E_BAD_INVITE", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateInvite{}) }},
+		{"E_SUSPENDED", true, nil, func(a *alone) replica.Reply {
+			a.do(administrator(a), chat.Suspend{Name: "bob"})
+			return login(a, 3, "bob", true)
+		}},
+		{"E_INVITE_NEEDED", true, func(s *chat.Settings) { s.InviteOnly = true }, func(a *alone) replica.Reply {
+			p := device(3)
+			return a.do(p, chat.Signup{Name: "cat", Token: chat.Token(p.tok)})
+		}},
+		{"E_NO_SUCH_INVITE", true, nil, func(a *alone) replica.Reply {
+			newest(a)
+			p := device(3)
+			return a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Invite: chat.InviteHash{1},
+				Command: chat.Signup{Name: "cat", Token: chat.Token(p.tok)}})
+		}},
 		{"E_NOT_BLOCKED", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Unblock{Name: "bob"}) }},
 		{"E_BLOCKED", true, nil, func(a *alone) replica.Reply {
 			ada := newest(a)
@@ -195,9 +211,10 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			t.Errorf("%q at %+v, want that of the command: %+v", c.code, r.Pos, a.replies[before-1].Pos)
 		}
 	}
-	// E_UNAVAILABLE needs a majority that is lost, E_TOO_MANY_BLOCKED a thousand accounts, E_REPLICAS_DIFFER other replicas, E_RETRY two commands at once;
+	// E_UNAVAILABLE needs a majority that is lost, E_TOO_MANY_BLOCKED a thousand accounts, E_TOO_MANY_INVITES as many invites,
+	// E_REPLICAS_DIFFER other replicas, E_RETRY two commands at once;
 	// the rest are a client's own. The simulator holds every reply to the same (checks.positions).
-	others := []string{"E_UNAVAILABLE", "E_TOO_MANY_BLOCKED", "E_RETRY", "E_REPLICAS_DIFFER", "E_TIMEOUT", "E_VOIDED", "E_MISUSE"}
+	others := []string{"E_UNAVAILABLE", "E_TOO_MANY_BLOCKED", "E_TOO_MANY_INVITES", "E_RETRY", "E_REPLICAS_DIFFER", "E_TIMEOUT", "E_VOIDED", "E_MISUSE"}
 	for _, code := range codesInCore(t) {
 		if !slices.Contains(met, code) && !slices.Contains(others, code) {
 			t.Errorf("no case leads to %s", code)
@@ -212,6 +229,13 @@ func newest(a *alone) *person {
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	a.call(replica.Call{Query: replica.Require{Level: chat.NewestLevel}})
 	a.wait(2 * time.Second)
+	return ada
+}
+
+// administrator is the same, after an operator has given her that role.
+func administrator(a *alone) *person {
+	ada := newest(a)
+	a.call(replica.Call{Query: replica.Operate{Command: chat.SetRole{Name: "ada", Admin: true}}})
 	return ada
 }
 

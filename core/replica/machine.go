@@ -52,6 +52,8 @@ type Machine struct {
 	aside       aside
 	mending     *mending // not nil: the log has holes, and there is no raft yet
 
+	operations []operation
+
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again
 	fatal      string
@@ -213,6 +215,7 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.resumeShares()
 	m.propose(now, out)
 	m.takeTurns(now, out)
+	m.forwardOperations(now, out)
 	m.compact(now, out)
 	m.dropRotten(now, out)
 	m.dropUnwanted(out)
@@ -232,7 +235,7 @@ func (m *Machine) Deadline() time.Duration {
 	for _, t := range [...]time.Duration{
 		m.saveDeadline(), m.readDeadline(), m.door.deadline(), m.feeds.deadline(m),
 		m.leadDeadline(), m.handOverDeadline(), m.presenceDeadline(), m.courierDeadline(),
-		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(),
+		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(), m.operationDeadline(),
 		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(),
 	} {
 		d = min(d, t)

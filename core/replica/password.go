@@ -24,7 +24,7 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		return
 	}
 	switch w.call.Command.(type) {
-	case chat.Signup:
+	case chat.Signup, chat.ResetPassword:
 		if !w.call.Secret {
 			m.refuse(&w.call, string(BadPassword), out)
 			return
@@ -58,7 +58,9 @@ func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *O
 	known := m.sessions.Authenticate(c.Device, c.Token) == session.Known
 	switch {
 	case refusal != "" && known:
-		m.identify(now, &w, out)
+		if !m.lacks(c, out) {
+			m.identify(now, &w, out)
+		}
 		return
 	case refusal != "":
 		m.refuse(c, refusal, out)

@@ -162,7 +162,10 @@ func (m *Machine) readDeadline() time.Duration {
 // evaluate answers a query from the state as it is now.
 func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied)}
-	switch c.Query.(type) {
+	switch q := c.Query.(type) {
+	case Operate:
+		m.operate(c, q.Command, out)
+		return
 	case Barrier, Require:
 		m.reply(c, r, out)
 		return

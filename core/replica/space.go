@@ -96,7 +96,7 @@ func (m *Machine) yieldDeadline() time.Duration {
 // rows that go.
 func (r *room) wants(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.DeleteAccount, chat.Logout, chat.Void:
+	case chat.DeleteAccount, chat.Logout, chat.Void, chat.Suspend:
 		return false
 	}
 	return r.short

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
 )
@@ -32,14 +33,16 @@ const newest format = 3
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
-	reflect.TypeFor[replica.Save]():      {11},
-	reflect.TypeFor[replica.Recovered](): {10},
-	reflect.TypeFor[replica.Presence]():  {1},
-	reflect.TypeFor[replica.Ack]():       {4},
-	reflect.TypeFor[replica.Call]():      {13},
-	reflect.TypeFor[replica.Reply]():     {13},
-	reflect.TypeFor[replica.Config]():    {12, 16},
-	reflect.TypeFor[replica.Output]():    {18},
+	reflect.TypeFor[replica.Save]():        {11},
+	reflect.TypeFor[replica.Recovered]():   {10},
+	reflect.TypeFor[replica.Presence]():    {1},
+	reflect.TypeFor[replica.Ack]():         {4},
+	reflect.TypeFor[replica.Call]():        {13, 14},
+	reflect.TypeFor[replica.PeerMessage](): {10, 10},
+	reflect.TypeFor[chat.Identity]():       {6, 6},
+	reflect.TypeFor[replica.Reply]():       {13},
+	reflect.TypeFor[replica.Config]():      {12, 16},
+	reflect.TypeFor[replica.Output]():      {18},
 }
 
 // fields is how many of a type's fields are in a diary.

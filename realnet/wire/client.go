@@ -14,13 +14,22 @@ import (
 type Secrets struct {
 	Device      [SecretLen]byte // the device's token in clear; the machines know its SHA-256
 	Password    string
-	NewPassword string // Passwd only
+	NewPassword string // Passwd, ResetPassword
+	Invite      string // Signup: the bytes of the code; the machines know its SHA-256
 }
 
 // TokenOf is what the machines know of a device's secret.
 func TokenOf(secret [SecretLen]byte) session.Token { return sha256.Sum256(secret[:]) }
 
-// EncodeCall makes a client's call ready to be sent. Conn, Token, Secret, Origin and Date are the
+// HashInvite is what the machines know of an invite's code; of none, zero.
+func HashInvite(code []byte) chat.InviteHash {
+	if len(code) == 0 {
+		return chat.InviteHash{}
+	}
+	return sha256.Sum256(code)
+}
+
+// EncodeCall makes a client's call ready to be sent. Conn, Token, Secret, Invite, Origin and Date are the
 // server's to fill in.
 func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	w := &Call{
@@ -32,18 +41,18 @@ func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	case c.Command != nil && c.Query != nil:
 		return nil, errors.New("a call is a command or a query, not both")
 	case c.Command != nil:
-		return w, encodeCommand(w, c.Command)
+		return w, encodeCommand(w, c.Command, s)
 	default:
 		return w, encodeQuery(w, c.Query)
 	}
 }
 
-func encodeCommand(w *Call, c chat.Command) error {
+func encodeCommand(w *Call, c chat.Command, s *Secrets) error {
 	switch c := c.(type) {
 	case chat.Send: // first, because it is nearly always this
 		w.What = &Call_Send{&Send{To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo}}
 	case chat.Signup:
-		w.What = &Call_Signup{&Signup{Name: c.Name, Label: c.Label}}
+		w.What = &Call_Signup{&Signup{Name: c.Name, Label: c.Label, Invite: []byte(s.Invite)}}
 	case chat.Login:
 		w.What = &Call_Login{&Login{Name: c.Name, Label: c.Label, Takeover: c.Takeover}}
 	case chat.Logout:
@@ -58,6 +67,16 @@ func encodeCommand(w *Call, c chat.Command) error {
 		w.What = &Call_Block{&Block{Name: c.Name}}
 	case chat.Unblock:
 		w.What = &Call_Unblock{&Unblock{Name: c.Name}}
+	case chat.CreateInvite:
+		w.What = &Call_CreateInvite{&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin}}
+	case chat.SetRole:
+		w.What = &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin}}
+	case chat.Suspend:
+		w.What = &Call_Suspend{&Suspend{Name: c.Name}}
+	case chat.Resume:
+		w.What = &Call_Resume{&Resume{Name: c.Name}}
+	case chat.ResetPassword:
+		w.What = &Call_ResetPassword{&ResetPassword{Name: c.Name}}
 	default:
 		return fmt.Errorf("%T is not a client's command", c)
 	}
@@ -89,6 +108,7 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 	c.Pos = pos(w.GetEpoch(), w.GetIndex())
 	if s, err = decodeSecrets(w); err == nil {
 		c.Token = TokenOf(s.Device)
+		c.Invite = HashInvite(w.GetSignup().GetInvite())
 		c.Secret = s.Password != "" || s.NewPassword != ""
 		err = fillAll("device", c.Device[:], w.GetDevice())
 	}
@@ -106,6 +126,7 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 
 func decodeSecrets(w *Call) (s Secrets, err error) {
 	s.Password, s.NewPassword = w.GetPassword(), w.GetNewPassword()
+	s.Invite = string(w.GetSignup().GetInvite())
 	return s, fillAll("device secret", s.Device[:], w.GetSecret())
 }
 
@@ -114,6 +135,9 @@ func decodeSecrets(w *Call) (s Secrets, err error) {
 func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 	if err := errors.Join(text("password", s.Password), text("new password", s.NewPassword)); err != nil {
 		return err
+	}
+	if n := len(s.Invite); n != 0 && n != InviteLen {
+		return fmt.Errorf("invite code: %d bytes, want %d", n, InviteLen)
 	}
 	switch c := cmd.(type) {
 	case chat.Send:
@@ -128,6 +152,14 @@ func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 	case chat.Block:
 		return text("name", c.Name)
 	case chat.Unblock:
+		return text("name", c.Name)
+	case chat.SetRole:
+		return text("name", c.Name)
+	case chat.Suspend:
+		return text("name", c.Name)
+	case chat.Resume:
+		return text("name", c.Name)
+	case chat.ResetPassword:
 		return text("name", c.Name)
 	}
 	switch q := q.(type) {
@@ -173,6 +205,19 @@ func decodeWhat(w *Call, token chat.Token) (chat.Command, replica.Query, error) 
 		return chat.Block{Name: what.Block.GetName()}, nil, nil
 	case *Call_Unblock:
 		return chat.Unblock{Name: what.Unblock.GetName()}, nil, nil
+	case *Call_CreateInvite:
+		m := what.CreateInvite
+		c := chat.CreateInvite{Uses: m.GetUses(), LifeNs: m.GetLifeNs(), Admin: m.GetAdmin()}
+		err := fillAll("invite hash", c.Hash[:], m.GetHash())
+		return c, nil, err
+	case *Call_SetRole:
+		return chat.SetRole{Name: what.SetRole.GetName(), Admin: what.SetRole.GetAdmin()}, nil, nil
+	case *Call_Suspend:
+		return chat.Suspend{Name: what.Suspend.GetName()}, nil, nil
+	case *Call_Resume:
+		return chat.Resume{Name: what.Resume.GetName()}, nil, nil
+	case *Call_ResetPassword:
+		return chat.ResetPassword{Name: what.ResetPassword.GetName()}, nil, nil
 	}
 	q, err := decodeQuery(w)
 	return nil, q, err

@@ -747,6 +747,7 @@ type PeerMessage struct {
 	//	*PeerMessage_Refill
 	//	*PeerMessage_Missing
 	//	*PeerMessage_Entries
+	//	*PeerMessage_Operator
 	Part          isPeerMessage_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -875,6 +876,15 @@ func (x *PeerMessage) GetEntries() *Entries {
 	return nil
 }
 
+func (x *PeerMessage) GetOperator() *OperatorCommand {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Operator); ok {
+			return x.Operator
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Part interface {
 	isPeerMessage_Part()
 }
@@ -911,6 +921,10 @@ type PeerMessage_Entries struct {
 	Entries *Entries `protobuf:"bytes,10,opt,name=entries,proto3,oneof"`
 }
 
+type PeerMessage_Operator struct {
+	Operator *OperatorCommand `protobuf:"bytes,11,opt,name=operator,proto3,oneof"` // to the leader, with its number; from feature level 4 on
+}
+
 func (*PeerMessage_Raft) isPeerMessage_Part() {}
 
 func (*PeerMessage_Presence) isPeerMessage_Part() {}
@@ -927,6 +941,53 @@ func (*PeerMessage_Missing) isPeerMessage_Part() {}
 
 func (*PeerMessage_Entries) isPeerMessage_Part() {}
 
+func (*PeerMessage_Operator) isPeerMessage_Part() {}
+
+// OperatorCommand is a command of whoever runs a server.
+type OperatorCommand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Command       []byte                 `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"` // as the log has it: core/chat/encode.go
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OperatorCommand) Reset() {
+	*x = OperatorCommand{}
+	mi := &file_parley_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OperatorCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OperatorCommand) ProtoMessage() {}
+
+func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OperatorCommand.ProtoReflect.Descriptor instead.
+func (*OperatorCommand) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *OperatorCommand) GetCommand() []byte {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
 // Missing asks for entries that are damaged, from this one on.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -937,7 +998,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -949,7 +1010,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -962,7 +1023,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Missing) GetFrom() uint64 {
@@ -984,7 +1045,7 @@ type Entries struct {
 
 func (x *Entries) Reset() {
 	*x = Entries{}
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -996,7 +1057,7 @@ func (x *Entries) String() string {
 func (*Entries) ProtoMessage() {}
 
 func (x *Entries) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1009,7 +1070,7 @@ func (x *Entries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entries.ProtoReflect.Descriptor instead.
 func (*Entries) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Entries) GetFrom() uint64 {
@@ -1045,7 +1106,7 @@ type Digests struct {
 
 func (x *Digests) Reset() {
 	*x = Digests{}
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1057,7 +1118,7 @@ func (x *Digests) String() string {
 func (*Digests) ProtoMessage() {}
 
 func (x *Digests) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1070,7 +1131,7 @@ func (x *Digests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digests.ProtoReflect.Descriptor instead.
 func (*Digests) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Digests) GetIndex() uint64 {
@@ -1105,7 +1166,7 @@ type VoterDigest struct {
 
 func (x *VoterDigest) Reset() {
 	*x = VoterDigest{}
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1178,7 @@ func (x *VoterDigest) String() string {
 func (*VoterDigest) ProtoMessage() {}
 
 func (x *VoterDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1191,7 @@ func (x *VoterDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoterDigest.ProtoReflect.Descriptor instead.
 func (*VoterDigest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *VoterDigest) GetVoter() uint64 {
@@ -1165,7 +1226,7 @@ type Refill struct {
 
 func (x *Refill) Reset() {
 	*x = Refill{}
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1177,7 +1238,7 @@ func (x *Refill) String() string {
 func (*Refill) ProtoMessage() {}
 
 func (x *Refill) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1190,7 +1251,7 @@ func (x *Refill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refill.ProtoReflect.Descriptor instead.
 func (*Refill) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Refill) GetAt() uint64 {
@@ -1232,7 +1293,7 @@ type RaftMessage struct {
 
 func (x *RaftMessage) Reset() {
 	*x = RaftMessage{}
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1305,7 @@ func (x *RaftMessage) String() string {
 func (*RaftMessage) ProtoMessage() {}
 
 func (x *RaftMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1318,7 @@ func (x *RaftMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMessage.ProtoReflect.Descriptor instead.
 func (*RaftMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RaftMessage) GetKind() RaftKind {
@@ -1364,7 +1425,7 @@ type RaftMark struct {
 
 func (x *RaftMark) Reset() {
 	*x = RaftMark{}
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1437,7 @@ func (x *RaftMark) String() string {
 func (*RaftMark) ProtoMessage() {}
 
 func (x *RaftMark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1450,7 @@ func (x *RaftMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMark.ProtoReflect.Descriptor instead.
 func (*RaftMark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RaftMark) GetIndex() uint64 {
@@ -1432,7 +1493,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1505,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1518,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{13}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Presence) GetItems() []*HeardItem {
@@ -1493,7 +1554,7 @@ type HeardItem struct {
 
 func (x *HeardItem) Reset() {
 	*x = HeardItem{}
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1566,7 @@ func (x *HeardItem) String() string {
 func (*HeardItem) ProtoMessage() {}
 
 func (x *HeardItem) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1579,7 @@ func (x *HeardItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardItem.ProtoReflect.Descriptor instead.
 func (*HeardItem) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{14}
+	return file_parley_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *HeardItem) GetDevice() []byte {
@@ -1560,7 +1621,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1572,7 +1633,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1585,7 +1646,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{15}
+	return file_parley_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Mark) GetConversation() uint64 {
@@ -1618,7 +1679,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1691,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1704,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Chunk) GetMark() *RaftMark {
@@ -1709,7 +1770,7 @@ type ChunkAck struct {
 
 func (x *ChunkAck) Reset() {
 	*x = ChunkAck{}
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +1782,7 @@ func (x *ChunkAck) String() string {
 func (*ChunkAck) ProtoMessage() {}
 
 func (x *ChunkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +1795,7 @@ func (x *ChunkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkAck.ProtoReflect.Descriptor instead.
 func (*ChunkAck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ChunkAck) GetMark() *RaftMark {
@@ -1794,7 +1855,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1806,7 +1867,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1819,7 +1880,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ClientFrame) GetHello() *ClientHello {
@@ -1869,7 +1930,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1881,7 +1942,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1894,7 +1955,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{19}
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -1930,7 +1991,7 @@ type Call struct {
 	Index       uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
 	Stale       bool                   `protobuf:"varint,8,opt,name=stale,proto3" json:"stale,omitempty"`                                // queries: answer from what is here, however old
 	Password    string                 `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`                           // signup, login, delete account; passwd: the present one
-	NewPassword string                 `protobuf:"bytes,10,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // passwd
+	NewPassword string                 `protobuf:"bytes,10,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // passwd, reset password
 	// Types that are valid to be assigned to What:
 	//
 	//	*Call_Signup
@@ -1942,6 +2003,11 @@ type Call struct {
 	//	*Call_Void
 	//	*Call_Block
 	//	*Call_Unblock
+	//	*Call_CreateInvite
+	//	*Call_SetRole
+	//	*Call_Suspend
+	//	*Call_Resume
+	//	*Call_ResetPassword
 	//	*Call_List
 	//	*Call_History
 	//	*Call_Whoami
@@ -1953,7 +2019,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2031,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2044,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{20}
+	return file_parley_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2139,6 +2205,51 @@ func (x *Call) GetUnblock() *Unblock {
 	return nil
 }
 
+func (x *Call) GetCreateInvite() *CreateInvite {
+	if x != nil {
+		if x, ok := x.What.(*Call_CreateInvite); ok {
+			return x.CreateInvite
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSetRole() *SetRole {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetRole); ok {
+			return x.SetRole
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSuspend() *Suspend {
+	if x != nil {
+		if x, ok := x.What.(*Call_Suspend); ok {
+			return x.Suspend
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetResume() *Resume {
+	if x != nil {
+		if x, ok := x.What.(*Call_Resume); ok {
+			return x.Resume
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetResetPassword() *ResetPassword {
+	if x != nil {
+		if x, ok := x.What.(*Call_ResetPassword); ok {
+			return x.ResetPassword
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetList() *List {
 	if x != nil {
 		if x, ok := x.What.(*Call_List); ok {
@@ -2215,6 +2326,26 @@ type Call_Unblock struct {
 	Unblock *Unblock `protobuf:"bytes,24,opt,name=unblock,proto3,oneof"`
 }
 
+type Call_CreateInvite struct {
+	CreateInvite *CreateInvite `protobuf:"bytes,25,opt,name=create_invite,json=createInvite,proto3,oneof"`
+}
+
+type Call_SetRole struct {
+	SetRole *SetRole `protobuf:"bytes,26,opt,name=set_role,json=setRole,proto3,oneof"`
+}
+
+type Call_Suspend struct {
+	Suspend *Suspend `protobuf:"bytes,27,opt,name=suspend,proto3,oneof"`
+}
+
+type Call_Resume struct {
+	Resume *Resume `protobuf:"bytes,28,opt,name=resume,proto3,oneof"`
+}
+
+type Call_ResetPassword struct {
+	ResetPassword *ResetPassword `protobuf:"bytes,29,opt,name=reset_password,json=resetPassword,proto3,oneof"`
+}
+
 type Call_List struct {
 	List *List `protobuf:"bytes,48,opt,name=list,proto3,oneof"`
 }
@@ -2249,6 +2380,16 @@ func (*Call_Block) isCall_What() {}
 
 func (*Call_Unblock) isCall_What() {}
 
+func (*Call_CreateInvite) isCall_What() {}
+
+func (*Call_SetRole) isCall_What() {}
+
+func (*Call_Suspend) isCall_What() {}
+
+func (*Call_Resume) isCall_What() {}
+
+func (*Call_ResetPassword) isCall_What() {}
+
 func (*Call_List) isCall_What() {}
 
 func (*Call_History) isCall_What() {}
@@ -2261,13 +2402,14 @@ type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Invite        []byte                 `protobuf:"bytes,3,opt,name=invite,proto3" json:"invite,omitempty"` // its code, 16 bytes, or none; the server keeps its SHA-256 only
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2421,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2434,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{21}
+	return file_parley_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Signup) GetName() string {
@@ -2309,6 +2451,13 @@ func (x *Signup) GetLabel() string {
 	return ""
 }
 
+func (x *Signup) GetInvite() []byte {
+	if x != nil {
+		return x.Invite
+	}
+	return nil
+}
+
 type Login struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2320,7 +2469,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2332,7 +2481,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2345,7 +2494,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{22}
+	return file_parley_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Login) GetName() string {
@@ -2377,7 +2526,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2538,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2551,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{23}
+	return file_parley_proto_rawDescGZIP(), []int{24}
 }
 
 type Passwd struct {
@@ -2414,7 +2563,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2575,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2588,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{24}
+	return file_parley_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -2457,7 +2606,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2469,7 +2618,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2482,7 +2631,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{25}
+	return file_parley_proto_rawDescGZIP(), []int{26}
 }
 
 type Send struct {
@@ -2497,7 +2646,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2509,7 +2658,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2522,7 +2671,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{26}
+	return file_parley_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Send) GetTo() string {
@@ -2561,7 +2710,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2722,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2735,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{27}
+	return file_parley_proto_rawDescGZIP(), []int{28}
 }
 
 type List struct {
@@ -2600,7 +2749,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2612,7 +2761,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2625,7 +2774,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{28}
+	return file_parley_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *List) GetPrefix() string {
@@ -2664,7 +2813,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2676,7 +2825,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2689,7 +2838,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{29}
+	return file_parley_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *History) GetWith() string {
@@ -2749,7 +2898,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +2910,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +2923,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{30}
+	return file_parley_proto_rawDescGZIP(), []int{31}
 }
 
 // Block and what belongs to it came with feature level 3. A server whose status tells no level reads none of these.
@@ -2787,7 +2936,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2799,7 +2948,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2812,7 +2961,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{31}
+	return file_parley_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Block) GetName() string {
@@ -2831,7 +2980,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2992,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +3005,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{32}
+	return file_parley_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Unblock) GetName() string {
@@ -2874,7 +3023,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2886,7 +3035,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2899,7 +3048,260 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{33}
+	return file_parley_proto_rawDescGZIP(), []int{34}
+}
+
+// CreateInvite and the other commands of administrators came with feature level 4.
+type CreateInvite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"` // SHA-256 of the code
+	Uses          uint64                 `protobuf:"varint,2,opt,name=uses,proto3" json:"uses,omitempty"`
+	LifeNs        int64                  `protobuf:"varint,3,opt,name=life_ns,json=lifeNs,proto3" json:"life_ns,omitempty"` // cluster time
+	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`                 // who uses it becomes an administrator
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateInvite) Reset() {
+	*x = CreateInvite{}
+	mi := &file_parley_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateInvite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateInvite) ProtoMessage() {}
+
+func (x *CreateInvite) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
+func (*CreateInvite) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *CreateInvite) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *CreateInvite) GetUses() uint64 {
+	if x != nil {
+		return x.Uses
+	}
+	return 0
+}
+
+func (x *CreateInvite) GetLifeNs() int64 {
+	if x != nil {
+		return x.LifeNs
+	}
+	return 0
+}
+
+func (x *CreateInvite) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+type SetRole struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Admin         bool                   `protobuf:"varint,2,opt,name=admin,proto3" json:"admin,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRole) Reset() {
+	*x = SetRole{}
+	mi := &file_parley_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRole) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRole) ProtoMessage() {}
+
+func (x *SetRole) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
+func (*SetRole) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *SetRole) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetRole) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+type Suspend struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Suspend) Reset() {
+	*x = Suspend{}
+	mi := &file_parley_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Suspend) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Suspend) ProtoMessage() {}
+
+func (x *Suspend) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
+func (*Suspend) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *Suspend) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type Resume struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resume) Reset() {
+	*x = Resume{}
+	mi := &file_parley_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resume) ProtoMessage() {}
+
+func (x *Resume) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resume.ProtoReflect.Descriptor instead.
+func (*Resume) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Resume) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ResetPassword struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetPassword) Reset() {
+	*x = ResetPassword{}
+	mi := &file_parley_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetPassword) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetPassword) ProtoMessage() {}
+
+func (x *ResetPassword) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
+func (*ResetPassword) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *ResetPassword) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
 }
 
 // Attach asks for the feed of a device. A session may hold several; a sub is never used twice.
@@ -2918,7 +3320,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3332,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3345,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{34}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -3008,7 +3410,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3020,7 +3422,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3033,7 +3435,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -3073,7 +3475,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3487,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3500,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -3122,7 +3524,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3134,7 +3536,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3147,7 +3549,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -3203,7 +3605,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3617,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3630,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -3298,7 +3700,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3310,7 +3712,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3323,7 +3725,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Member) GetId() uint64 {
@@ -3348,13 +3750,14 @@ type Policy struct {
 	ClosedRegistration bool                   `protobuf:"varint,3,opt,name=closed_registration,json=closedRegistration,proto3" json:"closed_registration,omitempty"`
 	MaxBody            uint64                 `protobuf:"varint,4,opt,name=max_body,json=maxBody,proto3" json:"max_body,omitempty"`             // bytes
 	MinPassword        uint32                 `protobuf:"varint,5,opt,name=min_password,json=minPassword,proto3" json:"min_password,omitempty"` // characters of a new one
+	InviteOnly         bool                   `protobuf:"varint,6,opt,name=invite_only,json=inviteOnly,proto3" json:"invite_only,omitempty"`    // a signup needs an invite
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +3769,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +3782,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -3417,6 +3820,13 @@ func (x *Policy) GetMinPassword() uint32 {
 	return 0
 }
 
+func (x *Policy) GetInviteOnly() bool {
+	if x != nil {
+		return x.InviteOnly
+	}
+	return false
+}
+
 // Reply answers a call.
 type Reply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3442,7 +3852,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3454,7 +3864,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3467,7 +3877,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -3607,7 +4017,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3619,7 +4029,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3632,7 +4042,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Result) GetCode() string {
@@ -3758,7 +4168,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +4180,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +4193,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Page) GetNames() []string {
@@ -3816,7 +4226,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +4238,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +4251,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -3901,13 +4311,14 @@ type Identity struct {
 	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`
 	Cursor        uint64                 `protobuf:"varint,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	Queued        uint64                 `protobuf:"varint,6,opt,name=queued,proto3" json:"queued,omitempty"`
+	Admin         bool                   `protobuf:"varint,7,opt,name=admin,proto3" json:"admin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3919,7 +4330,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3932,7 +4343,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -3977,6 +4388,13 @@ func (x *Identity) GetQueued() uint64 {
 	return 0
 }
 
+func (x *Identity) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
 // Message is one message as it is stored.
 type Message struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3995,7 +4413,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4007,7 +4425,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4020,7 +4438,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -4102,7 +4520,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4532,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4545,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -4194,7 +4612,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4206,7 +4624,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4219,7 +4637,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -4283,7 +4701,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4295,7 +4713,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4308,7 +4726,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -4395,7 +4813,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4407,7 +4825,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4420,7 +4838,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -4466,7 +4884,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4478,7 +4896,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4491,7 +4909,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 // StatusReply describes one replica, for operators.
@@ -4538,7 +4956,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4550,7 +4968,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4563,7 +4981,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -4826,7 +5244,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4838,7 +5256,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4851,7 +5269,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -4904,7 +5322,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4916,7 +5334,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4929,7 +5347,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 type UpgradeRequest struct {
@@ -4940,7 +5358,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5370,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5383,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 type UpgradeReply struct {
@@ -4977,7 +5395,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4989,7 +5407,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5002,7 +5420,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -5023,7 +5441,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5035,7 +5453,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5048,7 +5466,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -5078,7 +5496,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5090,7 +5508,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5103,7 +5521,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -5172,7 +5590,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05proof\x18\x02 \x01(\fR\x05proof\x12\x12\n" +
 	"\x04life\x18\x03 \x01(\fR\x04life\x12'\n" +
 	"\x04seen\x18\x04 \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
-	"\x05level\x18\x05 \x01(\rR\x05level\"\xb5\x03\n" +
+	"\x05level\x18\x05 \x01(\rR\x05level\"\xef\x03\n" +
 	"\vPeerMessage\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12,\n" +
@@ -5184,8 +5602,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x06refill\x18\b \x01(\v2\x11.parley.v1.RefillH\x00R\x06refill\x12.\n" +
 	"\amissing\x18\t \x01(\v2\x12.parley.v1.MissingH\x00R\amissing\x12.\n" +
 	"\aentries\x18\n" +
-	" \x01(\v2\x12.parley.v1.EntriesH\x00R\aentriesB\x06\n" +
-	"\x04part\"\x1d\n" +
+	" \x01(\v2\x12.parley.v1.EntriesH\x00R\aentries\x128\n" +
+	"\boperator\x18\v \x01(\v2\x1a.parley.v1.OperatorCommandH\x00R\boperatorB\x06\n" +
+	"\x04part\"+\n" +
+	"\x0fOperatorCommand\x12\x18\n" +
+	"\acommand\x18\x01 \x01(\fR\acommand\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -5259,7 +5680,7 @@ const file_parley_proto_rawDesc = "" +
 	"\vClientHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\fR\acluster\"\xda\x06\n" +
+	"\acluster\x18\x03 \x01(\fR\acluster\"\xeb\b\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -5280,15 +5701,21 @@ const file_parley_proto_rawDesc = "" +
 	"\x04send\x18\x15 \x01(\v2\x0f.parley.v1.SendH\x00R\x04send\x12%\n" +
 	"\x04void\x18\x16 \x01(\v2\x0f.parley.v1.VoidH\x00R\x04void\x12(\n" +
 	"\x05block\x18\x17 \x01(\v2\x10.parley.v1.BlockH\x00R\x05block\x12.\n" +
-	"\aunblock\x18\x18 \x01(\v2\x12.parley.v1.UnblockH\x00R\aunblock\x12%\n" +
+	"\aunblock\x18\x18 \x01(\v2\x12.parley.v1.UnblockH\x00R\aunblock\x12>\n" +
+	"\rcreate_invite\x18\x19 \x01(\v2\x17.parley.v1.CreateInviteH\x00R\fcreateInvite\x12/\n" +
+	"\bset_role\x18\x1a \x01(\v2\x12.parley.v1.SetRoleH\x00R\asetRole\x12.\n" +
+	"\asuspend\x18\x1b \x01(\v2\x12.parley.v1.SuspendH\x00R\asuspend\x12+\n" +
+	"\x06resume\x18\x1c \x01(\v2\x11.parley.v1.ResumeH\x00R\x06resume\x12A\n" +
+	"\x0ereset_password\x18\x1d \x01(\v2\x18.parley.v1.ResetPasswordH\x00R\rresetPassword\x12%\n" +
 	"\x04list\x180 \x01(\v2\x0f.parley.v1.ListH\x00R\x04list\x12.\n" +
 	"\ahistory\x181 \x01(\v2\x12.parley.v1.HistoryH\x00R\ahistory\x12+\n" +
 	"\x06whoami\x182 \x01(\v2\x11.parley.v1.WhoamiH\x00R\x06whoami\x12;\n" +
 	"\flist_blocked\x183 \x01(\v2\x16.parley.v1.ListBlockedH\x00R\vlistBlockedB\x06\n" +
-	"\x04what\"2\n" +
+	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05label\x18\x02 \x01(\tR\x05label\"M\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
+	"\x06invite\x18\x03 \x01(\fR\x06invite\"M\n" +
 	"\x05Login\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x1a\n" +
@@ -5320,7 +5747,21 @@ const file_parley_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1d\n" +
 	"\aUnblock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\r\n" +
-	"\vListBlocked\"\xad\x01\n" +
+	"\vListBlocked\"e\n" +
+	"\fCreateInvite\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x12\n" +
+	"\x04uses\x18\x02 \x01(\x04R\x04uses\x12\x17\n" +
+	"\alife_ns\x18\x03 \x01(\x03R\x06lifeNs\x12\x14\n" +
+	"\x05admin\x18\x04 \x01(\bR\x05admin\"3\n" +
+	"\aSetRole\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05admin\x18\x02 \x01(\bR\x05admin\"\x1d\n" +
+	"\aSuspend\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x1c\n" +
+	"\x06Resume\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
+	"\rResetPassword\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xad\x01\n" +
 	"\x06Attach\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -5354,14 +5795,16 @@ const file_parley_proto_rawDesc = "" +
 	"\x06policy\x18\b \x01(\v2\x11.parley.v1.PolicyR\x06policy\"2\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\"\xb5\x01\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\"\xd6\x01\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
 	"multiLogin\x12/\n" +
 	"\x13closed_registration\x18\x03 \x01(\bR\x12closedRegistration\x12\x19\n" +
 	"\bmax_body\x18\x04 \x01(\x04R\amaxBody\x12!\n" +
-	"\fmin_password\x18\x05 \x01(\rR\vminPassword\"\xe3\x03\n" +
+	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
+	"\vinvite_only\x18\x06 \x01(\bR\n" +
+	"inviteOnly\"\xe3\x03\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -5408,14 +5851,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x06name_a\x18\x04 \x01(\tR\x05nameA\x12\x15\n" +
 	"\x06name_b\x18\x05 \x01(\tR\x05nameB\x12.\n" +
 	"\bmessages\x18\x06 \x03(\v2\x12.parley.v1.MessageR\bmessages\x12\x12\n" +
-	"\x04last\x18\a \x01(\x04R\x04last\"\x8c\x01\n" +
+	"\x04last\x18\a \x01(\x04R\x04last\"\xa2\x01\n" +
 	"\bIdentity\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\x04R\x06cursor\x12\x16\n" +
-	"\x06queued\x18\x06 \x01(\x04R\x06queued\"\xda\x01\n" +
+	"\x06queued\x18\x06 \x01(\x04R\x06queued\x12\x14\n" +
+	"\x05admin\x18\a \x01(\bR\x05admin\"\xda\x01\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -5565,10 +6009,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x012\x81\x01\n" +
 	"\x04Chat\x12=\n" +
 	"\aSession\x12\x16.parley.v1.ClientFrame\x1a\x16.parley.v1.ServerFrame(\x010\x01\x12:\n" +
-	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x83\x01\n" +
+	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xbc\x01\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12=\n" +
-	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReplyb\x06proto3"
+	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReply\x127\n" +
+	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Replyb\x06proto3"
 
 var (
 	file_parley_proto_rawDescOnce sync.Once
@@ -5583,72 +6028,78 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_parley_proto_goTypes = []any{
-	(RaftKind)(0),          // 0: parley.v1.RaftKind
-	(Class)(0),             // 1: parley.v1.Class
-	(EventKind)(0),         // 2: parley.v1.EventKind
-	(Why)(0),               // 3: parley.v1.Why
-	(Role)(0),              // 4: parley.v1.Role
-	(*PeerFrame)(nil),      // 5: parley.v1.PeerFrame
-	(*PeerChallenge)(nil),  // 6: parley.v1.PeerChallenge
-	(*PeerHello)(nil),      // 7: parley.v1.PeerHello
-	(*PeerSeen)(nil),       // 8: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),    // 9: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),    // 10: parley.v1.PeerMessage
-	(*Missing)(nil),        // 11: parley.v1.Missing
-	(*Entries)(nil),        // 12: parley.v1.Entries
-	(*Digests)(nil),        // 13: parley.v1.Digests
-	(*VoterDigest)(nil),    // 14: parley.v1.VoterDigest
-	(*Refill)(nil),         // 15: parley.v1.Refill
-	(*RaftMessage)(nil),    // 16: parley.v1.RaftMessage
-	(*RaftMark)(nil),       // 17: parley.v1.RaftMark
-	(*Presence)(nil),       // 18: parley.v1.Presence
-	(*HeardItem)(nil),      // 19: parley.v1.HeardItem
-	(*Mark)(nil),           // 20: parley.v1.Mark
-	(*Chunk)(nil),          // 21: parley.v1.Chunk
-	(*ChunkAck)(nil),       // 22: parley.v1.ChunkAck
-	(*ClientFrame)(nil),    // 23: parley.v1.ClientFrame
-	(*ClientHello)(nil),    // 24: parley.v1.ClientHello
-	(*Call)(nil),           // 25: parley.v1.Call
-	(*Signup)(nil),         // 26: parley.v1.Signup
-	(*Login)(nil),          // 27: parley.v1.Login
-	(*Logout)(nil),         // 28: parley.v1.Logout
-	(*Passwd)(nil),         // 29: parley.v1.Passwd
-	(*DeleteAccount)(nil),  // 30: parley.v1.DeleteAccount
-	(*Send)(nil),           // 31: parley.v1.Send
-	(*Void)(nil),           // 32: parley.v1.Void
-	(*List)(nil),           // 33: parley.v1.List
-	(*History)(nil),        // 34: parley.v1.History
-	(*Whoami)(nil),         // 35: parley.v1.Whoami
-	(*Block)(nil),          // 36: parley.v1.Block
-	(*Unblock)(nil),        // 37: parley.v1.Unblock
-	(*ListBlocked)(nil),    // 38: parley.v1.ListBlocked
-	(*Attach)(nil),         // 39: parley.v1.Attach
-	(*Ack)(nil),            // 40: parley.v1.Ack
-	(*Detach)(nil),         // 41: parley.v1.Detach
-	(*ServerFrame)(nil),    // 42: parley.v1.ServerFrame
-	(*ServerHello)(nil),    // 43: parley.v1.ServerHello
-	(*Member)(nil),         // 44: parley.v1.Member
-	(*Policy)(nil),         // 45: parley.v1.Policy
-	(*Reply)(nil),          // 46: parley.v1.Reply
-	(*Result)(nil),         // 47: parley.v1.Result
-	(*Page)(nil),           // 48: parley.v1.Page
-	(*Thread)(nil),         // 49: parley.v1.Thread
-	(*Identity)(nil),       // 50: parley.v1.Identity
-	(*Message)(nil),        // 51: parley.v1.Message
-	(*Event)(nil),          // 52: parley.v1.Event
-	(*Attached)(nil),       // 53: parley.v1.Attached
-	(*Push)(nil),           // 54: parley.v1.Push
-	(*Closing)(nil),        // 55: parley.v1.Closing
-	(*StatusRequest)(nil),  // 56: parley.v1.StatusRequest
-	(*StatusReply)(nil),    // 57: parley.v1.StatusReply
-	(*MemberStatus)(nil),   // 58: parley.v1.MemberStatus
-	(*BackupRequest)(nil),  // 59: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil), // 60: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),   // 61: parley.v1.UpgradeReply
-	(*BackupPart)(nil),     // 62: parley.v1.BackupPart
-	(*BackupHead)(nil),     // 63: parley.v1.BackupHead
+	(RaftKind)(0),           // 0: parley.v1.RaftKind
+	(Class)(0),              // 1: parley.v1.Class
+	(EventKind)(0),          // 2: parley.v1.EventKind
+	(Why)(0),                // 3: parley.v1.Why
+	(Role)(0),               // 4: parley.v1.Role
+	(*PeerFrame)(nil),       // 5: parley.v1.PeerFrame
+	(*PeerChallenge)(nil),   // 6: parley.v1.PeerChallenge
+	(*PeerHello)(nil),       // 7: parley.v1.PeerHello
+	(*PeerSeen)(nil),        // 8: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),     // 9: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),     // 10: parley.v1.PeerMessage
+	(*OperatorCommand)(nil), // 11: parley.v1.OperatorCommand
+	(*Missing)(nil),         // 12: parley.v1.Missing
+	(*Entries)(nil),         // 13: parley.v1.Entries
+	(*Digests)(nil),         // 14: parley.v1.Digests
+	(*VoterDigest)(nil),     // 15: parley.v1.VoterDigest
+	(*Refill)(nil),          // 16: parley.v1.Refill
+	(*RaftMessage)(nil),     // 17: parley.v1.RaftMessage
+	(*RaftMark)(nil),        // 18: parley.v1.RaftMark
+	(*Presence)(nil),        // 19: parley.v1.Presence
+	(*HeardItem)(nil),       // 20: parley.v1.HeardItem
+	(*Mark)(nil),            // 21: parley.v1.Mark
+	(*Chunk)(nil),           // 22: parley.v1.Chunk
+	(*ChunkAck)(nil),        // 23: parley.v1.ChunkAck
+	(*ClientFrame)(nil),     // 24: parley.v1.ClientFrame
+	(*ClientHello)(nil),     // 25: parley.v1.ClientHello
+	(*Call)(nil),            // 26: parley.v1.Call
+	(*Signup)(nil),          // 27: parley.v1.Signup
+	(*Login)(nil),           // 28: parley.v1.Login
+	(*Logout)(nil),          // 29: parley.v1.Logout
+	(*Passwd)(nil),          // 30: parley.v1.Passwd
+	(*DeleteAccount)(nil),   // 31: parley.v1.DeleteAccount
+	(*Send)(nil),            // 32: parley.v1.Send
+	(*Void)(nil),            // 33: parley.v1.Void
+	(*List)(nil),            // 34: parley.v1.List
+	(*History)(nil),         // 35: parley.v1.History
+	(*Whoami)(nil),          // 36: parley.v1.Whoami
+	(*Block)(nil),           // 37: parley.v1.Block
+	(*Unblock)(nil),         // 38: parley.v1.Unblock
+	(*ListBlocked)(nil),     // 39: parley.v1.ListBlocked
+	(*CreateInvite)(nil),    // 40: parley.v1.CreateInvite
+	(*SetRole)(nil),         // 41: parley.v1.SetRole
+	(*Suspend)(nil),         // 42: parley.v1.Suspend
+	(*Resume)(nil),          // 43: parley.v1.Resume
+	(*ResetPassword)(nil),   // 44: parley.v1.ResetPassword
+	(*Attach)(nil),          // 45: parley.v1.Attach
+	(*Ack)(nil),             // 46: parley.v1.Ack
+	(*Detach)(nil),          // 47: parley.v1.Detach
+	(*ServerFrame)(nil),     // 48: parley.v1.ServerFrame
+	(*ServerHello)(nil),     // 49: parley.v1.ServerHello
+	(*Member)(nil),          // 50: parley.v1.Member
+	(*Policy)(nil),          // 51: parley.v1.Policy
+	(*Reply)(nil),           // 52: parley.v1.Reply
+	(*Result)(nil),          // 53: parley.v1.Result
+	(*Page)(nil),            // 54: parley.v1.Page
+	(*Thread)(nil),          // 55: parley.v1.Thread
+	(*Identity)(nil),        // 56: parley.v1.Identity
+	(*Message)(nil),         // 57: parley.v1.Message
+	(*Event)(nil),           // 58: parley.v1.Event
+	(*Attached)(nil),        // 59: parley.v1.Attached
+	(*Push)(nil),            // 60: parley.v1.Push
+	(*Closing)(nil),         // 61: parley.v1.Closing
+	(*StatusRequest)(nil),   // 62: parley.v1.StatusRequest
+	(*StatusReply)(nil),     // 63: parley.v1.StatusReply
+	(*MemberStatus)(nil),    // 64: parley.v1.MemberStatus
+	(*BackupRequest)(nil),   // 65: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),  // 66: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),    // 67: parley.v1.UpgradeReply
+	(*BackupPart)(nil),      // 68: parley.v1.BackupPart
+	(*BackupHead)(nil),      // 69: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	6,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -5657,76 +6108,84 @@ var file_parley_proto_depIdxs = []int32{
 	10, // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
 	8,  // 4: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
 	8,  // 5: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	16, // 6: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	18, // 7: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	21, // 8: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	22, // 9: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	13, // 10: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	15, // 11: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	11, // 12: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	12, // 13: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	14, // 14: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,  // 15: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	19, // 16: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	20, // 17: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	17, // 18: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	17, // 19: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	24, // 20: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	25, // 21: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	39, // 22: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	40, // 23: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	41, // 24: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	26, // 25: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	27, // 26: parley.v1.Call.login:type_name -> parley.v1.Login
-	28, // 27: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	29, // 28: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	30, // 29: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	31, // 30: parley.v1.Call.send:type_name -> parley.v1.Send
-	32, // 31: parley.v1.Call.void:type_name -> parley.v1.Void
-	36, // 32: parley.v1.Call.block:type_name -> parley.v1.Block
-	37, // 33: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	33, // 34: parley.v1.Call.list:type_name -> parley.v1.List
-	34, // 35: parley.v1.Call.history:type_name -> parley.v1.History
-	35, // 36: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	38, // 37: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	20, // 38: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	43, // 39: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	53, // 40: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	54, // 41: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	46, // 42: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	55, // 43: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	44, // 44: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	45, // 45: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	1,  // 46: parley.v1.Reply.class:type_name -> parley.v1.Class
-	47, // 47: parley.v1.Reply.result:type_name -> parley.v1.Result
-	48, // 48: parley.v1.Reply.page:type_name -> parley.v1.Page
-	49, // 49: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	50, // 50: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	51, // 51: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,  // 52: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	52, // 53: parley.v1.Push.event:type_name -> parley.v1.Event
-	51, // 54: parley.v1.Push.message:type_name -> parley.v1.Message
-	3,  // 55: parley.v1.Closing.why:type_name -> parley.v1.Why
-	4,  // 56: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	58, // 57: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	45, // 58: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	63, // 59: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	17, // 60: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	5,  // 61: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	23, // 62: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	56, // 63: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	59, // 64: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	60, // 65: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	5,  // 66: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	42, // 67: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	57, // 68: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	62, // 69: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	61, // 70: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	66, // [66:71] is the sub-list for method output_type
-	61, // [61:66] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	17, // 6: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	19, // 7: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	22, // 8: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	23, // 9: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	14, // 10: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	16, // 11: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	12, // 12: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	13, // 13: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	11, // 14: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	15, // 15: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,  // 16: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	20, // 17: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	21, // 18: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	18, // 19: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	18, // 20: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	25, // 21: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	26, // 22: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	45, // 23: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	46, // 24: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	47, // 25: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	27, // 26: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	28, // 27: parley.v1.Call.login:type_name -> parley.v1.Login
+	29, // 28: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	30, // 29: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	31, // 30: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	32, // 31: parley.v1.Call.send:type_name -> parley.v1.Send
+	33, // 32: parley.v1.Call.void:type_name -> parley.v1.Void
+	37, // 33: parley.v1.Call.block:type_name -> parley.v1.Block
+	38, // 34: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	40, // 35: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	41, // 36: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	42, // 37: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	43, // 38: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	44, // 39: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	34, // 40: parley.v1.Call.list:type_name -> parley.v1.List
+	35, // 41: parley.v1.Call.history:type_name -> parley.v1.History
+	36, // 42: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	39, // 43: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	21, // 44: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	49, // 45: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	59, // 46: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	60, // 47: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	52, // 48: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	61, // 49: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	50, // 50: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	51, // 51: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	1,  // 52: parley.v1.Reply.class:type_name -> parley.v1.Class
+	53, // 53: parley.v1.Reply.result:type_name -> parley.v1.Result
+	54, // 54: parley.v1.Reply.page:type_name -> parley.v1.Page
+	55, // 55: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	56, // 56: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	57, // 57: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,  // 58: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	58, // 59: parley.v1.Push.event:type_name -> parley.v1.Event
+	57, // 60: parley.v1.Push.message:type_name -> parley.v1.Message
+	3,  // 61: parley.v1.Closing.why:type_name -> parley.v1.Why
+	4,  // 62: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	64, // 63: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	51, // 64: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	69, // 65: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	18, // 66: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	5,  // 67: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	24, // 68: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	62, // 69: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	65, // 70: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	66, // 71: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	11, // 72: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	5,  // 73: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	48, // 74: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	63, // 75: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	68, // 76: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	67, // 77: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	52, // 78: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	73, // [73:79] is the sub-list for method output_type
+	67, // [67:73] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -5743,8 +6202,9 @@ func file_parley_proto_init() {
 		(*PeerMessage_Refill)(nil),
 		(*PeerMessage_Missing)(nil),
 		(*PeerMessage_Entries)(nil),
+		(*PeerMessage_Operator)(nil),
 	}
-	file_parley_proto_msgTypes[20].OneofWrappers = []any{
+	file_parley_proto_msgTypes[21].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -5754,6 +6214,11 @@ func file_parley_proto_init() {
 		(*Call_Void)(nil),
 		(*Call_Block)(nil),
 		(*Call_Unblock)(nil),
+		(*Call_CreateInvite)(nil),
+		(*Call_SetRole)(nil),
+		(*Call_Suspend)(nil),
+		(*Call_Resume)(nil),
+		(*Call_ResetPassword)(nil),
 		(*Call_List)(nil),
 		(*Call_History)(nil),
 		(*Call_Whoami)(nil),
@@ -5765,7 +6230,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   59,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -284,6 +284,7 @@ var Chat_ServiceDesc = grpc.ServiceDesc{
 const (
 	Admin_Backup_FullMethodName  = "/parley.v1.Admin/Backup"
 	Admin_Upgrade_FullMethodName = "/parley.v1.Admin/Upgrade"
+	Admin_Operate_FullMethodName = "/parley.v1.Admin/Operate"
 )
 
 // AdminClient is the client API for Admin service.
@@ -297,6 +298,8 @@ type AdminClient interface {
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error)
+	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
+	Operate(ctx context.Context, in *OperatorCommand, opts ...grpc.CallOption) (*Reply, error)
 }
 
 type adminClient struct {
@@ -336,6 +339,16 @@ func (c *adminClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...g
 	return out, nil
 }
 
+func (c *adminClient) Operate(ctx context.Context, in *OperatorCommand, opts ...grpc.CallOption) (*Reply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Reply)
+	err := c.cc.Invoke(ctx, Admin_Operate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServer is the server API for Admin service.
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
@@ -347,6 +360,8 @@ type AdminServer interface {
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error)
+	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
+	Operate(context.Context, *OperatorCommand) (*Reply, error)
 	mustEmbedUnimplementedAdminServer()
 }
 
@@ -362,6 +377,9 @@ func (UnimplementedAdminServer) Backup(*BackupRequest, grpc.ServerStreamingServe
 }
 func (UnimplementedAdminServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
+}
+func (UnimplementedAdminServer) Operate(context.Context, *OperatorCommand) (*Reply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Operate not implemented")
 }
 func (UnimplementedAdminServer) mustEmbedUnimplementedAdminServer() {}
 func (UnimplementedAdminServer) testEmbeddedByValue()               {}
@@ -413,6 +431,24 @@ func _Admin_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Operate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OperatorCommand)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Operate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Operate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Operate(ctx, req.(*OperatorCommand))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Admin_ServiceDesc is the grpc.ServiceDesc for Admin service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -423,6 +459,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Upgrade",
 			Handler:    _Admin_Upgrade_Handler,
+		},
+		{
+			MethodName: "Operate",
+			Handler:    _Admin_Operate_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

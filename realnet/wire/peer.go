@@ -78,6 +78,8 @@ func EncodePeer(m *replica.PeerMessage) *PeerMessage {
 		w.Part = &PeerMessage_Digests{encodeDigests(m.Digests)}
 	case m.Refill != nil:
 		w.Part = &PeerMessage_Refill{&Refill{At: uint64(m.Refill.At), Done: m.Refill.Done}}
+	case m.Operator != nil:
+		w.Part = &PeerMessage_Operator{&OperatorCommand{Command: chat.EncodeCommand(*m.Operator)}}
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
@@ -103,6 +105,8 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		m.Digests, err = decodeDigests(part.Digests)
 	case *PeerMessage_Refill:
 		m.Refill = &replica.Refill{At: raft.Index(part.Refill.GetAt()), Done: part.Refill.GetDone()}
+	case *PeerMessage_Operator:
+		m.Operator, err = decodeOperator(part.Operator)
 	case *PeerMessage_Missing:
 		m.Missing = &replica.Missing{From: raft.Index(part.Missing.GetFrom())}
 	case *PeerMessage_Entries:
@@ -115,6 +119,18 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		return nil, fmt.Errorf("peer message of n%d: %w", m.From, err)
 	}
 	return m, nil
+}
+
+func decodeOperator(w *OperatorCommand) (*chat.ByOperator, error) {
+	cmd, err := chat.DecodeCommand(w.GetCommand())
+	if err != nil {
+		return nil, err
+	}
+	c, ok := cmd.(chat.ByOperator)
+	if !ok {
+		return nil, fmt.Errorf("%T is not an operator's command", cmd)
+	}
+	return &c, nil
 }
 
 func encodeRaft(m *raft.Message) *RaftMessage {

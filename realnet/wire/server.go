@@ -29,7 +29,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	if id := r.Identity; id != nil {
 		w.Identity = &Identity{
 			Uid: uint64(id.UID), Name: id.Name, Epoch: id.Epoch, Label: id.Label,
-			Cursor: id.Cursor, Queued: id.Queued,
+			Cursor: id.Cursor, Queued: id.Queued, Admin: id.Admin,
 		}
 	}
 	return w
@@ -168,7 +168,7 @@ func names(pair [2]string) error {
 func decodeIdentity(w *Identity) (*chat.Identity, error) {
 	id := &chat.Identity{
 		UID: chat.UID(w.GetUid()), Name: w.GetName(), Epoch: w.GetEpoch(), Label: w.GetLabel(),
-		Cursor: w.GetCursor(), Queued: w.GetQueued(),
+		Cursor: w.GetCursor(), Queued: w.GetQueued(), Admin: w.GetAdmin(),
 	}
 	if err := text("name", id.Name); err != nil {
 		return nil, err

@@ -35,6 +35,7 @@ const (
 	MaxPage        = 10_000 // names or messages in a reply
 	IDLen          = 16     // clusters, devices, chains
 	SecretLen      = 32
+	InviteLen      = 16 // an invite's code
 )
 
 var errNil = errors.New("missing")

@@ -1,0 +1,163 @@
+package chat
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// Invites, roles and suspensions are rows among the settings, as blocks are, so that stores of every version have the same
+// tables. Numbers in names are hexadecimal. A row whose value would be 0 is not there.
+const (
+	invitePrefix    = "invite:"      // then hash:by:expires; the value is admins<<32 | uses
+	inviteOnlyName  = "invite_only"  // 1
+	operatorSeqName = "operator_seq" // see ByOperator
+	rolePrefix      = "role:"        // then the uid; 1: administrator
+	suspendedPrefix = "suspended:"   // then the uid; 1
+)
+
+func settingRow(name string, value int64) row.Row {
+	return row.Row{Table: settingTable, Values: []row.Value{row.S(name), row.I(value)}}
+}
+
+func compareSettings(a, b row.Row) int { return strings.Compare(a.Values[0].Str, b.Values[0].Str) }
+
+func flagRow(prefix string, uid UID, set bool) row.Row {
+	r := settingRow(fmt.Sprintf("%s%016x", prefix, uint64(uid)), 0)
+	if set {
+		r.Values[1].Int = 1
+	}
+	return r
+}
+
+func (v *invite) name() string {
+	return fmt.Sprintf("%s%x:%016x:%016x", invitePrefix, v.hash[:], uint64(v.by), uint64(v.expires))
+}
+
+func (v *invite) row() row.Row { return settingRow(v.name(), int64(v.admins<<32|v.uses)) }
+
+// GenesisWithInvite is Genesis and the founding invite. The first who uses that becomes an administrator.
+// The settings must say InviteOnly.
+func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
+	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}
+	rows := append(Genesis(settings), first.row())
+	slices.SortFunc(rows, compareSettings)
+	return rows
+}
+
+// change notes the new value of one of these rows for the next Flush.
+func (s *State) change(r row.Row) {
+	if i, found := slices.BinarySearchFunc(s.changed.admin, r, compareSettings); found {
+		s.changed.admin[i] = r
+	} else {
+		s.changed.admin = slices.Insert(s.changed.admin, i, r)
+	}
+}
+
+func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
+	for _, r := range s.changed.admin {
+		e := row.Effect{Op: row.Put, Row: r}
+		if r.Values[1].Int == 0 {
+			e.Op, e.Row.Values = row.Delete, r.Values[:settingTable.Key]
+		}
+		eff = append(eff, e)
+	}
+	s.changed.admin = emptied(s.changed.admin)
+	return eff
+}
+
+// adminRows gives all of these rows, by key.
+func (s *State) adminRows() (rows []row.Row) {
+	for i := range s.invites {
+		rows = append(rows, s.invites[i].row())
+	}
+	if s.settings.InviteOnly {
+		rows = append(rows, settingRow(inviteOnlyName, 1))
+	}
+	if s.operatorSeq != 0 {
+		rows = append(rows, settingRow(operatorSeqName, int64(s.operatorSeq)))
+	}
+	for _, a := range s.accounts {
+		if a.admin {
+			rows = append(rows, flagRow(rolePrefix, a.uid, true))
+		}
+		if a.suspended {
+			rows = append(rows, flagRow(suspendedPrefix, a.uid, true))
+		}
+	}
+	slices.SortFunc(rows, compareSettings)
+	return rows
+}
+
+// splitAdmin takes these rows from among the settings.
+func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
+	prefixes := []string{invitePrefix, inviteOnlyName, operatorSeqName, rolePrefix, suspendedPrefix}
+	for _, r := range settings {
+		if fits(r, settingTable) == nil && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(r.Values[0].Str, p) }) {
+			admin = append(admin, r)
+		} else {
+			rest = append(rest, r)
+		}
+	}
+	return admin, rest
+}
+
+// loadAdmin takes in these rows, once the accounts are there. It goes on after a bad one, so a damaged store keeps the others.
+func (s *State) loadAdmin(rows []row.Row) (err error) {
+	for _, r := range slices.Backward(rows) { // invites last: they need their administrators
+		if bad := s.loadAdminRow(r.Values[0].Str, r.Values[1].Int); bad != nil {
+			err = fmt.Errorf("setting %q: %w", r.Values[0].Str, bad)
+		}
+	}
+	if err == nil && !slices.EqualFunc(rows, s.adminRows(), func(a, b row.Row) bool { return slices.Equal(a.Values, b.Values) }) {
+		return errors.New("the rows of invites and roles are not in their form or order")
+	}
+	return err
+}
+
+func (s *State) loadAdminRow(name string, value int64) error {
+	switch {
+	case name == inviteOnlyName:
+		s.settings.InviteOnly = true
+		return nil
+	case name == operatorSeqName:
+		s.operatorSeq = uint64(value)
+		return nil
+	case strings.HasPrefix(name, invitePrefix):
+		return s.loadInvite(name, uint64(value))
+	}
+	var uid UID
+	_, digits, _ := strings.Cut(name, ":")
+	_, err := fmt.Sscanf(digits, "%16x", &uid)
+	switch a := s.byUID[uid]; {
+	case err != nil || a == nil || a.ended != 0:
+		return errors.New("it names no living account")
+	case strings.HasPrefix(name, rolePrefix):
+		a.admin = true
+	default:
+		a.suspended = true
+	}
+	return nil
+}
+
+func (s *State) loadInvite(name string, value uint64) error {
+	v := invite{uses: value & (1<<32 - 1), admins: value >> 32}
+	var hash []byte
+	var expires uint64
+	if _, err := fmt.Sscanf(name, invitePrefix+"%64x:%16x:%16x", &hash, &v.by, &expires); err != nil {
+		return err
+	}
+	copy(v.hash[:], hash)
+	v.expires = int64(expires)
+	if s.findInvite(v.hash) >= 0 {
+		return errors.New("another invite has this hash")
+	}
+	if err := s.checkInvite(&v); err != nil {
+		return err
+	}
+	s.addInvite(v)
+	return nil
+}

@@ -1,0 +1,112 @@
+package chat
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// InviteHash is the SHA-256 of an invite's code; the code itself never enters a machine. Zero stands for no invite.
+type InviteHash [32]byte
+
+// CreateInvite lets Uses people sign up with the code that has this hash, for LifeNs of cluster time. With Admin they become
+// administrators. If the caller has an invite with this hash already, that one stays as it is.
+type CreateInvite struct {
+	Hash   InviteHash
+	Uses   uint64
+	LifeNs int64
+	Admin  bool
+}
+
+func (CreateInvite) isCommand() {}
+
+// The limits of invites, and the terms of the one that a cluster is founded with.
+const (
+	MaxInvites      = 1000 // at a time, in the whole cluster
+	MaxInviteUses   = 10_000
+	MaxInviteLifeNs = 365 * 24 * 3600 * second
+
+	FirstInviteUses   = 10
+	FirstInviteLifeNs = 7 * 24 * 3600 * second
+)
+
+// invite is one that can still be used.
+type invite struct {
+	hash    InviteHash
+	by      UID   // an administrator who is not suspended; 0: an operator
+	expires int64 // cluster time
+	uses    uint64
+	admins  uint64 // so many of the next uses make an administrator. Invariant: admins ≤ uses, 0 < uses.
+}
+
+func compareInvites(a, b invite) int {
+	return cmp.Or(cmp.Compare(a.expires, b.expires), bytes.Compare(a.hash[:], b.hash[:]))
+}
+
+// findInvite gives a place in s.invites, or -1.
+func (s *State) findInvite(hash InviteHash) int {
+	return slices.IndexFunc(s.invites, func(v invite) bool { return v.hash == hash })
+}
+
+func (s *State) addInvite(v invite) {
+	i, _ := slices.BinarySearchFunc(s.invites, v, compareInvites)
+	s.invites = slices.Insert(s.invites, i, v)
+}
+
+func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
+	i := s.findInvite(c.Hash)
+	switch {
+	case s.settings.ClosedRegistration:
+		return RegistrationClosed
+	case c.Hash == InviteHash{}, c.Uses < 1, c.Uses > MaxInviteUses, c.LifeNs < 1, c.LifeNs > MaxInviteLifeNs,
+		i >= 0 && s.invites[i].by != by:
+		return BadInvite
+	case i >= 0:
+		return OK
+	case len(s.invites) >= MaxInvites:
+		return TooManyInvites
+	}
+	v := invite{hash: c.Hash, by: by, expires: at.Time + c.LifeNs, uses: c.Uses}
+	if c.Admin {
+		v.admins = c.Uses
+	}
+	s.addInvite(v)
+	s.change(v.row())
+	return OK
+}
+
+// useInvite counts the signup that has made a.
+func (s *State) useInvite(hash InviteHash, a *account) {
+	i := s.findInvite(hash)
+	v := &s.invites[i]
+	if v.admins > 0 {
+		v.admins--
+		s.setAdmin(a, true)
+	}
+	v.uses--
+	s.change(v.row())
+	if v.uses == 0 {
+		s.endInvite(i)
+	}
+}
+
+func (s *State) endInvite(i int) {
+	s.change(settingRow(s.invites[i].name(), 0))
+	s.invites = slices.Delete(s.invites, i, i+1)
+}
+
+// expireInvites comes before every command, so none finds an invite whose time is over.
+func (s *State) expireInvites(at Stamp) {
+	for len(s.invites) > 0 && s.invites[0].expires <= at.Time {
+		s.endInvite(0)
+	}
+}
+
+// endInvitesOf keeps a former administrator from coming back through an invite of their own.
+func (s *State) endInvitesOf(a *account) {
+	for i := len(s.invites) - 1; i >= 0; i-- {
+		if s.invites[i].by == a.uid {
+			s.endInvite(i)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package replica
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/session"
+)
+
+// An operator gives a command to any replica, as the query Operate. That replica waits for a read index, gives the command the
+// next number (chat.ByOperator), and forwards it to the leader until it applies an entry with that number itself. It answers
+//
+//   - with the result, if the entry has this command;
+//   - NotApplied, if it has another: no copy of this one can take effect any more;
+//   - Unknown, if no such entry comes in time, or a snapshot covers it.
+
+// Operate has the cluster decide a command of an operator: see chat.OperatorMay. Only the shell asks it, never a client.
+type Operate struct{ Command chat.Command }
+
+func (Operate) isQuery() {}
+
+// operation is a command of an operator that waits for its entry.
+type operation struct {
+	caller  key
+	command chat.ByOperator
+	sendAt  time.Duration
+	until   time.Duration
+}
+
+const (
+	forwardEvery  = 250 * time.Millisecond
+	operateWithin = 3 * time.Second
+)
+
+// operate takes a command once the state here is as new as the call.
+func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
+	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd}
+	switch {
+	case !chat.OperatorMay(cmd) || c.Stale:
+		m.rejectQuery(c, chat.Code(session.Misuse), out)
+	case len(chat.EncodeCommand(numbered)) > chat.MaxCommand:
+		m.rejectQuery(c, chat.TooLarge, out)
+	default:
+		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + operateWithin})
+	}
+}
+
+// forwardOperations gives up the commands that cannot be answered here, and sends the next one that is due to the leader.
+func (m *Machine) forwardOperations(now time.Duration, out *Output) {
+	if len(m.operations) == 0 {
+		return
+	}
+	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
+		over := now >= o.until || m.resigning || m.unfit() || o.command.Seq <= m.chat.OperatorSeq()
+		if over {
+			m.deliver(Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
+		}
+		return over
+	})
+	i := slices.IndexFunc(m.operations, func(o operation) bool { return o.sendAt <= now })
+	if i < 0 {
+		return
+	}
+	m.operations[i].sendAt = now + forwardEvery
+	switch cmd := m.operations[i].command; {
+	case m.leads():
+		m.proposeOperation(now, cmd, out)
+	case m.role.Leader != 0:
+		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Operator: &cmd})
+	}
+}
+
+// proposeOperation is the leader's part. What it cannot take now is sent again.
+func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
+	if m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && chat.LevelOf(cmd) <= m.chat.Level() {
+		m.proposeOwn(now, cmd, out)
+	}
+}
+
+// operated answers those who wait for the number of an entry that was just applied.
+func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
+	if m.outcome.Result.Code == chat.Retry { // a late copy
+		return
+	}
+	m.noteAdministered("an operator", cmd.Command, out)
+	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
+		if o.command.Seq != cmd.Seq {
+			return false
+		}
+		r := Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied)}
+		if bytes.Equal(chat.EncodeCommand(o.command), chat.EncodeCommand(cmd)) {
+			r.setResult(m.outcome.Result)
+		}
+		m.deliver(r, out)
+		return true
+	})
+}
+
+func (m *Machine) operationDeadline() time.Duration {
+	d := never
+	for i := range m.operations {
+		d = min(d, m.operations[i].sendAt, m.operations[i].until)
+	}
+	return d
+}
+
+// noteAdministered tells the server's log what an operator or an administrator has just done.
+func (m *Machine) noteAdministered(who string, cmd chat.Command, out *Output) {
+	role := func(admin bool) string {
+		if admin {
+			return "admin"
+		}
+		return "member"
+	}
+	did := ""
+	switch c := cmd.(type) {
+	case chat.CreateInvite:
+		did = fmt.Sprintf("made an invite: role %s, uses %d, good for %v", role(c.Admin), c.Uses, time.Duration(c.LifeNs))
+	case chat.SetRole:
+		did = "gave " + c.Name + " the role " + role(c.Admin)
+	case chat.Suspend:
+		did = "suspended " + c.Name
+	case chat.Resume:
+		did = "resumed " + c.Name
+	case chat.ResetPassword:
+		did = "reset the password of " + c.Name
+	}
+	if did != "" && m.outcome.Result.Code == chat.OK {
+		out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + did, Index: m.applied})
+	}
+}

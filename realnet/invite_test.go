@@ -1,0 +1,129 @@
+package realnet_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+	"parley/realnet/wire"
+)
+
+func byInvite(o realnettest.Options) realnettest.Options {
+	settings := realnettest.Settings()
+	settings.InviteOnly = true
+	o.Settings = &settings
+	return o
+}
+
+// invitee is a client that has tried to sign up.
+type invitee struct {
+	*realnet.Client
+	t *testing.T
+}
+
+func signUpWith(t *testing.T, c *realnettest.Cluster, name string, invite []byte, want chat.Code) invitee {
+	t.Helper()
+	cfg := realnet.ClientConfig{Servers: c.Addresses(), Timeout: realnettest.Patience}
+	rand.Read(cfg.Device[:])
+	rand.Read(cfg.Secret[:])
+	client, err := realnet.NewClient(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { client.Close() })
+	done := make(chan realnet.Outcome, 1)
+	client.Start(realnet.Request{Command: chat.Signup{Name: name}, Password: name + "-first-password", Invite: invite,
+		Timeout: realnettest.Patience, Done: func(o realnet.Outcome) { done <- o }})
+	if o := <-done; o.Err != nil || o.Reply.Code != string(want) {
+		t.Fatalf("signup of %s: %q, %v; want %q", name, o.Reply.Code, o.Err, want)
+	}
+	return invitee{client, t}
+}
+
+func (p invitee) must(cmd chat.Command) {
+	p.t.Helper()
+	if r, err := p.Do(p.t.Context(), cmd); err != nil || r.Code != "" {
+		p.t.Fatalf("%T: %q, %v", cmd, r.Code, err)
+	}
+}
+
+func (p invitee) isAdmin(want bool) {
+	p.t.Helper()
+	if r, err := p.Ask(p.t.Context(), replica.Whoami{}, false); err != nil || r.Identity.Admin != want {
+		p.t.Fatalf("whoami: %+v, %v; want administrator: %t", r.Identity, err, want)
+	}
+}
+
+// A cluster founded with InviteOnly takes only those who have a code: of the founders, an administrator or an operator.
+// Operators can use any server.
+func TestInviteOnlyCluster(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, memory(byInvite(realnettest.Options{})))
+	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
+	defer cancel()
+	first := c.Birth.FirstInvite()
+	hash := wire.HashInvite(first)
+	signUpWith(t, c, "eve", nil, chat.InviteNeeded)
+	signUpWith(t, c, "eve", hash[:wire.InviteLen], chat.NoSuchInvite)
+	ada, bob := signUpWith(t, c, "ada", first, chat.OK), signUpWith(t, c, "bob", first, chat.OK)
+	ada.isAdmin(true)
+	bob.isAdmin(false)
+	if s, err := ada.AnyStatus(ctx); err != nil || !s.Policy.InviteOnly {
+		t.Errorf("policy %+v, %v", s.Policy, err)
+	}
+
+	code, cmd := realnet.NewInvite(1, time.Hour, false)
+	ada.must(cmd)
+	signUpWith(t, c, "cat", code, chat.OK)
+	signUpWith(t, c, "eve", code, chat.NoSuchInvite)
+
+	for i, admin := range []bool{true, false, true} {
+		if _, err := realnet.Operate(ctx, c.Dir(i), chat.SetRole{Name: "bob", Admin: admin}); err != nil {
+			t.Fatal(err)
+		}
+		bob.isAdmin(admin)
+	}
+	follower := c.Dir((c.Leader() + 1) % 3)
+	code, err := realnet.CreateInvite(ctx, follower, 1, time.Hour, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	signUpWith(t, c, "dan", code, chat.OK).isAdmin(true)
+	var refused *realnet.RefusedError
+	if _, err := realnet.Operate(ctx, follower, chat.Send{To: "ada", Body: "hi"}); !errors.As(err, &refused) {
+		t.Errorf("an operator sends a message: %v", err)
+	}
+}
+
+// An older program would overlook InviteOnly. It can neither read the token of such a cluster nor open a new store of it.
+func TestOlderProgramCannotServeInviteOnly(t *testing.T) {
+	t.Parallel()
+	address := realnettest.FreeAddresses(t, 1)[0]
+	birth, err := realnet.NewBirth("test", []realnet.Member{{ID: 1, Address: address}}, *byInvite(realnettest.Options{}).Settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, err := realnet.ParseToken(birth.Token())
+	if err != nil || !bytes.Equal(again.FirstInvite(), birth.FirstInvite()) || strings.HasPrefix(birth.Token(), "parley1-") {
+		t.Fatalf("token %.12s…: %v", birth.Token(), err)
+	}
+	dir := filepath.Join(t.TempDir(), "n1")
+	if err := realnet.CreateHome(dir, realnet.Home{Birth: birth, ID: 1, Listen: address}, nil); err != nil {
+		t.Fatal(err)
+	}
+	_, err = realnet.OpenServer(realnet.ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler),
+		Tuning: replica.Config{Older: chat.NewestLevel - chat.InboxIsKept}})
+	if old := new(replica.OlderProgram); !errors.As(err, &old) {
+		t.Errorf("the older program opens it: %v", err)
+	}
+}
