@@ -128,7 +128,11 @@ func whoamiCommand(a *app) *cobra.Command {
 			}
 			out := s.account("", waiting)
 			out.Name, out.UID, out.Label = me.Name, uint64(me.UID), me.Label
-			return a.show(out, fmt.Sprintf("%s on %q, %s%d not received yet", safe(me.Name), safe(me.Label), more, waiting))
+			text := fmt.Sprintf("%s on %q, %s%d not received yet", safe(me.Name), safe(me.Label), more, waiting)
+			if me.Admin {
+				out.Role, text = "admin", text+", administrator"
+			}
+			return a.show(out, text)
 		},
 	}
 }

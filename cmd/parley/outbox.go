@@ -101,6 +101,10 @@ func (s *seat) retryAll(ctx context.Context, pw *passwords) error {
 }
 
 func (s *seat) secretsFor(ctx context.Context, line realnet.PendingLine, pw *passwords) ([]string, error) {
+	if c, ok := line.Command.(chat.ResetPassword); ok {
+		next, err := pw.forOther(ctx, c.Name, realnet.ServerPolicy{})
+		return []string{"", next}, err
+	}
 	present, err := pw.ifNeeded(ctx, s, fmt.Sprintf("Password (%s): ", describe(line.Command)), false)
 	if _, ok := line.Command.(chat.Passwd); !ok || err != nil {
 		return []string{present}, err

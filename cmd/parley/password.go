@@ -20,9 +20,11 @@ type passwords struct {
 	stdin bool
 	file  string
 	text  *textReader // of the file, once it is open
+	set   *pflag.FlagSet
 }
 
 func (p *passwords) flags(f *pflag.FlagSet) {
+	p.set = f
 	f.BoolVar(&p.stdin, "password-stdin", false, "read the password from standard input, one line")
 	f.StringVar(&p.file, "password-file", "", "read the password from the first line of `FILE`")
 }
@@ -108,6 +110,14 @@ func (p *passwords) new(ctx context.Context, prompt string, policy realnet.Serve
 			text: fmt.Sprintf("a password here has at least %s", characters(least)), hint: "choose a longer one"}
 	}
 	return password, err
+}
+
+// forOther gives a new password for somebody else. A file that the environment or the config file names has one's own.
+func (p *passwords) forOther(ctx context.Context, name string, policy realnet.ServerPolicy) (string, error) {
+	if !p.set.Changed("password-file") {
+		p = &passwords{app: p.app, stdin: p.stdin}
+	}
+	return p.new(ctx, "New password for "+safe(name)+": ", policy)
 }
 
 func characters(n int) string {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"parley/core/chat"
+	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
@@ -23,6 +25,7 @@ import (
 //	[!] stdout|stderr REGEX  what the last one wrote
 //	cmp stdout|stderr FILE   the same, byte for byte
 //	server stop|start        the script's server
+//	admin NAME               its operator makes NAME an administrator
 //	env KEY=VALUE, chmod MODE PATH, exists PATH, grep REGEX PATH, write PATH TEXT
 //
 // Files stand at the end, after lines "-- name --".
@@ -146,6 +149,9 @@ func (s *script) command(name string, args []string, not bool) {
 		if s.servers.stop(); args[0] == "start" {
 			s.must(s.servers.start())
 		}
+	case "admin":
+		_, err := realnet.Operate(s.Context(), s.servers.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
+		s.must(err)
 	case "env":
 		s.env = append(s.env, args...)
 	case "chmod":

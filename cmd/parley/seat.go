@@ -306,6 +306,16 @@ func describe(cmd chat.Command) string {
 		return "block " + c.Name
 	case chat.Unblock:
 		return "unblock " + c.Name
+	case chat.CreateInvite:
+		return "invite"
+	case chat.SetRole:
+		return "user role " + c.Name
+	case chat.Suspend:
+		return "user suspend " + c.Name
+	case chat.Resume:
+		return "user resume " + c.Name
+	case chat.ResetPassword:
+		return "user passwd " + c.Name
 	case chat.Void:
 		return "void"
 	}

@@ -51,6 +51,7 @@ type jsonAccount struct {
 	Label  string `json:"label,omitempty"`
 	Device string `json:"device,omitempty"`
 	Queued uint64 `json:"queued,omitempty"`
+	Role   string `json:"role,omitempty"` // admin; of parley user role also member
 }
 
 type jsonConn struct {

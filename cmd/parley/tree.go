@@ -44,6 +44,7 @@ ends, for people and scripts.`,
 	group("Messages:", sendCommand(a), readCommand(a), watchCommand(a), historyCommand(a), listCommand(a), outboxCommand(a),
 		blockCommand(a), unblockCommand(a))
 	group("Account:", signupCommand(a), loginCommand(a), logoutCommand(a), whoamiCommand(a), passwdCommand(a), deleteCommand(a))
+	group("Administration:", userCommand(a))
 	group("Servers and proof:", statusCommand(a), checkCommand(a), demoCommand(a))
 	root.AddCommand(versionCommand(a), replicaCommand(a))
 	root.AddCommand(topics()...)
