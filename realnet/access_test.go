@@ -1,0 +1,244 @@
+package realnet_test
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/realnettest"
+	"parley/realnet/wire"
+)
+
+// everyCall has a call of each kind, by its name on the wire. Those of administrators name the account "victim".
+var everyCall = map[string]struct {
+	command chat.Command
+	query   replica.Query
+	admin   bool
+}{
+	"signup":         {command: chat.Signup{Name: "new"}},
+	"login":          {command: chat.Login{Name: "victim", Takeover: true}},
+	"logout":         {command: chat.Logout{}},
+	"passwd":         {command: chat.Passwd{}},
+	"delete_account": {command: chat.DeleteAccount{}},
+	"send":           {command: chat.Send{To: "victim", Body: "hi"}},
+	"void":           {command: chat.Void{}},
+	"block":          {command: chat.Block{Name: "victim"}},
+	"unblock":        {command: chat.Unblock{Name: "victim"}},
+	"create_invite":  {command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: 1}, admin: true},
+	"set_role":       {command: chat.SetRole{Name: "victim", Admin: true}, admin: true},
+	"suspend":        {command: chat.Suspend{Name: "victim"}, admin: true},
+	"resume":         {command: chat.Resume{Name: "victim"}, admin: true},
+	"reset_password": {command: chat.ResetPassword{Name: "victim"}, admin: true},
+	"list":           {query: replica.List{}},
+	"history":        {query: replica.History{With: "victim"}},
+	"whoami":         {query: replica.Whoami{}},
+	"list_blocked":   {query: replica.ListBlocked{}},
+}
+
+// A new kind of call, part of a frame or method of the service needs a place in these tests. Hello and Status are public.
+func TestAccessTestsKnowEveryCall(t *testing.T) {
+	kinds := new(wire.Call).ProtoReflect().Descriptor().Oneofs().ByName("what")
+	for i := range kinds.Fields().Len() {
+		kind := kinds.Fields().Get(i)
+		c := everyCall[string(kind.Name())]
+		w, err := wire.EncodeCall(&replica.Call{Command: c.command, Query: c.query}, &wire.Secrets{})
+		if err != nil || w.ProtoReflect().WhichOneof(kinds) != kind {
+			t.Errorf("everyCall has no %s", kind.Name())
+		}
+	}
+	if n := new(wire.ClientFrame).ProtoReflect().Descriptor().Fields().Len(); n != 5 {
+		t.Errorf("a frame has %d parts; known are hello, calls, attaches, acks and detaches", n)
+	}
+	if n := len(wire.Chat_ServiceDesc.Methods) + len(wire.Chat_ServiceDesc.Streams); n != 2 {
+		t.Errorf("the service has %d methods; known are Session and Status", n)
+	}
+}
+
+// guarded is one server with the administrator root and the member victim. All have the same password, so a refusal is never
+// due to that.
+type guarded struct {
+	*realnettest.Cluster
+	t            *testing.T
+	ctx          context.Context
+	root, victim *realnettest.Person
+}
+
+func startGuarded(t *testing.T) *guarded {
+	t.Parallel()
+	g := &guarded{Cluster: realnettest.Start(t, memory(byInvite(realnettest.Options{Size: 1, Tuning: replica.Config{Share: 100}}))), t: t}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	t.Cleanup(cancel)
+	g.ctx = ctx
+	g.root, g.victim = g.member("root"), g.member("victim")
+	return g
+}
+
+func (g *guarded) device(name string) *realnettest.Person {
+	p := realnettest.NewPerson(name, "password", g.Addresses())
+	p.Secrets.NewPassword, p.Secrets.Invite = "password", string(g.Birth.FirstInvite())
+	g.t.Cleanup(p.Close)
+	return p
+}
+
+func (g *guarded) member(name string) *realnettest.Person {
+	p := g.device(name)
+	p.Signup(g.t)
+	return p
+}
+
+func (g *guarded) admin(name string) *realnettest.Person {
+	p := g.member(name)
+	g.want(g.root, chat.SetRole{Name: name, Admin: true}, "")
+	return p
+}
+
+func (g *guarded) want(p *realnettest.Person, cmd chat.Command, code string) {
+	g.t.Helper()
+	if r, err := p.Command(g.ctx, cmd); err != nil || r.Code != code {
+		g.t.Fatalf("%s: %T: %q, %v; want %q", p.Name, cmd, r.Code, err, code)
+	}
+}
+
+// attach asks for p's feed, as number 1 on a new stream.
+func (g *guarded) attach(p *realnettest.Person) (stream *realnettest.Puppet, granted bool) {
+	g.t.Helper()
+	stream, err := realnettest.Dial(g.Addresses()[0])
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.t.Cleanup(stream.Close)
+	if err := stream.Send(&wire.ClientFrame{Attaches: []*wire.Attach{wire.EncodeAttach(&replica.Attach{Sub: 1, Device: p.Device}, p.Secrets.Device)}}); err != nil {
+		g.t.Fatal(err)
+	}
+	if err := stream.Await(g.ctx, func(a []replica.Attached, _ []replica.Push, c []replica.Closing) bool {
+		granted = len(a) > 0
+		return len(a)+len(c) > 0
+	}); err != nil {
+		g.t.Fatal(err)
+	}
+	return stream, granted
+}
+
+// refusesAll tries every call as p, reads also stale, and asks for p's feed.
+func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) {
+	g.t.Helper()
+	stream, granted := g.attach(p)
+	if granted {
+		g.t.Fatalf("%s gets a feed", p.Name)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(everyCall)) {
+		switch c := everyCall[kind]; {
+		case slices.Contains(but, kind):
+		case c.command != nil:
+			if g.want(p, c.command, code); code == string(session.NoSession) {
+				p.DSeq-- // the number is still free
+			}
+		default:
+			for _, stale := range []bool{false, true} {
+				r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: c.query, Stale: stale}, p.Secrets)
+				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil {
+					g.t.Fatalf("%s: %s: %+v, %v; want %s", p.Name, kind, r, err, code)
+				}
+			}
+		}
+	}
+}
+
+// A device that never logged in can only sign up or log in, and only with its first number and the right password.
+func TestCallsWithoutASession(t *testing.T) {
+	g := startGuarded(t)
+	p := g.device("stranger")
+	g.refusesAll(p, "E_NO_SESSION", "signup", "login")
+	p.Secrets.Password = "wrong"
+	g.want(p, everyCall["login"].command, "E_BAD_PASSWORD")
+	g.refusesAll(p, "E_NO_SESSION")
+}
+
+// The id of another's device is of no use with one's own secret, or with the hash that the servers store. Nor does it
+// bring that device's recorded answers.
+func TestCallsWithAnothersDevice(t *testing.T) {
+	g := startGuarded(t)
+	g.want(g.root, everyCall["send"].command, "")
+	for _, secret := range [][32]byte{g.victim.Secrets.Device, wire.TokenOf(g.root.Secrets.Device)} {
+		for dseq := range g.root.DSeq + 1 {
+			p := g.device("impostor")
+			p.Device, p.Secrets.Device, p.DSeq = g.root.Device, secret, dseq
+			g.refusesAll(p, "E_NO_SESSION")
+		}
+	}
+}
+
+// The token of a device that another has taken over from is good for logging in and out, and for nothing else.
+func TestCallsWithAnOldToken(t *testing.T) {
+	g := startGuarded(t)
+	g.want(g.device("root"), chat.Login{Name: "root", Takeover: true}, "")
+	g.refusesAll(g.root, "E_FENCED", "login", "logout")
+}
+
+// However a device is closed, its feed ends and all its calls are refused, even an administrator's.
+func TestCallsOfAClosedDevice(t *testing.T) {
+	g := startGuarded(t)
+	for name, end := range map[string]func(*realnettest.Person){
+		"logout":   func(p *realnettest.Person) { g.want(p, chat.Logout{}, "") },
+		"deletion": func(p *realnettest.Person) { g.want(p, chat.DeleteAccount{}, "") },
+		"reset":    func(p *realnettest.Person) { g.want(g.root, chat.ResetPassword{Name: p.Name}, "") },
+		"suspension": func(p *realnettest.Person) {
+			g.want(g.root, chat.Suspend{Name: p.Name}, "")
+			g.want(g.device(p.Name), chat.Login{Name: p.Name}, "E_SUSPENDED")
+		},
+		"resumption": func(p *realnettest.Person) {
+			g.want(g.root, chat.Suspend{Name: p.Name}, "")
+			g.want(g.root, chat.Resume{Name: p.Name}, "")
+		},
+	} {
+		p := g.admin(name)
+		feed, granted := g.attach(p)
+		end(p)
+		g.refusesAll(p, "E_NO_SESSION")
+		if err := feed.Await(g.ctx, func(_ []replica.Attached, _ []replica.Push, c []replica.Closing) bool { return len(c) > 0 }); err != nil || !granted {
+			t.Fatalf("%s: feed granted: %t, ended: %v", name, granted, err)
+		}
+	}
+}
+
+// Members, former administrators included, are refused every call that an administrator may make.
+func TestAdministratorsCallsByAMember(t *testing.T) {
+	g := startGuarded(t)
+	member, former := g.member("member"), g.admin("former")
+	g.want(g.root, chat.SetRole{Name: "former"}, "")
+	for _, c := range everyCall {
+		if c.admin {
+			g.want(member, c.command, "E_NOT_ADMIN")
+			g.want(former, c.command, "E_NOT_ADMIN")
+			g.want(g.root, c.command, "")
+		}
+	}
+}
+
+// Acks and detaches count only on the stream that was granted the feed, and a conversation is read only by its members.
+func TestCallsAboutAnothersMessages(t *testing.T) {
+	g := startGuarded(t)
+	feed, _ := g.attach(g.victim)
+	sent := g.root.Say(t, "victim", "one")
+	eve := g.member("eve")
+	other, _ := g.attach(g.device("stranger"))
+	if err := other.Send(&wire.ClientFrame{Acks: []*wire.Ack{{Sub: 1, N: 1, Now: true}}, Detaches: []*wire.Detach{{Sub: 1}}}); err != nil {
+		t.Fatal(err)
+	}
+	r, _, err := other.Ask(g.ctx, replica.Call{Device: eve.Device, Query: replica.History{Members: sent.Result.Members}}, eve.Secrets)
+	if err != nil || r.Code != string(chat.NotMember) {
+		t.Fatalf("eve reads: %+v, %v", r, err)
+	}
+	g.root.Say(t, "victim", "two")
+	if r, err := g.victim.Query(g.ctx, replica.Whoami{}); err != nil || r.Identity.Queued != 2 {
+		t.Fatalf("%+v, %v; want both messages queued", r.Identity, err)
+	}
+	if err := feed.Await(g.ctx, func(_ []replica.Attached, p []replica.Push, _ []replica.Closing) bool { return len(p) == 2 }); err != nil {
+		t.Fatal(err)
+	}
+}
