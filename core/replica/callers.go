@@ -51,6 +51,7 @@ func (c callers) all(yield func(caller) bool) {
 type placed struct {
 	index raft.Index
 	ask   ask
+	term  raft.Term
 }
 
 // take gives those who wait for a, and forgets them.
@@ -78,8 +79,11 @@ func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply
 // passed answers those whose place in the log was taken by another entry: that is committed, so
 // theirs left no trace. Before that nobody can know, not even when the entry is cut here: another
 // server may still have it.
-func (d *door) passed(m *Machine, out *Output) {
-	for len(d.placed) > 0 && d.placed[0].index <= m.applied {
+//
+// term is that of the last entry applied. No entry of an earlier term can follow it, so those are answered, too. A quiet log
+// might never grow to their places, and until then the same command would not be proposed again.
+func (d *door) passed(m *Machine, term raft.Term, out *Output) {
+	for len(d.placed) > 0 && (d.placed[0].index <= m.applied || d.placed[0].term < term && m.modern()) {
 		a := d.placed[0].ask
 		d.placed = d.placed[1:]
 		for c := range d.take(a).all {
@@ -91,7 +95,7 @@ func (d *door) passed(m *Machine, out *Output) {
 
 // installed answers from the snapshot what it settles. What has a place below it and is not recorded
 // there was overtaken.
-func (d *door) installed(m *Machine, out *Output) {
+func (d *door) installed(m *Machine, term raft.Term, out *Output) {
 	for _, p := range d.placed {
 		if p.index > m.applied {
 			break
@@ -101,5 +105,5 @@ func (d *door) installed(m *Machine, out *Output) {
 			d.answer(m, req, nil, m.settled(v, m.pos(m.applied)), out)
 		}
 	}
-	d.passed(m, out)
+	d.passed(m, term, out)
 }

@@ -227,7 +227,7 @@ func (m *Machine) propose(now time.Duration, out *Output) {
 		return
 	}
 	for i := range batch {
-		d.placed = append(d.placed, placed{p.First + raft.Index(i), batch[i].ask()})
+		d.placed = append(d.placed, placed{p.First + raft.Index(i), batch[i].ask(), m.role.Term})
 	}
 	clear(batch)
 	d.batch = append(batch[:0], d.batch...) // for the next one: it is large, and nobody else has it

@@ -26,7 +26,8 @@ type trio struct {
 	cut      [3]raft.Index   // what their stores have dropped …
 	mostCut  raft.Index      // … and the most that one Save did
 
-	wrote map[raft.Index][]time.Duration // when stores were given what had been applied up to an index
+	wrote map[raft.Index][]time.Duration  // when stores were given what had been applied up to an index
+	loses func(*replica.PeerMessage) bool // nil: nothing is lost
 }
 
 type happening struct {
@@ -72,6 +73,9 @@ func (c *trio) step(at int, in replica.Input) {
 			c.b.Fatalf("n%d: %q, fetches %v", at+1, out.Fatal, out.Fetches)
 		}
 		for _, m := range out.Sends {
+			if c.loses != nil && c.loses(&m) {
+				continue
+			}
 			c.todo = append(c.todo, happening{int(m.To) - 1, replica.Peer{Message: &m}})
 		}
 		if out.Save != nil {
