@@ -114,3 +114,12 @@ func DecodeRequest(data []byte) (Request, error) {
 	cmd, err := chat.DecodeCommand(e.command)
 	return Request{Level: e.level, Numbered: e.numbered, Request: e.request, Command: cmd}, err
 }
+
+// EvidenceOf reads from the data of a log entry what its leader had found out about the password.
+func EvidenceOf(data []byte) (chat.Evidence, error) {
+	e, err := decodeEntry(data, chat.NewestLevel)
+	if err != nil {
+		return chat.Evidence{}, err
+	}
+	return chat.DecodeEvidence(e.evidence)
+}

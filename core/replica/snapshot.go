@@ -156,6 +156,14 @@ func (w *SnapshotWriter) Finish() (Snapshot, error) {
 	return s, w.err
 }
 
+// Restored is the log of a founder whose cluster begins with a snapshot. Index, term and cluster time go on from there. The
+// chain begins anew, so nothing of the old cluster continues it.
+func Restored(s Snapshot, chain raft.Chain) raft.Recovered {
+	mark := s.Mark
+	mark.Chain = chain
+	return raft.Recovered{Hard: raft.Hard{Term: mark.Term, Commit: mark.Index}, Compact: mark, Applied: mark.Index}
+}
+
 // Pieces reads n bytes at offset of a snapshot's stream. What it gives is the caller's until the next call.
 type Pieces func(offset uint64, n int) ([]byte, error)
 

@@ -24,10 +24,8 @@ func Init(dir string, id Identity, genesis []row.Row, tables []*row.Table) error
 // taken from continues it.
 func Restore(dir string, id Identity, s replica.Snapshot, from replica.Pieces, tables []*row.Table) error {
 	return made(dir, create(system{}, dir, id, tables, func(c *conn) (head, error) {
-		mark := s.Mark
-		mark.Chain = id.Chain
-		h := head{compact: mark, last: mark, applied: mark.Index, digest: s.Digest,
-			hard: raft.Hard{Term: mark.Term, Commit: mark.Index}}
+		log := replica.Restored(s, id.Chain)
+		h := head{compact: log.Compact, last: log.Compact, applied: log.Applied, digest: s.Digest, hard: log.Hard}
 		return h, c.fill(tables, s, from)
 	}))
 }
