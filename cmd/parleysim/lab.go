@@ -24,7 +24,7 @@ type lab struct {
 	planted map[string]string // programs of mutants that are there already, by id
 }
 
-// newLab copies the tree as it is: what git knows, with changes that are not committed. Programs stay in keep, if that is a
+// newLab copies the tree as it is, with changes and files that are not committed. Programs stay in keep, if that is a
 // directory.
 func newLab(ctx context.Context, jobs int, keep string) (*lab, error) {
 	top, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
@@ -67,7 +67,7 @@ func keeper(dir string) (string, error) {
 }
 
 func (l *lab) fill(ctx context.Context, jobs int) error {
-	now, err := exec.CommandContext(ctx, "git", "-C", l.root, "stash", "create").Output()
+	now, err := exec.CommandContext(ctx, "git", "-C", l.root, "status", "--porcelain").Output()
 	if err != nil {
 		return fmt.Errorf("look for changes: %w", err)
 	}
@@ -76,34 +76,40 @@ func (l *lab) fill(ctx context.Context, jobs int) error {
 		return fmt.Errorf("name the commit: %w", err)
 	}
 	l.commit = strings.TrimSpace(string(head))
-	commit := strings.TrimSpace(string(now))
-	if commit == "" { // nothing changed
-		commit = "HEAD"
-	} else {
+	if len(now) > 0 {
 		l.commit += "+"
+	}
+	files, err := exec.CommandContext(ctx, "git", "-C", l.root, "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
+	if err != nil {
+		return fmt.Errorf("list the files of the tree: %w", err)
 	}
 	for i := range jobs {
 		tree := filepath.Join(l.dir, fmt.Sprintf("tree%d", i))
-		if err := l.unpack(ctx, commit, tree); err != nil {
-			return err
+		if err := l.copy(strings.Split(string(files), "\x00"), tree); err != nil {
+			return fmt.Errorf("copy the tree: %w", err)
 		}
 		l.trees <- tree
 	}
 	return nil
 }
 
-func (l *lab) unpack(ctx context.Context, commit, tree string) error {
-	if err := os.Mkdir(tree, 0o777); err != nil {
-		return err
+// copy copies those of the files that are there, and plain.
+func (l *lab) copy(files []string, tree string) error {
+	for _, name := range files {
+		from, to := filepath.Join(l.root, name), filepath.Join(tree, name)
+		info, err := os.Stat(from)
+		if err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		data, err := os.ReadFile(from)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o777), os.WriteFile(to, data, info.Mode())); err != nil {
+			return err
+		}
 	}
-	tar := tree + ".tar"
-	if out, err := exec.CommandContext(ctx, "git", "-C", l.root, "archive", "-o", tar, commit).CombinedOutput(); err != nil {
-		return fmt.Errorf("git archive: %w\n%s", err, out)
-	}
-	if out, err := exec.CommandContext(ctx, "tar", "xf", tar, "-C", tree).CombinedOutput(); err != nil {
-		return fmt.Errorf("unpack the tree: %w\n%s", err, out)
-	}
-	return os.Remove(tar)
+	return nil
 }
 
 // program is that of a mutant, which is in the tree.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -63,6 +64,9 @@ func loadMutants(dir string, parse func(file, text string) (mutant, error)) ([]m
 	if len(all) == 0 {
 		return nil, fmt.Errorf("there is no *.patch in %s", dir)
 	}
+	slices.SortStableFunc(all, func(a, b mutant) int { // M99 before M100
+		return cmp.Or(cmp.Compare(a.id[0], b.id[0]), cmp.Compare(len(a.id), len(b.id)))
+	})
 	return all, nil
 }
 
