@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"parley/core/raft"
@@ -28,11 +29,17 @@ const (
 	SnapshotHalf       Mark = "snapshot half arrived"
 	SnapshotInstalling Mark = "snapshot being installed"
 	DiedMidway         Mark = "died with half of a step done"
+	CommandProposed    Mark = "command proposed"
+	SnapshotWritten    Mark = "snapshot written, not yet told"
+	SnapshotStaged     Mark = "piece of a snapshot staged"
+	CallersAtInstall   Mark = "snapshot installed while commands wait for their answers"
+	DamagedRowRead     Mark = "row read just after it was damaged"
 )
 
 func momentMarks() []markInfo {
 	return []markInfo{{CampaignBegun, false}, {VoteUnsaved, false}, {VoteTold, false}, {SaveUntold, false}, {TransferBegun, false},
-		{ReadWaiting, false}, {SnapshotSending, false}, {SnapshotHalf, true}, {SnapshotInstalling, false}, {DiedMidway, false}}
+		{ReadWaiting, false}, {SnapshotSending, false}, {SnapshotHalf, true}, {SnapshotInstalling, false}, {DiedMidway, false},
+		{CommandProposed, false}, {SnapshotWritten, false}, {SnapshotStaged, false}, {CallersAtInstall, false}, {DamagedRowRead, false}}
 }
 
 // moment is one to wait for, and of how many in a row one is drawn.
@@ -56,6 +63,11 @@ func aMoment(r *roll, _ *Plan, f *Fault) {
 func anInstall(r *roll, _ *Plan, f *Fault) {
 	f.On, f.When, f.Nth = ThatOne, SnapshotInstalling, r.logUpTo(4)
 	f.At /= 4
+}
+
+// at aims at whom a mark is about, one of the first n times that it is made.
+func at(m Mark, n int) func(*roll, *Plan, *Fault) {
+	return func(r *roll, _ *Plan, f *Fault) { f.On, f.When, f.Nth, f.At = ThatOne, m, r.logUpTo(n), f.At/2 }
 }
 
 func ambushes() []family {
@@ -108,6 +120,7 @@ func (w *world) lookedAt(s *server, in replica.Input) {
 		}
 		if save.Install != nil {
 			w.mark(SnapshotInstalling, s.name)
+			w.markIf(slices.ContainsFunc(s.calls, func(c *openCall) bool { return c.Command != nil }), CallersAtInstall, s.name)
 		}
 	}
 	campaign := false
@@ -129,6 +142,7 @@ func (w *world) lookedAt(s *server, in replica.Input) {
 	}
 	switch in := in.(type) {
 	case replica.Calls:
+		w.markIf(now.Role.Kind == raft.Leader && in.List[0].Command != nil && now.Last.Index > now.Commit, CommandProposed, s.name)
 		if now.Role.Kind == raft.Leader && in.List[0].Query != nil && !in.List[0].Stale {
 			w.mark(ReadWaiting, s.name)
 		}

@@ -51,16 +51,6 @@ func (a atlas) undecided() bool {
 	})
 }
 
-// spread is on how many disks a row is that went astray.
-func (a atlas) spread(r row.Row) (n int) {
-	for _, s := range a.w.servers {
-		if s.disk.holds(r) {
-			n++
-		}
-	}
-	return n
-}
-
 // damaged says that a disk does not hold what its replica was told is saved, or holds other rows than the log makes.
 func (a atlas) damaged(s *server) bool { return a.broken(s) || s.disk.useless || a.astray(s) }
 

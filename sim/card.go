@@ -152,6 +152,18 @@ func demand(f *Failure) string {
 		return "after all has healed, everything that was promised comes true in time"
 	case "levels":
 		return "every replica has the feature level in force that the log says, and no entry needs a higher one"
+	case "answers":
+		return "every answer agrees with the committed log, also \"left no trace\" and \"forgotten\""
+	case "accounts":
+		return "only the password in force opens an account; devices are limited, evicted and closed as promised"
+	case "claims":
+		return "no server believes a client that claims to have what it has not"
+	case "latency":
+		return "while a healthy leader stands, every call is answered in time"
+	case "hung-disk":
+		return "a leader whose disk hangs makes way for another"
+	case "restore":
+		return "a restored cluster holds what its backup held, and tells whoever has seen the old one"
 	case "halt":
 		return "a replica stops itself only for damage"
 	case "disk":

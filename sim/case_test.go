@@ -17,7 +17,7 @@ import (
 func TestATapeChangesNothing(t *testing.T) {
 	for seed := range uint64(8) {
 		p := Generate(seed, Lite)
-		plain, c := Run(p), NewCase(p)
+		plain, c := runSeed(seed, Lite), NewCase(p)
 		if plain.Trace != c.Result.Trace {
 			t.Errorf("seed %d: trace %016x, recorded %016x", seed, plain.Trace, c.Result.Trace)
 		}

@@ -31,23 +31,24 @@ const (
 	ofChatter
 	ofHistory
 	ofLevels
+	ofAnswers
+	ofAccounts
+	ofClaims
+	ofLatency
+	ofHungDisk
+	ofRestore
 	checkerCount
 )
 
 // checkerNames are the names under which checkers fail.
 var checkerNames = [checkerCount]string{"order", "raft", "completeness", "durable-ack", "configuration", "digest", "quarantine", "repair", "exactly-once",
-	"feed", "freshness", "snapshots", "replay", "position", "incarnation", "halt", "invariant", "liveness", "chatter", "history", "levels"}
+	"feed", "freshness", "snapshots", "replay", "position", "incarnation", "halt", "invariant", "liveness", "chatter", "history", "levels",
+	"answers", "accounts", "claims", "latency", "hung-disk", "restore"}
 
 func (c checker) String() string { return checkerNames[c] }
 
 // Evaluations counts how often each checker has looked.
 type Evaluations [checkerCount]uint64
-
-func (e *Evaluations) add(o *Evaluations) {
-	for i := range e {
-		e[i] += o[i]
-	}
-}
 
 // Of is how often the checker of that name has looked.
 func (e *Evaluations) Of(name string) uint64 {

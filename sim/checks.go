@@ -34,11 +34,16 @@ type checks struct {
 	levels levelCheck
 	repair repairCheck
 	owners map[session.DeviceID]chat.UID
+
+	ledger   ledger
+	attempts map[commandID]attempts
+	timed    time.Duration // when the checker "latency" looked last
 }
 
 func newChecks(w *world) checks {
 	return checks{w: w, ended: map[raft.Index][]chat.DeviceID{}, order: newOrderCheck(w), raft: newRaftCheck(), digest: newDigestCheck(),
-		once: newOnceCheck(), feed: newFeedCheck(), owners: map[session.DeviceID]chat.UID{}}
+		once: newOnceCheck(), feed: newFeedCheck(), owners: map[session.DeviceID]chat.UID{},
+		ledger: newLedger(w.plan.settings()), attempts: map[commandID]attempts{}}
 }
 
 // stepped looks at a server that has just taken a step, before its output is carried out.
@@ -77,6 +82,7 @@ func (k *checks) stepped(s *server, in replica.Input) {
 	k.inForce(s, k.order.seen[s.id-1].applied)
 	k.lively(s, in)
 	k.chatters(s, in)
+	k.hanging(s)
 	k.order.seen[s.id-1].look(s)
 }
 
@@ -129,7 +135,7 @@ func (k *checks) honest(s *server, why string) bool {
 func (k *checks) positions(s *server) {
 	at := func(what string, p replica.Pos) bool {
 		k.looked(ofPosition)
-		if p.Epoch == 1 && p.Index != 0 {
+		if p.Epoch == k.w.epoch && p.Index != 0 {
 			return true
 		}
 		k.fail(ofPosition, "n%d, which has applied %d, says %s at %+v", s.id, s.status.Applied, what, p)

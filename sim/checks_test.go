@@ -20,6 +20,7 @@ func calm(seed uint64) Plan {
 	p.Voters, p.Older, p.Faults, p.Password, p.Multi = 3, nil, nil, false, false
 	p.Network = Network{DelayMin: Span(100 * time.Microsecond), DelayMax: Span(time.Millisecond)}
 	p.Knobs.KeepEntries, p.Knobs.MaxQueue, p.Knobs.DriftPpm = 1<<20, 10_000, 0
+	p.Knobs.MaxDevices, p.Knobs.Outbox, p.Knobs.Scrub, p.Failovers = 0, 0, 0, false
 	return p
 }
 
@@ -235,7 +236,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a replica's parts disagree", "invariant", "compacted to", func(w *world) {
 			s := follower(w)
-			w.runUntil(time.Second, func() bool { return s.status.Applied > s.status.Durable })
+			w.runUntil(time.Minute, func() bool { return min(s.status.Applied, s.status.Raft.Saved) > s.status.Durable })
 			s.machine.Raft().Step(0, raft.Compact{To: s.status.Applied}, &raft.Output{})
 			w.checks.invariants()
 		}},
@@ -276,6 +277,44 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 				Entries: []raft.Entry{{Index: st.Last.Index + 1, Term: st.Role.Term}},
 			}}})
 		}},
+		{"what left no trace takes effect", "answers", "which takes effect now", func(w *world) {
+			s, d := w.leader(), w.checks.ledger.open(0)[0]
+			w.dismiss()
+			w.calm()
+			s.void(d, uint64(len(d.decisions)+1))
+			w.checks.truthful(s, s.calls[0], &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
+		}},
+		{"an answer is forgotten before it is confirmed", "answers", "has not confirmed it", func(w *world) {
+			d := w.checks.ledger.open(0)[0]
+			last := replica.Call{Device: d.id, Token: d.token, DSeq: d.through + 1, Through: d.through}
+			w.checks.truthful(w.leader(), &openCall{Call: last}, &replica.Reply{Class: session.Rejected, Code: string(session.Window)})
+		}},
+		{"a device in use is closed as idle", "accounts", "as idle", func(w *world) {
+			w.checks.closing(w.checks.ledger.open(0)[0], chat.CloseIdle{}, w.leader().status.Applied)
+		}},
+		{"a device is served without its token", "claims", "does not have its token", func(w *world) {
+			for _, d := range w.checks.ledger.all {
+				d.token[1]++
+			}
+		}},
+		{"a call is dropped", "latency", "without an answer", func(w *world) {
+			w.checks.called(w.leader(), replica.Calls{List: []replica.Call{{Command: chat.Void{}}}})
+			w.run(w.now + 3*time.Second)
+		}},
+		{"a leader does not notice that its disk hangs", "hung-disk", "still leads", func(w *world) {
+			s := w.leader()
+			s.clock.run(w.now, -990_000)
+			w.strike(Fault{ID: 1, Kind: StallUnderLoad, On: s.name, For: Span(time.Minute)})
+			w.run(w.now + 2*hungLimit)
+		}},
+		{"a backup lacks a row", "restore", "begin", func(w *world) {
+			d := w.leader().disk
+			w.runUntil(time.Minute, func() bool { return d.applied > 5 })
+			r, _ := d.table(session.Tables()[0]).any(w.dice.roll(diceDisk, 0))
+			d.remove(r, nil)
+			w.strike(Fault{ID: 1, Kind: BackupRestore, On: TheLeader})
+			w.epilogue()
+		}},
 		{"disks never finish again", "liveness", "two minutes after all healed", func(w *world) {
 			w.plan.Knobs.SaveMin, w.plan.Knobs.SaveMax = Span(time.Hour), Span(2*time.Hour)
 		}},
@@ -313,9 +352,11 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 // No checker sleeps: in a small sweep each has looked.
 func TestEveryCheckerLooks(t *testing.T) {
 	var all Evaluations
-	for seed := range uint64(24) {
-		r := Run(Generate(seed, Lite))
-		all.add(&r.Stats.Checks)
+	for seed := range uint64(len(ran)) {
+		r := runSeed(seed, Lite)
+		for i, n := range r.Stats.Checks {
+			all[i] += n
+		}
 	}
 	for i, n := range all {
 		if n == 0 {

@@ -57,6 +57,7 @@ type client struct {
 	places  map[uint64]int // where each number was sent last
 	ops     []*errand      // every command of this device without an answer, for the history
 	draws   draws
+	steps   uint64 // of its machine and its files, in all its lives
 }
 
 // draws counts what a client has drawn for, so that each draw has an address.
@@ -93,6 +94,7 @@ func (c *client) newDevice() {
 	for _, e := range c.ops {
 		if e.op != nil {
 			c.w.history.unknown(e.op, "device given up")
+			c.w.history.abandoned = append(c.w.history.abandoned, abandoned{e, c.dev.id})
 		}
 	}
 	c.endFeed("device given up")
@@ -103,6 +105,9 @@ func (c *client) newDevice() {
 		if i < 2 {
 			binary.BigEndian.PutUint64(c.dev.id[8*i:], mix(x))
 		}
+	}
+	if c.box.Pos.Epoch != c.w.epoch && c.w.epoch > 1 {
+		c.box.Pos, c.seen = session.Pos{}, session.Pos{}
 	}
 	c.box = session.ClientRecovered{NextDSeq: 1, Pos: c.box.Pos, Server: c.box.Server}
 	c.w.tape.device(c)
@@ -163,11 +168,15 @@ func (c *client) crash() {
 		kept = append(kept, e)
 	}
 	c.ops = kept
-	c.entering = slices.ContainsFunc(kept, func(e *errand) bool { return enters(e.cmd) })
+	c.entering = c.awaitsLogin()
 	// Reads die with the process; nobody saw their answers.
 	c.abandonReads()
 	c.asking, c.resting = false, false
 	c.machine = nil
+}
+
+func (c *client) awaitsLogin() bool {
+	return slices.ContainsFunc(c.ops, func(e *errand) bool { return enters(e.cmd) })
 }
 
 func enters(cmd chat.Command) bool {
@@ -220,6 +229,8 @@ func (c *client) take(in session.ClientInput) {
 	w.tape.took(c, in)
 	out := c.out
 	c.out = session.ClientOutput{}
+	c.moments(&out)
+	c.steps++
 	if out.Save != nil {
 		c.save(out.Save)
 	}
@@ -268,11 +279,15 @@ func (c *client) save(s *session.Save) {
 	}
 	c.saving = s
 	c.draws.outbox++
-	d := c.roll("outbox", c.draws.outbox).between(50*time.Microsecond, 3*time.Millisecond)
+	d := c.roll("outbox", c.draws.outbox).between(50*time.Microsecond, max(3*time.Millisecond, time.Duration(c.w.plan.Knobs.Outbox)))
 	c.later(d, "outbox", func() {
-		c.saving = nil
-		c.stored(*s)
-		c.later(0, "outbox-stored", func() { c.take(session.StoredOutbox{Seq: s.Seq}) })
+		c.steps++
+		c.w.mark(OutboxUntold, c.name) // a fault that waits for it strikes a nanosecond later: the save is there, or not quite
+		c.later(2, "outbox-stored", func() {
+			c.saving = nil
+			c.stored(*s)
+			c.take(session.StoredOutbox{Seq: s.Seq})
+		})
 	})
 }
 
@@ -302,7 +317,7 @@ func (c *client) send(s *session.ClientSend) {
 	t := c.stream(s.Server)
 	in := replica.Call{Conn: t.id, ID: s.ID, Device: c.dev.id, Token: c.dev.token, DSeq: s.DSeq, Through: s.Through,
 		Pos: replica.Pos{Epoch: s.MinPos.Epoch, Index: raftIndex(s.MinPos.Index)}, Secret: s.Secret,
-		Origin: "sim"}
+		Origin: string(c.name)}
 	if s.Command != nil {
 		cmd, err := chat.DecodeCommand(s.Command)
 		if err != nil {
@@ -324,9 +339,13 @@ func (c *client) send(s *session.ClientSend) {
 	if _, void := in.Command.(chat.Void); void {
 		c.voids[s.ID] = true
 	}
+	if c.overconfirms && in.Through+1 == in.DSeq {
+		c.overconfirms, in.Through = false, in.DSeq+s.ID%100
+	}
+	typed := c.typed(&in)
 	t.toServer(func() replica.Input {
 		if in.Secret {
-			t.server.passwords[call{in.Conn, in.ID}] = passwords{"secret", "secret"}
+			t.server.passwords[call{in.Conn, in.ID}] = typed
 		}
 		in.Date = t.server.date()
 		return replica.Calls{List: []replica.Call{in}}
@@ -369,7 +388,11 @@ func (c *client) lost(t *stream) {
 // answered gives the machine a reply.
 func (c *client) answered(t *stream, r replica.Reply) {
 	c.w.checks.answers(&r)
-	if c.w.checks.repeatAnswered(r, uint64(c.n)) {
+	if r.Code == string(replica.BadPassword) || r.Code == string(replica.Guesses) {
+		c.mistypes, c.retried = false, nil
+	}
+	if r.ID >= repeatsFrom {
+		c.asideAnswered(&r)
 		return
 	}
 	c.replies = append(c.replies, r)

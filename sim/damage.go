@@ -196,13 +196,7 @@ func rots() []rot {
 			d.log[at] = d.log[other]
 		}), "", refetched},
 		{"entry gone", spoilEntry(func(d *disk, _ int, _ *roll) { d.scars[len(d.scars)-1].gone = true }), "", refetched},
-		{"row changed", spoilRow(func(d *disk, r row.Row) scar {
-			was := r.Sum()
-			d.table(r.Table).remove(r)
-			r = bumped(r, len(r.Table.Columns)-1)
-			d.table(r.Table).insert(r)
-			return scar{row: r, sum: was}
-		}), "", heals},
+		{"row changed", spoilRow(changeRow), "", heals},
 		{"row under another key", spoilRow(func(d *disk, r row.Row) scar {
 			was, moved := r.Sum(), bumped(r, 0)
 			if _, taken := d.find(moved); taken {
@@ -225,11 +219,19 @@ func rots() []rot {
 }
 
 // loseRow takes a row away, as if it had never been.
-func loseRow(d *disk, r *roll) bool {
-	return spoilRow(func(d *disk, r row.Row) scar {
-		d.table(r.Table).remove(r)
-		return scar{row: r, gone: true}
-	})(d, r)
+func loseRow(d *disk, r *roll) bool { return spoilRow(removeRow)(d, r) }
+
+func removeRow(d *disk, r row.Row) scar {
+	d.table(r.Table).remove(r)
+	return scar{row: r, gone: true}
+}
+
+func changeRow(d *disk, r row.Row) scar {
+	was := r.Sum()
+	d.table(r.Table).remove(r)
+	r = bumped(r, len(r.Table.Columns)-1)
+	d.table(r.Table).insert(r)
+	return scar{row: r, sum: was}
 }
 
 // spoilEntry does something to an entry, in a copy of the log.

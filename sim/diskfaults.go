@@ -116,38 +116,6 @@ func aServerWith(n int) func(*roll, *Plan, *Fault) {
 	}
 }
 
-// damageInfo says what comes of a kind of damage today.
-type damageInfo struct {
-	kind    FaultKind
-	what    string
-	outcome string
-}
-
-// forgetful is what becomes of a store that is whole, and not the newest.
-const forgetful = "halts as soon as it meets a peer that has seen more of it. While all of those are down it is believed, and " +
-	"the cluster may lose what it acknowledged"
-
-// damages are all kinds there are, with what a replica does about them today. What becomes of a
-// replica whose disk is damaged, how it is mended, and that it may vote meanwhile, are verdicts that
-// recovery does not have yet: today the only answer is to stop, loudly.
-func damages() []damageInfo {
-	list := []damageInfo{
-		{BadExport, "a snapshot is changed on its way from the disk", "its receiver does not take it, and is sent another"},
-		{Wipe, "the directory is empty", "refuses to start: nothing is made that was not asked for"},
-		{WrongRow, "a row is not what the log makes of it, and all sums are right",
-			"found when replicas compare digests; it takes itself out, and gets a snapshot"},
-		{LostRow, "a row is gone, and nothing is where it was", heals},
-		{LostSuffix, "the last saves, though acknowledged, are gone; what is left is in order", forgetful},
-		{OldImage, "the directory is a copy from an earlier time, perhaps of the same life", forgetful},
-		{Clone, "the directory is a copy of another server's", "refuses to start: it is the store of another"},
-		{LyingDisk, "saves are reported that are not kept", "not detected while it runs. After the next start it " + forgetful},
-	}
-	for _, r := range rots() {
-		list = append(list, damageInfo{Rot, r.name, r.outcome})
-	}
-	return list
-}
-
 // rot lets something on a disk go bad: Arg says what, and whether while the replica runs (even) or
 // while it is down.
 func (w *world) rot(f Fault) {

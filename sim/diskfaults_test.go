@@ -215,25 +215,6 @@ func TestARottenRowIsNotServed(t *testing.T) {
 	}
 }
 
-// Every kind of damage says what comes of it, and there is no other.
-func TestDamagesAreAllThereAre(t *testing.T) {
-	told := map[FaultKind]int{}
-	for _, d := range damages() {
-		told[d.kind]++
-		if d.what == "" || d.outcome == "" {
-			t.Errorf("%+v says too little", d)
-		}
-	}
-	for _, f := range families() {
-		if f.kind != Die && (f.damage || f.byHand || f.kind == BadExport) != (told[f.kind] > 0) {
-			t.Errorf("%s is told of %d times", f.kind, told[f.kind])
-		}
-	}
-	if told[Rot] != len(rots()) {
-		t.Errorf("%d kinds of rot are told of, there are %d", told[Rot], len(rots()))
-	}
-}
-
 // An empty directory is not a new replica.
 func TestAWipedDirectoryRefusesToStart(t *testing.T) {
 	w := underWay(t, 7, nil)

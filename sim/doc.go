@@ -17,6 +17,5 @@
 // terminal, WriteLog event by event, WriteReport as a page; docs/simulator.md says how to read them.
 //
 // What it cannot see: what SQLite and the file system leave behind (storagetest on the real store
-// does), and goroutines and sockets (realnet's tests). Damage to a disk that nothing detects today, and
-// that seeds therefore do not draw, is listed in diskfaults.go.
+// does), and goroutines and sockets (realnet's tests).
 package sim

@@ -24,6 +24,7 @@ func (k *checks) first(s *server, i raft.Index, m raft.Mark) {
 	}
 	k.ghost, k.since, k.when = append(k.ghost, *e), append(k.since, s.status.Raft.Role.Term), append(k.when, k.w.now)
 	k.leveled(e)
+	k.decide(e)
 }
 
 // sent: what a message promises is on the sender's disk before it leaves.

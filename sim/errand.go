@@ -125,7 +125,7 @@ func (c *client) record(cmd chat.Command) *operation {
 	case chat.Logout:
 		e.Op = lin.OpLogout
 	case chat.Passwd:
-		e.Op = lin.OpPasswd
+		e.Op, e.CloseOthers = lin.OpPasswd, v.CloseOthers
 	case chat.DeleteAccount:
 		e.Op = lin.OpDelete
 	case chat.Send:
@@ -172,6 +172,10 @@ func (c *client) done(o *session.Outcome) {
 
 // repeated is the answer to a command that was answered in an earlier life, before the outbox knew.
 func (c *client) repeated(o *session.Outcome) {
+	if was := c.w.checks.ledger.devices[c.dev.id].decided(o.DSeq); o.Reply.Code == string(session.Voided) && was != nil &&
+		was.fingerprint != chat.Fingerprint(o.Command) {
+		return
+	}
 	reply := c.reply(o)
 	if reply == nil {
 		c.w.fail("client", "c%d: an outcome for nothing asked: %+v", c.n, *o)
@@ -230,7 +234,7 @@ func (c *client) heard(e *errand, reply *replica.Reply) {
 	if enters(e.cmd) && reply.Code == "" {
 		c.w.checks.owner(c.dev.id, reply.Result.UID, "entrance")
 	}
-	c.settledNow(settledCall{dev: c.dev, dseq: e.dseq, cmd: e.cmd, code: reply.Code, pos: reply.Pos})
+	c.settledNow(settledCall{dev: c.dev, dseq: e.dseq, cmd: e.cmd})
 	if _, signup := e.cmd.(chat.Signup); signup && reply.Result.Recreated != 0 {
 		c.w.mark(NameReused, c.name)
 		c.w.markIf(c.account != c.n, NameSquatted, c.name)

@@ -20,7 +20,8 @@ func TestAnAnswerBelongsToItsNumber(t *testing.T) {
 	again := &errand{op: c.record(was.cmd), cmd: was.cmd, bytes: words}
 	c.ops = append(c.ops, again)
 
-	r := replica.Reply{Class: session.Applied, Code: was.code, Pos: was.pos, Replayed: true}
+	first := w.checks.once.answers[numbered{c.dev.id, was.dseq}]
+	r := replica.Reply{Class: session.Applied, Code: first.code, Pos: first.pos, Replayed: true}
 	c.replies = append(c.replies, r)
 	c.done(&session.Outcome{DSeq: was.dseq, Command: words, Reply: session.Reply{Class: r.Class, Code: r.Code,
 		Body: binary.BigEndian.AppendUint64(nil, uint64(len(c.replies)-1))}})

@@ -39,19 +39,14 @@ type family struct {
 	lasting  int           // one in eight lasts until all heals, if not 0
 	aim      func(r *roll, p *Plan, f *Fault)
 	strike   func(w *world, f Fault)
+	once     bool // a plan has one at most
+	client   bool // it strikes a client, whom a mark names
 }
 
 // families are all faults there are. A seed draws each or not.
 func families() []family {
-	var all []family
-	all = append(all, lifeFaults()...)
-	all = append(all, ambushes()...)
-	all = append(all, clockFaults()...)
-	all = append(all, netFaults()...)
-	all = append(all, ballotFaults()...)
-	all = append(all, diskFaults()...)
-	all = append(all, canaries()...)
-	all = append(all, deaths()...)
+	all := slices.Concat(lifeFaults(), ambushes(), clockFaults(), netFaults(), ballotFaults(), diskFaults(), canaries(), deaths(),
+		clientFaults(), loadFaults(), deposeFaults(), rotFaults(), dayFaults(), restoreFaults())
 	for i := range all {
 		f := &all[i]
 		f.shortest, f.longest = cmp.Or(f.shortest, 20*time.Millisecond), cmp.Or(f.longest, 1500*time.Millisecond)
@@ -61,7 +56,12 @@ func families() []family {
 }
 
 // often is how many faults there are where others have n.
-func (f *family) often(n int) int { return n * max(1, f.times) }
+func (f *family) often(n int) int {
+	if f.once {
+		return 1
+	}
+	return n * max(1, f.times)
+}
 
 // strike is what a family does, and to what kind of victim: see Target.place.
 type strike struct {
@@ -145,6 +145,9 @@ func (p *Plan) checkFault(f Fault, families []family) error {
 
 // usually is some target that a family would draw.
 func (f *family) usually(p *Plan) Target {
+	if f.client {
+		return "c0"
+	}
 	var drawn Fault
 	f.aim(Dice(0).roll(dicePlan, 0), p, &drawn)
 	return drawn.On

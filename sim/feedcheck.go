@@ -16,10 +16,12 @@ type feedCheck struct {
 	mailbox *row.Table
 	events  map[place]happened
 	cursors map[session.DeviceID]uint64 // what each device has been shown
+	shown   map[chat.UID]uint64         // … and the furthest of each account
 }
 
 func newFeedCheck() feedCheck {
-	return feedCheck{table: tableCalled("feed"), mailbox: tableCalled("mailbox"), events: map[place]happened{}, cursors: map[session.DeviceID]uint64{}}
+	return feedCheck{table: tableCalled("feed"), mailbox: tableCalled("mailbox"), events: map[place]happened{}, cursors: map[session.DeviceID]uint64{},
+		shown: map[chat.UID]uint64{}}
 }
 
 // place is a number in the feed of an account.
@@ -73,6 +75,7 @@ func (k *checks) delivered(dev session.DeviceID, p *replica.Push) {
 		k.fail(ofFeed, "device %s is shown event %d after event %d", device(dev), e.N, was)
 	}
 	k.feed.cursors[dev] = e.N
+	k.feed.shown[e.Account] = max(k.feed.shown[e.Account], e.N)
 	k.shows(dev, p)
 }
 

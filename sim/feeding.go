@@ -49,6 +49,9 @@ func (c *client) attach() {
 
 func (c *client) attached(t *stream, a replica.Attached) {
 	f := &c.feed
+	if a.Sub == falseSub {
+		c.w.checks.fail(ofClaims, "n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token", t.server.id, c.n)
+	}
 	if a.Sub >= secondFrom {
 		c.secondAttached(t, a)
 		return
@@ -104,6 +107,8 @@ func (c *client) pushed(t *stream, p replica.Push) {
 	c.cursor = p.Event.N // stored with the event, before anything is acknowledged
 	c.seen = session.Pos{Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index)}
 	c.w.stats.Pushed++
+	c.steps++
+	c.w.mark(EventUnacked, c.name)
 	c.w.history.push(f.sub, &p)
 	c.w.history.ack(f.sub, c.cursor) // attaching again tells the server as much, so it counts from here
 	if p.Message != nil {
@@ -166,7 +171,9 @@ func (c *client) closed(t *stream, e replica.Closing) {
 	case replica.Resume:
 		c.reattach()
 	case replica.OtherHistory:
-		c.w.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.n, c.cursor)
+		if f.over = true; c.machine.Pos().Epoch == c.w.epoch {
+			c.w.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.n, c.cursor)
+		}
 	default:
 		f.over = true
 	}

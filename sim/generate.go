@@ -1,6 +1,9 @@
 package sim
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Generate makes the plan of a seed: every family of faults is on or off, intensities differ, so
 // that seeds are unlike each other (swarm testing).
@@ -11,6 +14,9 @@ func Generate(seed uint64, profile Profile) Plan {
 	p := Plan{Format: planFormat, Seed: seed, Profile: profile, Voters: size.voters(r), Clients: 1 + r.upTo(size.clients),
 		Chaos: Span(size.chaos), Multi: r.ppm(250_000), Password: r.ppm(400_000), Search: seed%size.searchEvery == 0}
 	p.Knobs = drawKnobs(d.roll(dicePlan, 1))
+	if p.Multi && p.Knobs.MaxDevices > 0 {
+		p.Knobs.MaxDevices += 2 // nobody is evicted there, and who is refused at home has nothing more to do
+	}
 	p.Network = drawNetwork(d.roll(dicePlan, 2))
 	if !p.Network.Streams {
 		p.Knobs.SnapshotChunk = 0 // a sender waits half a second for each that is overtaken, as on a real stream none is
@@ -19,7 +25,11 @@ func Generate(seed uint64, profile Profile) Plan {
 	p.Again = drawAgain(d.roll(dicePlan, hashText("again")), p.Voters, size.again)
 	p.Older = drawOlder(d.roll(dicePlan, hashText("older")), p.Voters)
 	p.Beyond = d.roll(dicePlan, hashText("beyond")).ppm(30_000)
+	p.Failovers = profile != Lite || d.roll(dicePlan, hashText("failovers")).ppm(250_000)
 	p.addFaults(d, 0, size.faults)
+	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == RotExport || f.Kind == RotInstall }) {
+		p.Knobs.Scrub = Span(200 * time.Millisecond) // few lives are long enough to wait for more
+	}
 	items := size.items / p.Clients
 	for c := range p.Clients {
 		r := d.roll(dicePlan, uint64(100+c))
@@ -78,6 +88,9 @@ func drawKnobs(r *roll) Knobs {
 		SnapshotChunk:  []int{0, 300, 3000}[r.upTo(3)],
 		DriftPpm:       []int{0, 1000, 20_000, maxDriftPpm}[r.upTo(4)],
 		DigestEvery:    []int{0, 16, 100}[r.upTo(3)],
+		MaxDevices:     []int{0, 0, 0, 1, 2, 4}[r.upTo(6)],
+		Hashing:        ms([]int{0, 40}[r.upTo(2)]),
+		Outbox:         ms([]int{0, 0, 30}[r.upTo(3)]),
 	}
 }
 
@@ -90,7 +103,7 @@ func GenerateLong(seed uint64, operations int) Plan {
 	p := Generate(seed, Lite)
 	p.Profile, p.Voters, p.Clients, p.Multi, p.Search, p.Ops, p.Liveness, p.Older = Long, 3, clients, false, false, nil, Liveness{}, nil
 	p.Knobs.KeepEntries, p.Knobs.MaxAppend, p.Knobs.MaxQueue = 4096, 1<<20, 10_000
-	p.Knobs.Window, p.Knobs.Page = 8, 10
+	p.Knobs.Window, p.Knobs.Page, p.Knobs.MaxDevices, p.Knobs.Outbox = 8, 10, 0, 0
 	d := Dice(seed)
 	for c := range clients {
 		r := d.roll(dicePlan, uint64(100+c))
@@ -153,7 +166,7 @@ type weight struct {
 var (
 	weights = []weight{{DoSend, 50}, {DoList, 10}, {DoHistory, 14}, {DoWhoami, 3}, {DoLogout, 4}, {DoDelete, 3},
 		{DoTakeover, 4}, {DoPasswd, 2}, {DoRepeat, 6}, {DoRest, 4}, {DoDouble, 4}, {DoPeek, 2}, {DoBrowse, 4}, {DoReadTwice, 3},
-		{DoMoveFeed, 3}, {DoSquat, 2}, {DoHurry, 5}, {DoBlock, 3}}
+		{DoMoveFeed, 3}, {DoSquat, 2}, {DoHurry, 5}, {DoBlock, 3}, {DoOverclaim, 4}, {DoQuit, 2}, {DoMistype, 2}}
 	readerWeights = []weight{{DoSend, 8}, {DoList, 30}, {DoHistory, 50}, {DoRepeat, 4}, {DoRest, 2}, {DoBrowse, 4}, {DoMoveFeed, 2}}
 	longWeights   = []weight{{DoSend, 1000}, {DoList, 200}, {DoHistory, 280}, {DoWhoami, 60}, {DoLogout, 4},
 		{DoDelete, 1}, {DoTakeover, 4}, {DoPasswd, 40}, {DoRepeat, 120}, {DoRest, 20}}

@@ -26,6 +26,7 @@ const (
 
 // tempt has a few people be greedy at all servers for a while, or until their connections end.
 func (w *world) tempt(until time.Duration) {
+	w.greedyUntil = until + 2*openCalls*4*longestRead
 	for _, c := range w.clients[:min(2, len(w.clients))] {
 		for place := range w.servers {
 			if c.up {

@@ -33,13 +33,21 @@ func (s *server) save(save *replica.Save) {
 	}
 	s.saving = w.nameSave(s, save)
 	d = w.saveTime(s, d)
+	if d > time.Duration(w.plan.Knobs.SaveMax) {
+		s.trouble(d)
+	}
 	w.tape.begun(s, save, d)
 	ear := r.between(0, 200*time.Microsecond)
 	s.later(d, "saved", func() {
 		if s.stalled > 0 {
 			s.later(replica.LimitOf(save)-d, "overdue", func() { s.overdue(save) })
 		}
-		s.unstalled(func() { s.finish(save, ear) })
+		finish := func() { s.unstalled(func() { s.finish(save, ear) }) }
+		if save.Install != nil {
+			s.afterScrub(finish)
+		} else {
+			finish()
+		}
 	})
 	if len(s.dangers.tear) > 0 {
 		s.later(d/2, "tear", s.tear)
@@ -112,6 +120,7 @@ func (s *server) scrub(n int) {
 	s.unstalled(func() {
 		found, err := s.disk.Scrub(n)
 		s.w.markIf(found.Verdict != replica.Clean, RotScrubbed, s.name)
+		s.scrubbed()
 		in, stop := replica.ScrubAnswer(found, err)
 		s.answered(in, stop, s.readDelay(), "scrubbed")
 	})
@@ -122,6 +131,7 @@ func (s *server) readDelay() time.Duration {
 	d := s.shellDelay()
 	if s.slow > 0 {
 		d *= 100
+		s.trouble(d)
 	}
 	return d
 }
@@ -159,6 +169,7 @@ func (s *server) flow() {
 		return
 	}
 	s.stalled = 0
+	s.trouble(0)
 	held := s.held
 	s.held = nil
 	for _, do := range held {
@@ -289,6 +300,7 @@ func (s *server) halt(why string) {
 
 // mendDisk ends the troubles of a disk. Damage stays.
 func (s *server) mendDisk() {
+	s.scrubbed()
 	s.disk.trouble, s.dangers, s.slow, s.restarts = troubles{}, dangers{}, 0, replica.Restarts{}
 	if s.stalled > 0 {
 		s.stalled = 1

@@ -33,6 +33,8 @@ type link struct {
 	last   time.Duration // nothing arrives before
 	deaf   time.Duration // what is sent before then is lost: there is no connection yet
 	silent time.Duration // since when it has been shut
+
+	troubled time.Duration // until when it lost or delayed packets
 }
 
 // weather is what an episode adds to the plan's settings, in parts per million of the packets.
@@ -106,6 +108,7 @@ func (w *world) reopen(l *link) {
 	}
 	held := l.held
 	l.held = nil
+	l.trouble(w.now)
 	if w.healed && w.plan.Network.Streams && l.last > w.now+time.Second {
 		w.resetLink(l) // what is still on its way would hold up all that follows, long after all healed
 		return
@@ -163,6 +166,9 @@ func (w *world) enqueue(l *link, p *packet) {
 func (w *world) occupy(l *link, p *packet) {
 	l.sending = true
 	took := time.Duration(wireSize(p.msg)) * time.Second / time.Duration(w.plan.Network.Rate)
+	if took > w.usualDelay()/2 {
+		l.trouble(w.now + took)
+	}
 	next := w.keep(p)
 	w.after(took, "sent", uint64(l.to), func() {
 		l.sending = false
@@ -187,6 +193,7 @@ func (w *world) keep(p *packet) packet {
 // resetLink breaks the connection of a link: what is under way is lost, and for a moment what follows.
 func (w *world) resetLink(l *link) {
 	l.conn++
+	l.trouble(w.now)
 	l.last = w.now
 	l.held, l.queued, l.bytes = nil, nil, 0
 	r := w.dice.roll(diceStream, 1<<40|uint64(l.from)<<8|uint64(l.to)|l.conn<<41)

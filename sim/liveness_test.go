@@ -266,6 +266,7 @@ func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
 	w := underWay(t, 1, func(p *Plan) {
 		p.Network.LatePpm, p.Network.LateMax = 1_000_000, Span(time.Minute)
 	})
+	w.load(w.leader(), func() bool { return !w.healed }) // it has much to say
 	w.run(w.now + 6*time.Second)
 	died, owed := w.now, w.limits().leader
 	w.trial(&Liveness{For: Span(time.Second), Exiles: []Exile{{On: TheLeader, How: Down}}})

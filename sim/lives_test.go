@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,14 +51,14 @@ func TestWallClocksDecideNothing(t *testing.T) {
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", p.Seed, r.Failure)
 		}
-		text := ""
+		var text strings.Builder
 		for _, e := range r.History.Events {
 			if e.E != lin.Fault && e.E != lin.End {
 				e.T = 0
-				text += fmt.Sprintf("%+v\n", e)
+				fmt.Fprintf(&text, "%+v\n", e)
 			}
 		}
-		return text
+		return text.String()
 	}
 	without := map[FaultKind]bool{ClockJump: true, ClockFreeze: true}
 	for _, f := range diskFaults() { // damage strikes bytes, and a date is some

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"parley/core/raft"
@@ -19,19 +20,8 @@ type markInfo struct {
 
 // marks are all there are.
 func marks() []markInfo {
-	var all []markInfo
-	all = append(all, raftMarks()...)
-	all = append(all, logMarks()...)
-	all = append(all, readMarks()...)
-	all = append(all, snapshotMarks()...)
-	all = append(all, sessionMarks()...)
-	all = append(all, feedMarks()...)
-	all = append(all, momentMarks()...)
-	all = append(all, diskMarks()...)
-	all = append(all, netMarks()...)
-	all = append(all, lifeMarks()...)
-	all = append(all, workMarks()...)
-	return all
+	return slices.Concat(raftMarks(), logMarks(), readMarks(), snapshotMarks(), sessionMarks(), feedMarks(), momentMarks(), diskMarks(),
+		netMarks(), lifeMarks(), workMarks())
 }
 
 // mark notes that something happened to somebody, and wakes the faults that wait for it.

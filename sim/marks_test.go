@@ -19,7 +19,7 @@ func TestMarks(t *testing.T) {
 	from, to := seedRange(t, few)
 	in, times := map[Mark]int{}, map[Mark]int{}
 	for seed := from; seed <= to; seed++ {
-		r := Run(Generate(seed, Profile(*profileFlag)))
+		r := runSeed(seed, Profile(*profileFlag))
 		for m, n := range r.Stats.Marks {
 			in[m]++
 			times[m] += n

@@ -191,6 +191,9 @@ func (w *world) delay(l *link, r *roll) time.Duration {
 
 // carry delivers a copy after a time. What crosses a link shares no memory with who sent it.
 func (w *world) carry(d time.Duration, l *link, p *packet) {
+	if d > w.usualDelay() && p.which != late {
+		l.trouble(w.now + d)
+	}
 	p.copied = true
 	c := *p
 	c.msg, c.moves = w.copy(p.msg), l.moves
@@ -201,6 +204,7 @@ func (w *world) carry(d time.Duration, l *link, p *packet) {
 func (w *world) arrive(l *link, p *packet) {
 	if further := l.moves - p.moves; further > 0 {
 		p.moves = l.moves
+		l.trouble(w.now + time.Duration(further)*farOff)
 		w.after(time.Duration(further)*farOff, "packet", uint64(l.to), func() { w.arrive(l, p) })
 		return
 	}
@@ -208,6 +212,7 @@ func (w *world) arrive(l *link, p *packet) {
 	cut := w.plan.Network.Streams && p.conn != l.conn || !w.plan.Network.Streams && !w.open(l.from, l.to)
 	w.tape.arrived(p.msg, p.id, p.which, s.up && !cut)
 	if cut || !s.up || !w.linked(w.server(l.from), s, p.from, p.open) {
+		l.trouble(w.now)
 		return
 	}
 	if p.msg.Raft != nil {
@@ -233,6 +238,7 @@ func (w *world) copy(msg *replica.PeerMessage) *replica.PeerMessage {
 
 // lose drops a packet, because its link is shut or by accident.
 func (w *world) lose(p *packet, shut bool) {
+	w.link(p.msg.From, p.msg.To).trouble(w.now)
 	w.stats.Lost++
 	w.tape.lost(p.msg, p.id, shut)
 }

@@ -343,7 +343,7 @@ func throughTheWire(m *replica.PeerMessage) (*replica.PeerMessage, error) {
 func TestTheWireChangesNothing(t *testing.T) {
 	for seed := range uint64(10) {
 		p := Generate(seed, Lite)
-		a, b := Run(p), RunWith(p, Options{Codec: throughTheWire})
+		a, b := runSeed(seed, Lite), RunWith(p, Options{Codec: throughTheWire})
 		if a.Trace != b.Trace || b.Failure != nil {
 			t.Errorf("seed %d: trace %016x, through the wire %016x, %v", seed, a.Trace, b.Trace, b.Failure)
 		}

@@ -12,14 +12,13 @@ import (
 // stands in the log; and what a message says, which no two operations share, becomes one message.
 
 type onceCheck struct {
-	answers  map[numbered]answer       // the first to each command
-	repeats  map[[2]uint64]settledCall // being asked once more, by client and id
-	messages map[string]int64          // ids of messages, by what they say
-	table    *row.Table                // of messages
+	answers  map[numbered]answer // the first to each command
+	messages map[string]int64    // ids of messages, by what they say
+	table    *row.Table          // of messages
 }
 
 func newOnceCheck() onceCheck {
-	return onceCheck{answers: map[numbered]answer{}, repeats: map[[2]uint64]settledCall{}, messages: map[string]int64{}, table: tableCalled("message")}
+	return onceCheck{answers: map[numbered]answer{}, messages: map[string]int64{}, table: tableCalled("message")}
 }
 
 func tableCalled(name string) *row.Table {
@@ -99,9 +98,4 @@ func (k *checks) request(i raft.Index) (replica.Request, bool) {
 	}
 	req, err := replica.DecodeRequest(k.ghost[i-1].Data)
 	return req, err == nil
-}
-
-// repeated notes that a settled command is being asked once more, beside the client's machine.
-func (k *checks) repeated(id, client uint64, want settledCall) {
-	k.once.repeats[[2]uint64{client, id}] = want
 }

@@ -14,7 +14,7 @@ import (
 // Check is a rule that every world must keep.
 type Check struct {
 	Name  string       // as cards and Options.Without call it
-	Begin func() Watch // makes what looks, anew for each world: it may remember
+	Begin func() Watch // makes what looks, anew for each world and after a restore: it may remember
 }
 
 // Watch looks at replicas and changes nothing in them. Each of its functions says what is wrong, or nothing; each may be nil.
@@ -96,13 +96,13 @@ func (w *world) losesOwn(m *replica.PeerMessage) bool {
 
 // watching is a Check at work.
 type watching struct {
-	name string
+	Check
 	Watch
 }
 
 func (w *world) watch(checks []Check) {
 	for _, c := range checks {
-		w.own = append(w.own, watching{c.Name, c.Begin()})
+		w.own = append(w.own, watching{c, c.Begin()})
 	}
 }
 
@@ -129,6 +129,6 @@ func (w *world) settledOwn() {
 
 func (w *world) foundOwn(by *watching, wrong string) {
 	if wrong != "" {
-		w.fail(by.name, "%s", wrong)
+		w.fail(by.Name, "%s", wrong)
 	}
 }

@@ -28,6 +28,9 @@ type persona struct {
 	convs    [][2]chat.UID // conversations it has met
 	settled  []settledCall
 	repeats  uint64
+
+	mistypes     bool // its password, until a server has said so
+	overconfirms bool // its next command claims that its own answer has come
 }
 
 func raftIndex(i uint64) raft.Index { return raft.Index(i) }
@@ -62,6 +65,8 @@ func (c *client) awake() {
 	switch c.machine.Stopped() {
 	case string(chat.Fenced):
 		c.member, c.relogin, c.takeover = false, true, true
+	case string(replica.WrongEpoch):
+		c.startOver()
 	case string(session.NoSession):
 		c.member, c.relogin, c.signup = false, false, false
 	}
@@ -86,9 +91,15 @@ func (c *client) do(op Op) {
 	r := c.roll("op", op.ID)
 	switch op.Kind {
 	case DoSend:
-		for i := range 1 + r.upTo(min(4, c.w.plan.Knobs.Window)) {
-			body := fmt.Sprintf("m%d.%d.%d", c.n, op.ID, i)
-			c.submit(chat.Send{To: name(op.To), Body: body, ReplyTo: uint64(i)}, false, c.answeredOp)
+		c.sendSome(r, op)
+	case DoQuit:
+		c.quit(r, op)
+	case DoOverclaim:
+		c.overclaim(r)
+	case DoMistype:
+		c.mistypes, op.Kind = true, []OpKind{DoPasswd, DoDelete, DoTakeover}[r.upTo(3)]
+		if c.w.plan.Password {
+			c.do(op)
 		}
 	case DoList:
 		c.list(r, op)
@@ -111,9 +122,9 @@ func (c *client) do(op Op) {
 	case DoTakeover:
 		c.account, c.visit, c.member, c.relogin, c.signup, c.takeover = op.To, 3, false, false, false, true
 	case DoPasswd:
-		c.submit(chat.Passwd{}, false, c.answeredOp) // closing the others is outside the judge's model
+		c.submit(chat.Passwd{CloseOthers: r.upTo(3) == 0}, false, c.answeredOp)
 	case DoBlock:
-		if r.ppm(500_000) {
+		if r.ppm(300_000) { // the judge has no model of E_BLOCKED
 			c.submit(chat.Block{Name: name(op.To)}, false, c.answeredOp)
 		} else {
 			c.submit(chat.Unblock{Name: name(op.To)}, false, c.answeredOp)
@@ -136,6 +147,13 @@ func (c *client) do(op Op) {
 		}
 	}
 	c.next()
+}
+
+func (c *client) sendSome(r *roll, op Op) {
+	for i := range 1 + r.upTo(min(4, c.w.plan.Knobs.Window)) {
+		body := fmt.Sprintf("m%d.%d.%d", c.n, op.ID, i)
+		c.submit(chat.Send{To: name(op.To), Body: body, ReplyTo: uint64(i)}, false, c.answeredOp)
+	}
 }
 
 func (c *client) list(r *roll, op Op) {
@@ -164,7 +182,7 @@ func (c *client) history(r *roll, op Op) {
 }
 
 // browse reads a conversation in the ways that the judge has no model for: backwards, or with whoever has a name
-// now. It is kept out of the history, and looked at here.
+// now. It is kept out of the history, and left to the checker "answers".
 func (c *client) browse(r *roll, op Op) {
 	q := replica.History{With: name(op.To), Limit: 1 + r.upTo(c.w.plan.Knobs.Page)}
 	if len(c.convs) > 0 && r.upTo(2) == 0 {
@@ -177,32 +195,11 @@ func (c *client) browse(r *roll, op Op) {
 	c.ask(q, lin.Event{}, func(reply *replica.Reply, code string) {
 		c.asking = false
 		if reply != nil && reply.Thread != nil {
-			c.browsed(q, reply.Thread)
+			c.w.mark(HistoryBackwards, c.name)
+			c.w.markIf(q.With != "", HistoryByName, c.name)
 		}
 		c.answeredOp(nil, code)
 	})
-}
-
-// browsed demands that a page ends where it was asked to, and has no hole.
-func (c *client) browsed(q replica.History, t *replica.Thread) {
-	c.w.mark(HistoryBackwards, c.name)
-	if q.With != "" {
-		c.w.mark(HistoryByName, c.name)
-	}
-	end := t.Last
-	if !q.Latest {
-		end = min(end, q.Before-1)
-	}
-	want := min(end, uint64(q.Limit))
-	if uint64(len(t.Messages)) != want {
-		c.w.fail("read", "c%d asked for %+v and got %d messages of %d", c.n, q, len(t.Messages), t.Last)
-		return
-	}
-	for i, m := range t.Messages {
-		if seq := end - want + uint64(i) + 1; m.Seq != seq {
-			c.w.fail("read", "c%d asked for %+v and got message %d where %d belongs", c.n, q, m.Seq, seq)
-		}
-	}
 }
 
 func (c *client) read(q replica.Query, e lin.Event) {
@@ -218,6 +215,8 @@ func (c *client) answeredOp(r *replica.Reply, code string) {
 	switch code {
 	case string(chat.Fenced):
 		c.member, c.relogin, c.takeover = false, true, true
+	case string(replica.WrongEpoch):
+		c.startOver()
 	case string(session.NoSession):
 		c.member, c.relogin, c.signup = false, false, false
 	case string(chat.QueueFull):
@@ -253,6 +252,7 @@ func (c *client) enter() {
 	nth := c.entrance
 	c.submit(cmd, c.relogin, func(r *replica.Reply, code string) {
 		if nth != c.entrance {
+			c.entering = c.entering && c.awaitsLogin() // the later one may have died before it was in the outbox
 			c.next()
 			return
 		}
@@ -285,8 +285,9 @@ func (c *client) entered(code string) {
 		c.pause(200 * time.Millisecond)
 		return
 	case string(chat.TooManyDevices):
-		c.finished = true
-		return
+		c.finished, c.account = c.account == c.n, c.n
+	case string(replica.Guesses):
+		c.pause(time.Second)
 	case string(chat.Fenced): // what the machine held back while it was stopped
 		c.relogin, c.takeover = was, true
 	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse):

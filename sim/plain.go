@@ -29,6 +29,7 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *Plan) { p.Liveness, p.Again = p.Again[n-1], nil })
 		s.reset(func(p *Plan) { p.Again = nil })
 	}
+	s.reset(func(p *Plan) { p.Failovers = false })
 	all := *s.plan()
 	all.Knobs, all.Network, all.Multi, all.Password, all.Search = plainKnobs(), plainNetwork(), false, false, false
 	if all.Still || s.adopt([]Plan{all}) < 0 {

@@ -38,6 +38,8 @@ type Plan struct {
 	// nothing is lost, doubled or late but what Deviations lists.
 	Still      bool        `json:"still,omitempty"`
 	Deviations []Deviation `json:"deviations,omitempty"`
+
+	Failovers bool `json:"failovers,omitempty"` // at its end the world times some failovers: Stats.Failovers
 }
 
 // planFormat is raised when an older plan would mean something else.
@@ -69,6 +71,11 @@ type Knobs struct {
 	SnapshotChunk  int  `json:"snapshot_chunk,omitempty"`  // bytes of a snapshot per message
 	DigestEvery    int  `json:"digest_every,omitempty"`    // entries between two comparisons of rows
 	DriftPpm       int  `json:"drift_ppm"`                 // clocks run up to so much too fast or too slow
+
+	MaxDevices int  `json:"max_devices,omitempty"` // of one account; 0: as in production
+	Hashing    Span `json:"hashing,omitempty"`     // how long it takes to check or hash a password
+	Outbox     Span `json:"outbox,omitempty"`      // a client's save takes up to so long; 0: 3 ms
+	Scrub      Span `json:"scrub,omitempty"`       // the pause of the scrubber; 0: two seconds
 }
 
 // Op is one thing that a client does when it has done the one before.
@@ -104,11 +111,14 @@ const (
 	DoHurry     OpKind = "hurry"      // send, and do not wait: then take it up again, or burn its number
 	DoBlock     OpKind = "block"      // somebody, or end that
 	DoSquat     OpKind = "squat"      // sign up under somebody else's name, if it is free; else visit
+	DoOverclaim OpKind = "overclaim"  // claim to have events, answers or a device, and not have them
+	DoQuit      OpKind = "quit"       // send, and log out without waiting for the answers
+	DoMistype   OpKind = "mistype"    // log in, change the password or delete the account with a wrong password
 )
 
 func opKinds() []OpKind {
 	return []OpKind{DoSend, DoList, DoHistory, DoWhoami, DoLogout, DoDelete, DoTakeover, DoPasswd, DoRepeat, DoRest,
-		DoDouble, DoPeek, DoBrowse, DoReadTwice, DoMoveFeed, DoSquat, DoHurry, DoBlock}
+		DoDouble, DoPeek, DoBrowse, DoReadTwice, DoMoveFeed, DoSquat, DoHurry, DoBlock, DoOverclaim, DoQuit, DoMistype}
 }
 
 // ReadPlan reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:
@@ -160,11 +170,15 @@ func (p *Plan) number() {
 func (p *Plan) Encode() []byte {
 	head := *p
 	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
+	head.Failovers = false
 	text, err := json.MarshalIndent(head, "", " ")
 	if err != nil {
 		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
 	}
 	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\"faults\": [],\n \"ops\": []\n}")))
+	if p.Failovers {
+		out.WriteString("\"failovers\": true,\n ")
+	}
 	list(out, "faults", p.Faults)
 	out.WriteString(",\n ")
 	list(out, "ops", p.Ops)
@@ -259,6 +273,10 @@ func (k *Knobs) check() error {
 		return errors.New("knobs: snapshot_chunk, max_inflight, max_uncommitted and digest_every are not negative")
 	case k.Lease <= 0 || k.Effects <= 0:
 		return errors.New("knobs: lease and effects are more than nothing")
+	case k.MaxDevices < 0 || k.MaxDevices > 64:
+		return fmt.Errorf("knobs: max_devices is %d, want 0 to 64", k.MaxDevices)
+	case max(k.Hashing, k.Outbox) > Span(100*time.Millisecond):
+		return errors.New("knobs: hashing and outbox take at most 100ms")
 	case k.SaveMin > k.SaveMax:
 		return fmt.Errorf("knobs: a save takes %v to %v", k.SaveMin, k.SaveMax)
 	case k.DriftPpm < 0 || k.DriftPpm > 100_000:

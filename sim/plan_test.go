@@ -35,7 +35,7 @@ func TestAPlanSurvivesItsFile(t *testing.T) {
 func TestThePinnedPlanRunsTheSame(t *testing.T) {
 	waited := 0
 	for seed := range uint64(24) {
-		r := Run(Generate(seed, Lite))
+		r := runSeed(seed, Lite)
 		for _, f := range r.Plan.Faults {
 			if f.When != "" {
 				waited++

@@ -57,7 +57,7 @@ func (s *server) abandon(r Remains) {
 	}
 }
 
-// Point is a moment of a run at which a replica may die.
+// Point is a moment of a run at which a replica or a client may die.
 type Point struct {
 	On     Target
 	At     Span // right behind what happened then
@@ -86,6 +86,22 @@ func Points(p Plan) []Point {
 	return all
 }
 
+// ClientPoints are the same for clients: the moments behind each step of a client, of its outbox and of its cursor.
+func ClientPoints(p Plan) (all []Point) {
+	w := newWorld(p, Options{})
+	seen := make([]uint64, len(w.clients))
+	w.runUntil(time.Duration(p.Chaos), func() bool {
+		for i, c := range w.clients {
+			if c.up && c.steps != seen[i] {
+				all = append(all, Point{c.name, Span(w.now + 1), c.saving != nil})
+			}
+			seen[i] = c.steps
+		}
+		return false
+	})
+	return slices.Compact(all)
+}
+
 // pose tells apart the moments of a replica.
 type pose struct {
 	steps, saves uint64
@@ -96,6 +112,14 @@ type pose struct {
 // replica, and of all at once, as when the power fails. What is not synced does not survive that.
 func (at Point) Deaths(p Plan, down Span) []Plan {
 	var all []Plan
+	if kind, _ := at.On.place(); kind == 'c' {
+		for r := range Remains(1 + bit(at.Saving)) {
+			q := at.death(p, down, r, at.On)
+			q.Faults[len(q.Faults)-1].Kind = ClientDie
+			all = append(all, q)
+		}
+		return all
+	}
 	for r := range remainsCount {
 		if r == NothingThere || at.Saving {
 			all = append(all, at.death(p, down, r, at.On))
@@ -123,14 +147,14 @@ func (at Point) death(p Plan, down Span, r Remains, on ...Target) Plan {
 // commands, reads, feeds, snapshots, a restart. Its crash points are few enough to try them all.
 func Short(seed uint64) Plan {
 	p := Generate(seed, Lite)
-	p.Voters, p.Clients, p.Beyond, p.Liveness = 3, 2, false, Liveness{}
+	p.Voters, p.Clients, p.Beyond, p.Failovers, p.Liveness = 3, 2, false, false, Liveness{}
 	p.Chaos = Span(1200 * time.Millisecond)
 	p.Knobs.Effects = min(p.Knobs.Effects, Span(20*time.Millisecond))
 	p.Knobs.KeepEntries = min(p.Knobs.KeepEntries, 4)
 	p.Faults = []Fault{{ID: 1, Kind: Crash, On: "n1", At: Span(400 * time.Millisecond), For: Span(300 * time.Millisecond)}}
 	p.Ops = nil
 	for c := range p.Clients {
-		for i, kind := range []OpKind{DoSend, DoHistory, DoPasswd, DoSend, DoList, DoLogout, DoSend} {
+		for i, kind := range []OpKind{DoSend, DoHistory, DoPasswd, DoHurry, DoList, DoQuit, DoSend} {
 			p.Ops = append(p.Ops, Op{ID: uint64(c)<<32 + uint64(i) + 1, Client: c, Kind: kind, To: 1 - c, Rest: Span(20 * time.Millisecond)})
 		}
 	}

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// A replica may die behind anything that it does, and its disk be found in any legal state: nothing is lost.
+// A replica or a client may die behind anything that it does, and its disk be found in any legal state: nothing is lost.
 // Some points of some short plans; -seeds takes others, and then all points:
 //
 //	go test ./sim -run TestEveryCrashPoint -count=1 -v -seeds=1-10
 func TestEveryCrashPoint(t *testing.T) {
 	from, to := seedRange(t, 3)
-	stride, runs := 31, map[Remains]int{}
+	stride, runs := 47, map[Remains]int{}
 	if *seedFlag+*seedsFlag != "" {
 		stride = 1
 	}
 	for seed := from; seed <= to; seed++ {
 		p := Short(seed)
-		points := Points(p)
+		points := append(Points(p), ClientPoints(p)...)
 		for i := int(seed) % stride; i < len(points); i += stride {
 			down := []Span{Span(5 * time.Millisecond), Span(400 * time.Millisecond)}[i/stride%2]
 			for _, q := range points[i].Deaths(p, down) {

@@ -123,6 +123,11 @@ func (w *world) rightlyOut(s *server) {
 
 // watchQuarantine marks what a step was about quarantines.
 func (w *world) watchQuarantine(s *server) {
+	for i := range s.out.Sends {
+		if m := &s.out.Sends[i]; m.Chunk != nil && s.status.Quarantine != "" {
+			w.checks.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s", s.id, m.To, s.status.Quarantine)
+		}
+	}
 	for i := range s.out.Notes {
 		switch s.out.Notes[i].Kind {
 		case replica.Quarantined:

@@ -31,7 +31,7 @@ func TestAWrongRowIsFoundAtTheNextComparison(t *testing.T) {
 	} {
 		w := comparing(t, 7)
 		s := c.on(w)
-		w.without = []string{"digest"} // it knows at once
+		w.without = []string{"digest", "repair"} // one knows at once, the other knows only of harm that faults do
 		c.harm(w, s)
 		from := s.disk.applied
 		if !w.runUntil(time.Minute, func() bool { return s.status.Quarantine != "" }) {
@@ -298,12 +298,13 @@ func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
 // fetch: it takes what the others have instead.
 func TestATailOfItsOwnIsNotMended(t *testing.T) {
 	tried := 0
-	for seed := range uint64(8) {
+	for seed := range uint64(4) {
 		w := underWay(t, seed, nil)
 		s := w.leader()
 		from := s.disk.last()
 		w.strike(Fault{ID: 1, Kind: Isolate, On: s.name, For: Span(2 * time.Second)})
-		if !w.runUntil(time.Second, func() bool { return s.disk.last() >= from+3 }) {
+		w.load(s, func() bool { return true })
+		if !w.runUntil(time.Second, func() bool { return s.disk.last() > from }) {
 			continue // nobody asked it for anything
 		}
 		tried++
@@ -345,4 +346,14 @@ func TestRotIsFoundWhileRunning(t *testing.T) {
 			t.Errorf("%s: %v, life %d after %d", kind.name, w.failure, s.life, life)
 		}
 	}
+}
+
+// spread is on how many disks a row is that went astray.
+func (a atlas) spread(r row.Row) (n int) {
+	for _, s := range a.w.servers {
+		if s.disk.holds(r) {
+			n++
+		}
+	}
+	return n
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
@@ -13,11 +12,14 @@ import (
 // recorder writes the history that the judge reads. It stamps with a counter of its own, never with
 // virtual time: equal stamps would mean "concurrent" and quietly weaken the verdict.
 type recorder struct {
-	h     lin.History
-	t     uint64
-	ops   uint64
-	procs uint64
-	subs  uint64
+	h      lin.History
+	t      uint64
+	ops    uint64
+	procs  uint64
+	subs   uint64
+	closed bool
+
+	abandoned []abandoned
 
 	// A long history goes to a file as it grows, and h holds only its end.
 	out     *lin.Encoder
@@ -214,29 +216,47 @@ func (r *recorder) push(sub uint64, p *replica.Push) {
 	r.add(e)
 }
 
-// entries records what only the log knows: where commands of unknown outcome stand, and which
-// leases ended. A command whose number was not the next of its device is not one that stands there: it was
-// refused, and is sent again or never.
-func (r *recorder) entries(log []raft.Entry, ended map[raft.Index][]chat.DeviceID) {
-	last := map[session.DeviceID]uint64{}
-	for _, e := range log {
-		if e.Kind != raft.Command {
+// entries records what only the log knows: where commands of unknown outcome stand, and which leases were renewed or ended. A
+// command whose number was not the next of an open device is not one that stands there: it was refused, and is sent again or never.
+func (r *recorder) entries(k *checks) {
+	for _, e := range k.ghost {
+		req, ok := k.request(e.Index)
+		if !ok {
 			continue
 		}
-		req, err := replica.DecodeRequest(e.Data)
-		if err != nil {
-			continue
+		put := func(dev session.DeviceID, line lin.Event) {
+			line.E, line.Pos, line.Dev, line.TimeMs = lin.Entry, uint64(e.Index), device(dev), uint64(e.Time/1e6)
+			r.put(line)
 		}
-		next := req.Numbered && req.DSeq <= last[req.Device]+1
-		if next {
-			last[req.Device] = max(last[req.Device], req.DSeq)
+		switch cmd := req.Command.(type) {
+		case chat.Void:
+		case chat.Heard:
+			for _, it := range cmd.Items {
+				put(session.DeviceID(it.Device), lin.Event{Op: lin.OpRenew, Epoch: it.Epoch})
+			}
+		default:
+			if was := k.ledger.devices[req.Device].decided(req.DSeq); was != nil && was.at <= e.Index && was.fingerprint == req.Fingerprint {
+				put(req.Device, lin.Event{Dseq: req.DSeq})
+			}
 		}
-		if _, void := req.Command.(chat.Void); next && !void {
-			r.put(lin.Event{E: lin.Entry, Pos: uint64(e.Index), Dev: device(req.Device), Dseq: req.DSeq})
+		for _, d := range k.ended[e.Index] {
+			put(session.DeviceID(d), lin.Event{Op: lin.OpExpire})
 		}
-		for _, d := range ended[e.Index] {
-			r.put(lin.Event{E: lin.Entry, Pos: uint64(e.Index), Op: lin.OpExpire,
-				Dev: device(session.DeviceID(d))})
+	}
+}
+
+// abandoned is a command whose device was given up before the answer came.
+type abandoned struct {
+	*errand
+	dev session.DeviceID
+}
+
+// refusals tells the judge which abandoned commands the log has refused. It has no model of some reasons, and would take these
+// commands for done.
+func (r *recorder) refusals(l *ledger) {
+	for _, a := range r.abandoned {
+		if was := l.devices[a.dev].decided(a.dseq); was != nil && was.code != chat.OK && was.fingerprint == chat.Fingerprint(a.bytes) {
+			r.answer(a.op, &replica.Reply{Code: string(was.code), Pos: replica.Pos{Index: was.at}})
 		}
 	}
 }

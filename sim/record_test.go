@@ -32,7 +32,12 @@ func TestWhatCameBeforeItsTurnIsNoEntry(t *testing.T) {
 		log = append(log, e)
 	}
 	var r recorder
-	r.entries(log, nil)
+	k := newChecks(w)
+	k.ghost = log
+	for i := range log {
+		k.decide(&log[i])
+	}
+	r.entries(&k)
 	var at []uint64
 	for _, e := range r.h.Events {
 		if e.E != lin.Entry {

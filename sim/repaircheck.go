@@ -14,6 +14,7 @@ import (
 //   - What was set aside before a repair is let go only when a majority has had all of it that was committed, as rows
 //     on its disks.
 //   - Whose rows are condemned cuts nothing off the log, but for what another has rows instead of.
+//   - The store is told to condemn its rows when they are found wrong, and only then.
 //   - An orderly end leaves what a crash would.
 type repairCheck struct {
 	rowless [maxVoters + 1]bool       // by replica: its rows were condemned when its life began
@@ -55,6 +56,12 @@ func (k *checks) repairing(s *server, save *replica.Save) {
 		if at := k.missed(s, save.Compact); at != 0 {
 			k.fail(ofRepair, "n%d has no rows, and drops its log up to entry %d, though nobody else is known to have entry %d in its rows", s.id, save.Compact, at)
 		}
+	}
+	switch condemned := s.disk.spoilt() != ""; {
+	case save.Condemn && !condemned && len(k.w.astray) == 0 && !k.w.plan.Beyond:
+		k.fail(ofRepair, "n%d has its store condemn rows that are as they were saved", s.id)
+	case s.status.Quarantine != "" && !save.Condemn && !condemned && save.Install == nil:
+		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows", s.id)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/core/session"
 )
 
 // What a client says beside its machine, on any server: commands once more that were answered long ago
@@ -16,9 +15,7 @@ import (
 type settledCall struct {
 	dev  identity
 	dseq uint64
-	cmd  chat.Command // nil: of one that was under way; its answer is compared with the first one
-	code string
-	pos  replica.Pos
+	cmd  chat.Command
 }
 
 // Where the ids of calls begin that the machine knows nothing of.
@@ -56,7 +53,7 @@ func (c *client) repeat(r *roll) {
 				c.w.mark(RepeatedLate, c.name)
 			}
 			c.w.say(person(c.n), "repeats no. %d to n%d: %s", in.DSeq, place+1, want.words())
-			c.aside(place, in, want)
+			c.aside(place, in)
 		}
 	})
 }
@@ -71,67 +68,34 @@ func (c *client) double(r *roll) {
 		}
 		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through, Command: cmd}
 		c.w.mark(Doubled, c.name)
-		c.aside(r.upTo(len(c.w.servers)), in, settledCall{dev: c.dev, dseq: l.DSeq})
+		c.aside(r.upTo(len(c.w.servers)), in)
 	}
 }
 
 // peek reads whatever a server has, however old.
 func (c *client) peek(r *roll) {
 	in := replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: replica.Whoami{}}
-	c.aside(r.upTo(len(c.w.servers)), in, settledCall{dev: c.dev})
+	c.aside(r.upTo(len(c.w.servers)), in)
 }
 
 // aside puts a call on a stream that the machine knows nothing of.
-func (c *client) aside(place int, in replica.Call, want settledCall) {
+func (c *client) aside(place int, in replica.Call) {
 	c.repeats++
 	t := c.stream(place)
 	in.Conn, in.ID, in.Origin = t.id, repeatsFrom+c.repeats, "sim"
 	c.w.stats.Repeats++
 	t.toServer(func() replica.Input {
 		if in.Secret {
-			t.server.passwords[call{in.Conn, in.ID}] = passwords{"secret", "secret"}
+			t.server.passwords[call{in.Conn, in.ID}] = c.typed(&in)
 		}
 		in.Date = t.server.date()
-		c.w.checks.repeated(in.ID, uint64(c.n), want)
 		return replica.Calls{List: []replica.Call{in}}
 	})
 }
 
-// repeatAnswered: a repetition gets the same answer as at first, or none; never another.
-func (k *checks) repeatAnswered(r replica.Reply, client uint64) bool {
-	want, ok := k.once.repeats[[2]uint64{client, r.ID}]
-	switch {
-	case !ok:
-		return false
-	case want.dseq == 0:
-		k.peeked(want.dev, r)
-		return true
-	}
-	forgotten := r.Code == string(session.Window) || r.Code == string(session.NoSession)
-	switch {
-	case r.Class == session.NotApplied || forgotten:
-		return true
-	case want.cmd == nil:
-		k.answered(want.dev.id, want.dseq, &r)
-		return true
-	}
-	k.looked(ofExactlyOnce)
-	k.w.stats.Replayed++
-	k.w.mark(RepeatAnswered, k.w.clients[client].name)
-	if r.Code != want.code || r.Pos != want.pos {
-		k.fail(ofExactlyOnce, "number %d of device %s was answered %q at %d, and then %q at %d",
-			want.dseq, device(want.dev.id), want.code, want.pos.Index, r.Code, r.Pos.Index)
-	}
-	return true
-}
-
-// peeked: also an old view is one that was, and knows whose a device is.
-func (k *checks) peeked(dev identity, r replica.Reply) {
-	if int(r.Pos.Index) > len(k.ghost) {
-		k.fail(ofFreshness, "a view of entry %d is shown, and %d are committed", r.Pos.Index, len(k.ghost))
-	}
-	if r.Identity != nil {
-		k.w.mark(StaleRead, k.w.servers[0].name)
-		k.owner(dev.id, r.Identity.UID, "an old view")
-	}
+// asideAnswered counts the answer to such a call. The checker "answers" has seen to its truth.
+func (c *client) asideAnswered(r *replica.Reply) {
+	c.w.stats.Replayed += bit(r.Replayed)
+	c.w.markIf(r.Replayed, RepeatAnswered, c.name)
+	c.w.markIf(r.Identity != nil, StaleRead, c.name)
 }

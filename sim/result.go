@@ -64,6 +64,17 @@ type Stats struct {
 	Faults       faultCounts
 	Marks        map[Mark]int
 	Heat         Heat // of the debts of the second phase
+
+	LatencyHeat int        // like Heat, for the checker "latency" …
+	HungHeat    int        // … and "hung-disk"
+	Failovers   []Failover // if the plan asks for them
+}
+
+// EachHeat says of every time limit how near the run has come to it, in percent.
+func (s *Stats) EachHeat(do func(name string, percent int)) {
+	s.Heat.Each(do)
+	do(ofLatency.String(), s.LatencyHeat)
+	do(ofHungDisk.String(), s.HungHeat)
 }
 
 // faultCounts counts by kind.

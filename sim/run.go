@@ -54,6 +54,7 @@ func (w *world) live() {
 	w.run(time.Duration(w.plan.Chaos))
 	w.duty()
 	w.recover()
+	w.epilogue()
 }
 
 // Record is Run for a plan so long that its history does not fit into memory: the history goes to a
@@ -76,7 +77,7 @@ func Record(p Plan, file io.Writer) Result {
 
 // newWorld makes a world in which everybody is about to begin.
 func newWorld(p Plan, o Options) *world {
-	w := &world{plan: p, dice: Dice(p.Seed), tape: o.Tape, until: o.Until, without: o.Without, chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec}
+	w := &world{plan: p, dice: Dice(p.Seed), tape: o.Tape, until: o.Until, without: o.Without, chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
 	w.strikes = strikes(&w.plan, o.families())
 	w.watch(o.Checks)
 	w.stats.Faults, w.stats.Marks = faultCounts{}, map[Mark]int{}
@@ -116,7 +117,7 @@ func (w *world) result() Result {
 	r.Pinned.Faults = w.pinned
 	r.Pinned.pinExiles(w.banished)
 	for _, c := range w.clients[:w.plan.Clients] {
-		r.Begun = append(r.Begun, c.item)
+		r.Begun = append(r.Begun, min(c.item, len(w.plan.script(c.n))))
 	}
 	r.History = w.judge(&r)
 	r.Stats, r.Failure = w.stats, w.failure
@@ -284,12 +285,18 @@ func (w *world) meta() lin.Meta {
 		login = lin.LoginMulti
 	}
 	return lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Seed: w.plan.Seed & (1<<53 - 1),
-		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}}
+		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}, LeaseMs: uint64(w.plan.Knobs.Lease / 1e6),
+		MaxDevices: uint64(w.plan.settings().MaxDevices)}
 }
 
 // close adds to the history what only the log knows, and its end.
 func (w *world) close() {
-	w.history.entries(w.checks.ghost, w.checks.ended)
+	if w.history.closed {
+		return
+	}
+	w.history.closed = true
+	w.history.refusals(&w.checks.ledger)
+	w.history.entries(&w.checks)
 	w.history.end()
 }
 

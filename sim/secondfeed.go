@@ -18,16 +18,23 @@ const secondFrom = 1 << 62 // ids of second subscriptions
 
 // readTwice begins a second feed, or ends the one there is.
 func (c *client) readTwice(r *roll) {
+	if c.second.stream != nil {
+		c.endSecond()
+	} else if c.member && c.placed {
+		c.beginSecond(r.upTo(len(c.w.servers)), r.next()%(c.cursor+1))
+	}
+}
+
+func (c *client) endSecond() {
 	if s := c.second; s.stream != nil {
 		c.second = secondFeed{}
 		s.stream.toServer(func() replica.Input { return replica.Detach{Conn: s.stream.id, Sub: s.sub} })
-		return
 	}
-	if !c.member || !c.placed {
-		return
-	}
+}
+
+func (c *client) beginSecond(place int, after uint64) {
 	c.seconds++
-	t, after := c.stream(r.upTo(len(c.w.servers))), r.next()%(c.cursor+1)
+	t := c.stream(place)
 	c.second = secondFeed{stream: t, sub: secondFrom + c.seconds, reader: feed.Reader{Cursor: after}}
 	in := replica.Attach{Conn: t.id, Sub: c.second.sub, Device: c.dev.id, Token: c.dev.token, After: after}
 	t.toServer(func() replica.Input { return in })

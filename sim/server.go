@@ -61,6 +61,12 @@ type server struct {
 	passwords   map[call]passwords
 	spools      map[uint64]*replica.Held // snapshots that it made in this life
 	staged      int                      // the life in which it staged one last
+
+	calls      []*openCall   // oldest first
+	troubled   time.Duration // until when it was slow, or changed its role
+	untaken    time.Duration // when a client last took a long answer
+	hung       time.Duration // since when it leads with a disk that hangs; 0: it does not
+	unscrubbed []func()      // not nil: snapshots are not done before the scrubber has come by
 }
 
 type call struct {
@@ -126,9 +132,9 @@ func (w *world) config(s *server) replica.Config {
 			MaxInflight: w.plan.Knobs.MaxInflight, MaxUncommitted: w.plan.Knobs.MaxUncommitted,
 			Seed: w.dice.draw(diceLife, uint64(s.id), uint64(s.life)),
 		},
-		Epoch: 1, KeepEntries: w.plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.plan.Knobs.Effects),
+		Epoch: w.epoch, KeepEntries: w.plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.plan.Knobs.Effects),
 		Chunk: w.plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
-		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: 2 * time.Second,
+		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(),
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 	}
 }
@@ -154,7 +160,7 @@ func (s *server) crash() {
 	for _, c := range s.conns {
 		c.breakOff()
 	}
-	s.machine, s.conns, s.inbox = nil, nil, nil
+	s.machine, s.conns, s.inbox, s.calls, s.unscrubbed = nil, nil, nil, nil, nil
 	for _, p := range w.servers {
 		if p == s {
 			continue
@@ -179,6 +185,7 @@ func (s *server) take(in replica.Input) {
 	s.out.Reset()
 	s.steps++
 	was, applied := s.status.Raft, s.status.Applied
+	w.checks.called(s, in)
 	w.acting = s
 	s.machine.Step(s.clock.local(w.now), in, &s.out)
 	w.acting = nil
@@ -197,6 +204,11 @@ func (s *server) take(in replica.Input) {
 		w.watched(s, in, &was)
 		w.lookedAt(s, in)
 	}
+	if s.status.Raft.Role != was.Role {
+		s.trouble(0)
+	}
+	w.checks.exchanged(s, in)
+	w.checks.punctual()
 	died := s.midway != nil && s.dieMidway()
 	s.perform()
 	if died {
@@ -220,7 +232,8 @@ func (s *server) resume() {
 	if s.w.exiles.holds(s.id) { // who sleeps for good sleeps on
 		return
 	}
-	s.paused = false
+	s.paused, s.hung = false, 0
+	s.trouble(0)
 	if s.frozen != 0 {
 		s.clock.start -= s.clock.local(s.w.now) - s.clock.local(s.frozen)
 		s.frozen = 0
@@ -320,7 +333,7 @@ func (s *server) perform() {
 
 func (s *server) shellDelay() time.Duration {
 	s.shell++
-	return s.w.dice.roll(diceShell, uint64(s.id)<<48|s.shell).between(10*time.Microsecond, 3*time.Millisecond)
+	return s.w.dice.roll(diceShell, uint64(s.id)<<48|s.shell).between(10*time.Microsecond, longestRead)
 }
 
 // secrets does what the password pool of a real shell does, with a hash that is no hash: salted, so
@@ -329,13 +342,13 @@ func (s *server) secrets(out *replica.Output) {
 	for _, v := range out.Verifies {
 		p := s.passwords[call{v.Conn, v.Call}]
 		ok := v.Hash != "" && verify(v.Hash, p.old)
-		s.later(s.shellDelay(), "verified", func() { s.take(replica.Verified{ID: v.ID, OK: ok}) })
+		s.later(s.shellDelay()+time.Duration(s.w.plan.Knobs.Hashing), "verified", func() { s.take(replica.Verified{ID: v.ID, OK: ok}) })
 	}
 	for _, h := range out.Hashes {
 		p := s.passwords[call{h.Conn, h.Call}]
 		s.shell++
 		hash := fmt.Sprintf("%x$%s", s.w.dice.draw(diceShell, uint64(s.id)<<56, s.shell), p.new)
-		s.later(s.shellDelay(), "hashed", func() { s.take(replica.Hashed{ID: h.ID, Hash: hash}) })
+		s.later(s.shellDelay()+time.Duration(s.w.plan.Knobs.Hashing), "hashed", func() { s.take(replica.Hashed{ID: h.ID, Hash: hash}) })
 	}
 	for _, f := range out.Forget {
 		delete(s.passwords, call{f.Conn, f.Call})
@@ -356,5 +369,6 @@ func (p *Plan) settings() chat.Settings {
 	set := chat.DefaultSettings()
 	set.OpenAuth, set.MultiLogin, set.SendPerSec = !p.Password, p.Multi, 0
 	set.MaxQueue, set.LeaseNs = p.Knobs.MaxQueue, int64(p.Knobs.Lease)
+	set.MaxDevices = cmp.Or(p.Knobs.MaxDevices, set.MaxDevices)
 	return set
 }

@@ -34,7 +34,7 @@ const (
 )
 
 func sessionMarks() []markInfo {
-	return []markInfo{{CallElsewhere, false}, {CallLeaderless, false}, {CallHeld, false}, {CallReplayed, false}, {CallGap, true}, {CallReused, true}, {CallForgotten, true}, {CallUnknown, false}, {CallFenced, false}, {CallQueueFull, false}, {CallNameTaken, false}, {CallElsewhereOn, false}, {CallNobody, false}, {CallPassword, true}, {CallRetry, true}, {CallBusy, true}, {ConnectionCut, false}, {AccountOpened, false}, {AccountClosed, false}, {DeviceOpened, false}, {LeaseOver, false}, {AnswerOwed, false}}
+	return []markInfo{{CallElsewhere, false}, {CallLeaderless, false}, {CallHeld, false}, {CallReplayed, false}, {CallGap, true}, {CallReused, true}, {CallForgotten, true}, {CallUnknown, false}, {CallFenced, false}, {CallQueueFull, false}, {CallNameTaken, false}, {CallElsewhereOn, false}, {CallNobody, false}, {CallPassword, false}, {CallRetry, true}, {CallBusy, true}, {ConnectionCut, false}, {AccountOpened, false}, {AccountClosed, false}, {DeviceOpened, false}, {LeaseOver, false}, {AnswerOwed, false}}
 }
 
 // watchCalls marks what a step was about calls and sessions.

@@ -84,7 +84,12 @@ func TestSeeds(t *testing.T) {
 	var all Stats
 	vacuous, profile := 0, Profile(*profileFlag)
 	for seed := from; ; seed++ {
-		r := runPlan(t, Generate(seed, profile))
+		var r Result
+		if *seedFlag+*seedsFlag == "" {
+			r = runSeed(seed, profile)
+		} else {
+			r = runPlan(t, Generate(seed, profile))
+		}
 		if r.Vacuous {
 			vacuous++
 		}
@@ -109,6 +114,20 @@ func TestSeeds(t *testing.T) {
 	if seeds >= 50 && uint64(vacuous) > seeds/10 {
 		t.Errorf("%d of %d seeds show the judge too little: the workload is off", vacuous, seeds)
 	}
+}
+
+// ran has the first lite worlds, which many tests look at.
+var ran [61]*Result
+
+// runSeed is Run for the plan of a seed. What it gives is not to be changed.
+func runSeed(seed uint64, profile Profile) Result {
+	if profile != Lite || seed >= uint64(len(ran)) {
+		return Run(Generate(seed, profile))
+	}
+	if ran[seed] == nil {
+		ran[seed] = new(Run(Generate(seed, profile)))
+	}
+	return *ran[seed]
 }
 
 // seedRange is the seeds of -seed or -seeds, or else so many.

@@ -91,23 +91,31 @@ func (k *checks) replayed() {
 	if k.w.failure != nil || k.w.plan.Seed%replayEvery != 0 || len(k.ghost) == 0 {
 		return
 	}
-	k.looked(ofReplay)
 	s := k.w.standing()[0]
+	if m := k.replay(s, k.ghost); m != nil && stateOf(m) != stateOf(s.machine) {
+		k.fail(ofReplay, "the committed log comes to state %x, n%d has %x", stateOf(m), s.id, stateOf(s.machine))
+	}
+}
+
+// replay gives a replica that has applied a committed log from the cluster's birth on, or nil after a failure.
+func (k *checks) replay(s *server, log []raft.Entry) *replica.Machine {
+	k.looked(ofReplay)
 	d := newDisk(k.w.chain, replica.Genesis(k.w.plan.settings()))
-	last := k.ghost[len(k.ghost)-1]
-	d.log, d.hard = k.ghost, raft.Hard{Term: last.Term, Commit: last.Index}
+	if k.w.epoch > 1 {
+		d = k.w.restoredDisk()
+	}
+	last := log[len(log)-1]
+	d.log, d.hard = log[d.applied:], raft.Hard{Term: last.Term, Commit: last.Index}
 	m, err := k.revived(s, d)
 	if err != nil {
 		k.fail(ofReplay, "the committed log is no log: %v", err)
-		return
+		return nil
 	}
 	var out replica.Output
 	m.Step(0, replica.Tick{}, &out)
 	if m.Status().Applied != last.Index || out.Fatal != "" {
 		k.fail(ofReplay, "%d of %d committed entries can be applied: %s", m.Status().Applied, last.Index, cmp.Or(out.Fatal, "the replica stops there and gives no reason"))
-		return
+		return nil
 	}
-	if got, want := stateOf(m), stateOf(s.machine); got != want {
-		k.fail(ofReplay, "the committed log comes to state %x, n%d has %x", got, s.id, want)
-	}
+	return m
 }

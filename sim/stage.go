@@ -117,7 +117,12 @@ func (s *server) export(id uint64) {
 		}
 		s.spools[id] = held
 		in, stop := replica.ExportAnswer(id, held, err)
-		s.answered(in, stop, s.readDelay(), "exported")
+		if stop != nil {
+			s.die(stop)
+			return
+		}
+		s.w.markIf(err == nil, SnapshotWritten, s.name)
+		s.later(s.readDelay(), "exported", func() { s.afterScrub(func() { s.take(in) }) })
 	})
 }
 
@@ -147,6 +152,7 @@ func (s *server) stage(st *replica.Stage) {
 		next, err := s.disk.Stage(st.Snapshot, st.Offset, st.Data)
 		s.w.markIf(before && s.staged != s.life && err == nil, SnapshotContinued, s.name)
 		s.w.markIf(err != nil, StageLost, s.name)
+		s.w.markIf(err == nil, SnapshotStaged, s.name)
 		s.staged = s.life
 		in, stop := replica.StageAnswer(st, next, err)
 		s.answered(in, stop, s.readDelay(), "staged")

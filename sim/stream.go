@@ -17,19 +17,20 @@ type streams struct {
 }
 
 type stream struct {
-	w      *world
-	id     replica.Conn
-	server *server
-	life   int // of the server
-	client *client
-	age    int // life of the client
-	place  int // of the server, as the client counts
-	roll   *roll
-	broken bool
-	greedy bool          // what comes down is not taken
-	gap    bool          // something was sent that will never arrive, so nothing after it may
-	up     time.Duration // nothing sent to the server arrives before
-	down   time.Duration
+	w       *world
+	id      replica.Conn
+	server  *server
+	life    int // of the server
+	client  *client
+	age     int // life of the client
+	place   int // of the server, as the client counts
+	roll    *roll
+	broken  bool
+	greedy  bool          // what comes down is not taken
+	gap     bool          // something was sent that will never arrive, so nothing after it may
+	up      time.Duration // nothing sent to the server arrives before
+	down    time.Duration
+	untaken int // long answers
 }
 
 func (w *world) dial(c *client, place int) *stream {
@@ -160,10 +161,17 @@ func (s *server) toClients(out *replica.Output) {
 		}
 	}
 	for _, r := range out.Replies {
-		if t := s.conn(r.Conn); t != nil && !t.greedy {
+		t := s.conn(r.Conn)
+		if t != nil && r.Long {
+			t.untaken++
+		}
+		if t != nil && !t.greedy {
 			t.toClient(func(c *client) {
 				if r.Long {
-					t.toServer(func() replica.Input { return replica.Taken{Conn: t.id, ID: r.ID} })
+					t.toServer(func() replica.Input {
+						t.untaken, s.untaken = t.untaken-1, s.w.now
+						return replica.Taken{Conn: t.id, ID: r.ID}
+					})
 				}
 				c.answered(t, r)
 			})

@@ -68,7 +68,7 @@ func TestACheckerCanBeLeftOut(t *testing.T) {
 // A plan without a kind of fault has all others, with their own draws; what does not exist is refused.
 func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
 	p := Generate(8, Lite)
-	for _, f := range p.Faults {
+	for _, f := range slices.CompactFunc(slices.Clone(p.Faults), func(a, b Fault) bool { return a.Kind == b.Kind }) {
 		less, err := p.Without(string(f.Kind), "loss")
 		if err != nil {
 			t.Fatal(err)
@@ -90,8 +90,8 @@ func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
 func TestSeedsDoAllThereIs(t *testing.T) {
 	ops, faults := map[OpKind]int{}, faultCounts{}
 	var all Stats
-	for seed := range uint64(40) {
-		r := Run(Generate(seed, Lite))
+	for seed := range uint64(len(ran)) {
+		r := runSeed(seed, Lite)
 		for _, o := range r.Plan.Ops {
 			ops[o.Kind]++
 		}

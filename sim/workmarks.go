@@ -23,13 +23,20 @@ const (
 	HistoryBackwards Mark = "history read backwards"
 	HistoryByName    Mark = "history read by name"
 	ListContinued    Mark = "list continued behind a name"
+	Overclaimed      Mark = "client claimed what it has not"
+	QuitEarly        Mark = "logged out with answers to come"
+	DeviceLimitMet   Mark = "limit on devices met"
+	TombstoneExpired Mark = "answer asked for after its week"
+	IdleDeviceClosed Mark = "idle device closed"
+	ToldOfRestore    Mark = "client told that the cluster was restored"
 )
 
 func workMarks() []markInfo {
 	list := []markInfo{{FeedSkipped, true}}
 	for _, m := range []Mark{RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, FeedElsewhere, FeedRewound, ReadTwice,
 		NameReused, NameSquatted, Undeliverable, NumberVoided, PasswordChanged,
-		HistoryBackwards, HistoryByName, ListContinued} {
+		HistoryBackwards, HistoryByName, ListContinued, Overclaimed, QuitEarly, DeviceLimitMet, TombstoneExpired, IdleDeviceClosed,
+		ToldOfRestore, OutboxWriting, OutboxUntold, CommandSent, AnswerUnsaved, GivenUp, EventUnacked} {
 		list = append(list, markInfo{m, false})
 	}
 	return list

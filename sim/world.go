@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/replica"
 	"parley/core/row"
 )
 
@@ -49,6 +50,12 @@ type world struct {
 
 	own   []watching // checks of the caller's
 	lossy []lossy    // faults of the caller's that lose packets
+
+	epoch       uint64        // of the cluster: a restore raises it
+	backup      *replica.Held // the last one; nil: none
+	aged        time.Duration // by DaysPass
+	calls       uint64        // made by server.ask
+	greedyUntil time.Duration // so long greedy connections may have reads waiting
 }
 
 // event is one thing that will happen. It holds no pointer, so that the heap moves it cheaply; what it

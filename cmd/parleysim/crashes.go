@@ -22,11 +22,11 @@ type crashes struct {
 func newCrashes(io stdio) *cobra.Command {
 	c := &crashes{stdio: io}
 	cmd := &cobra.Command{
-		Use: "crashes --seed=SEED|--plan=FILE", Short: "Let replicas die at every moment of a short world",
+		Use: "crashes --seed=SEED|--plan=FILE", Short: "Let replicas and clients die at every moment of a short world",
 		Long: "crashes runs a short world of the seed, or that of a plan, and then again for each moment at which\n" +
 			"a replica or its disk had just done something: one replica dies there, or all do, and the save in\n" +
-			"flight is found gone, whole, half written, or written and not synced. It ends with the first death\n" +
-			"that something is found after.",
+			"flight is found gone, whole, half written, or written and not synced. Then each client dies behind\n" +
+			"each step of its own or of its outbox. It ends with the first death that something is found after.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
@@ -47,7 +47,7 @@ func (c *crashes) run(ctx context.Context) error {
 	if c.plan == "" {
 		p = c.apply(sim.Short(sim.SeedOf(c.seed)))
 	}
-	points, worlds := sim.Points(p), 0
+	points, worlds := append(sim.Points(p), sim.ClientPoints(p)...), 0
 	for _, at := range points {
 		for _, q := range at.Deaths(p, sim.Span(c.down)) {
 			if ctx.Err() != nil {

@@ -136,7 +136,7 @@ func (c *fleet) run(ctx context.Context) error {
 // only together, stays as it is.
 func (c *fleet) shrinkAll(ctx context.Context, t *tally, voice *voice) error {
 	for _, f := range t.Failures {
-		if f.Checker == crash || f.Checker == budget || f.Checker == twin || len(c.noCheckers) > 0 || ctx.Err() != nil {
+		if f.Checker == crash || f.Checker == budget || f.Checker == twin || f.Checker == failover || len(c.noCheckers) > 0 || ctx.Err() != nil {
 			continue
 		}
 		s := shrink(ctx, f.pinned, c.jobs, c.most)
@@ -202,6 +202,7 @@ type outcome struct {
 	failure *sim.Failure
 	sign    string   // its signature
 	pinned  sim.Plan // if it failed
+	again   string   // the command that shows the failure, if this world alone does not
 }
 
 // try runs the world of a seed.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,7 +35,8 @@ type tally struct {
 	Newest      uint64                `json:"newest"` // the last seed that reached something for the first time
 	Canary      string                `json:"canary,omitempty"`
 	Failures    []*failure            `json:"failures"`
-	Holes       []string              `json:"holes"` // what the fleet ought to have tested and did not
+	Holes       []string              `json:"holes"`     // what the fleet ought to have tested and did not
+	Failovers   map[string]*failovers `json:"failovers"` // by what happened to the leader
 	Interrupted bool                  `json:"interrupted,omitempty"`
 
 	conditions *conditions
@@ -77,7 +79,7 @@ type failure struct {
 
 func newTally(c *conditions) *tally {
 	t := &tally{V: 1, T: "summary", Profiles: map[sim.Profile]int{}, Faults: map[sim.FaultKind]int{}, Marks: map[sim.Mark]int{}, Checks: map[string]uint64{}, Heat: map[string]hottest{},
-		Failures: []*failure{}, Holes: []string{}, Never: []sim.Mark{}, conditions: c, pairs: map[[2]sim.Mark]bool{}, step: 1}
+		Failovers: map[string]*failovers{}, Failures: []*failure{}, Holes: []string{}, Never: []sim.Mark{}, conditions: c, pairs: map[[2]sim.Mark]bool{}, step: 1}
 	for _, k := range sim.FaultKinds() {
 		t.Faults[k] = 0
 	}
@@ -107,12 +109,13 @@ func (t *tally) add(o *outcome) (isNew bool) {
 	if o.failure == nil && o.stats.Acknowledged*5 < o.stats.Attempts {
 		t.Low++
 	}
-	o.stats.Heat.Each(func(debt string, percent int) {
+	o.stats.EachHeat(func(debt string, percent int) {
 		if was, ok := t.Heat[debt]; !ok || percent > was.Percent {
 			t.Heat[debt] = hottest{percent, o.seed}
 		}
 	})
 	t.reached(o)
+	t.compare(o)
 	if o.failure == nil {
 		return false
 	}
@@ -148,7 +151,7 @@ func (t *tally) failed(o *outcome) (isNew bool) {
 		i, isNew = len(t.Failures), true
 		t.Failures = append(t.Failures, &failure{Signature: o.sign, Checker: o.failure.Checker, Text: o.failure.Text, Seed: o.seed,
 			Event: o.failure.Event, At: o.failure.At.String(), pinned: o.pinned,
-			Again: t.conditions.again(&sim.Plan{Seed: o.seed, Profile: o.profile})})
+			Again: cmp.Or(o.again, t.conditions.again(&sim.Plan{Seed: o.seed, Profile: o.profile}))})
 	}
 	f := t.Failures[i]
 	if f.Count++; len(f.Seeds) < 20 {

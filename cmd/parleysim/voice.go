@@ -66,7 +66,7 @@ func newSeedLine(o *outcome) seedLine {
 	l := seedLine{V: 1, T: "seed", Seed: o.seed, Profile: o.profile, Events: s.Events, Virtual: s.Virtual.Seconds(), Asked: o.asked,
 		Answered: s.Acknowledged, Faults: s.Faults, Packets: map[string]uint64{"loss": s.Lost, "dup": s.Doubled, "late": s.Late},
 		Trace: fmt.Sprintf("%016x", o.trace), Heat: map[string]int{}}
-	s.Heat.Each(func(debt string, percent int) { l.Heat[debt] = percent })
+	s.EachHeat(func(debt string, percent int) { l.Heat[debt] = percent })
 	if o.failure != nil {
 		l.Checker, l.Text, l.Signature = o.failure.Checker, o.failure.Text, o.sign
 	}
@@ -180,6 +180,7 @@ func (t *tally) String() string {
 	line("checks", "%s", counts(t.Checks))
 	line("marks", "%s", counts(t.Marks))
 	line("heat", "%s", counts(t.Heat))
+	line("failovers", "%s", counts(t.Failovers))
 	if len(t.Never) > 0 {
 		line("never", "%q", t.Never)
 	}

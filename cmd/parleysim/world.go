@@ -42,7 +42,7 @@ func (c *conditions) check() error {
 	if c.codec != "copy" && c.codec != "wire" {
 		return usage("--codec=%s: want copy or wire", c.codec)
 	}
-	checkers := append(append(sim.Checkers(), sim.Refusals()...), sim.Certificate)
+	checkers := append(append(sim.Checkers(), sim.Refusals()...), sim.Certificate, failover)
 	for _, name := range c.noCheckers {
 		if !slices.Contains(checkers, name) {
 			return usage("--no-checker=%s: want one of %s", name, strings.Join(checkers, ", "))

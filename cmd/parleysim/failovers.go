@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/sim"
+)
+
+// failovers are those of one cause in a fleet. No single one is too slow, but it is a failure when too many are.
+type failovers struct {
+	Count   int   `json:"count"`
+	Slow    int   `json:"slow"` // took longer than usual
+	MeanMs  int64 `json:"mean_ms"`
+	UsualMs int64 `json:"usual_ms"`
+
+	sum    time.Duration
+	recent []timing // the last failoverWindow
+}
+
+type timing struct {
+	seed uint64
+	took time.Duration
+}
+
+// Fewer than one failover in 100 is slow by chance. Then 8 of 24 in a row are less than once in 10 billion times.
+const (
+	failoverWindow = 24
+	tooManySlow    = 8
+)
+
+// failover is the name under which that fails. It takes a fleet to see it.
+const failover = "failover"
+
+func (f *failovers) String() string {
+	return fmt.Sprintf("%d ms (%d of %d above %d)", f.MeanMs, f.Slow, f.Count, f.UsualMs)
+}
+
+// compare counts the failovers of a world, and has the world fail if one of them is one slow one too many.
+func (t *tally) compare(o *outcome) {
+	for _, one := range o.stats.Failovers {
+		f := t.Failovers[one.Cause]
+		if f == nil {
+			f = &failovers{UsualMs: one.Usual.Milliseconds()}
+			t.Failovers[one.Cause] = f
+		}
+		f.Count, f.sum = f.Count+1, f.sum+one.Took
+		f.MeanMs = f.sum.Milliseconds() / int64(f.Count)
+		f.recent = append(f.recent[max(0, len(f.recent)+1-failoverWindow):], timing{o.seed, one.Took})
+		if one.Took <= one.Usual {
+			continue
+		}
+		f.Slow++
+		var slow []uint64
+		for _, r := range f.recent {
+			if r.took > one.Usual {
+				slow = append(slow, r.seed)
+			}
+		}
+		if len(slow) < tooManySlow || o.failure != nil || slices.Contains(t.conditions.noCheckers, failover) {
+			continue
+		}
+		o.failure = &sim.Failure{Checker: failover, At: o.stats.Virtual, Event: o.stats.Events,
+			Text: fmt.Sprintf("after a leader's %s, %d of the last %d successors took longer than the usual %v, this one %v", one.Cause, len(slow),
+				len(f.recent), one.Usual, one.Took.Round(time.Millisecond))}
+		o.sign, o.pinned = failover+" | "+one.Cause, t.conditions.plan(o.seed)
+		o.again = fmt.Sprintf("%s fleet --profile=%s --seeds=%s%s", self(), t.conditions.profile, seedList(slow), t.conditions.words())
+		f.recent = nil
+	}
+}
