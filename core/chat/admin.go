@@ -30,10 +30,11 @@ func (ResetPassword) isCommand() {}
 func (ByOperator) isCommand()    {}
 
 // OperatorMay says whether a command can stand in a ByOperator. Giving such a command twice in a row must do no harm: an
-// operator who got no answer repeats it.
+// operator who got no answer repeats it. One that closes devices must also be made known to the judge of histories, which
+// sees no operators.
 func OperatorMay(cmd Command) bool {
 	switch cmd.(type) {
-	case CreateInvite, SetRole, Suspend, Resume:
+	case CreateInvite, SetRole:
 		return true
 	}
 	return false

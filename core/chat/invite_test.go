@@ -90,6 +90,10 @@ func TestInvitesAreBounded(t *testing.T) {
 	w.refused(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1}, TooManyInvites)
 	w.must(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1})
 	equal(t, "stored", len(w.reload().invites), 3)
+
+	w = atNewest(t, closedRegistration)
+	w.internal(ByOperator{1, CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1}})
+	equal(t, "where registration is closed", w.out.Result.Code, RegistrationClosed)
 }
 
 // A suspended account cannot log in, and finds its messages when it is resumed. A login with the password from before a
