@@ -59,6 +59,8 @@ func (o *operation) deed() string {
 		return "changes the password"
 	case opBlock, opUnblock:
 		return fmt.Sprintf("%ss %s", ops[o.op], o.userName())
+	case opAdmin:
+		return o.adminDeed()
 	case opVoid:
 		return fmt.Sprintf("voids number %d", o.Dseq)
 	case opSend:

@@ -45,6 +45,7 @@
 //	cursor.go              necessary conditions, which give a failure its name
 //	compile.go, state.go   names as small numbers; a state that is cheap to copy, compare and undo
 //	model.go, uid.go       the specification, written from the chat semantics, not from the code
+//	admin.go               what administrators do in it
 //	certificate.go, entries.go   the claimed order verified
 //	feed.go                what a feed delivered and what was acknowledged, packed
 //	lease.go               when a lease may end

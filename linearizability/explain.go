@@ -12,6 +12,8 @@ func (o *operation) name() string {
 	switch o.op {
 	case opSignup, opLogin:
 		return fmt.Sprintf("%s's %s as %s", o.who(), ops[o.op], o.userName())
+	case opAdmin:
+		return strings.TrimSpace(fmt.Sprintf("%s's %s %s", o.who(), o.adminKind(), o.userName()))
 	case opSend:
 		return fmt.Sprintf("%s's %s to %s", o.who(), quoted(o.text()), quoted(o.userName()))
 	case opHistory:

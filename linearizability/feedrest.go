@@ -38,6 +38,10 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 			if o.ok() {
 				last[o.ans.UID] = max(last[o.ans.UID], o.ret)
 			}
+		case opAdmin:
+			if o.closesNamed() { // the account may be one whose signup has no answer
+				last[0] = max(last[0], o.ret)
+			}
 		case opLogout, opDelete, opPasswd:
 			uid := c.deviceUID[o.device]
 			last[uid] = max(last[uid], o.ret)

@@ -146,6 +146,7 @@ const (
 	OpSend    Op = "send"    // Dev To Body → Conv Seq
 	OpHistory Op = "history" // Dev Conv After Limit → Rows Last
 	OpList    Op = "list"    // Dev Prefix AfterKey Limit → Names More
+	OpAdmin   Op = "admin"   // Dev Kind Name: a command of an administrator; Kind is AdminInvite or the like
 	OpExpire  Op = "expire"  // Dev; only in entries, and only where it ended a lease
 	OpRenew   Op = "renew"   // Dev Epoch; only in entries: the device, logged in at that epoch, is attached to a server
 )
@@ -199,7 +200,7 @@ type Event struct {
 
 	Sub   uint64 // of the feed; unique
 	N     uint64
-	Kind  string // of push and fault
+	Kind  string // of push, fault and admin
 	From  uint64 // author's uid
 	ToSeq uint64 // catch-up; "to" in the file
 

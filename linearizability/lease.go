@@ -118,9 +118,13 @@ func (ev *evidence) timeAt(pos uint64) uint64 {
 // before it. The epochs say which device that is, so no position is needed.
 func (ev *evidence) earlyLogin(h *History, r *Report) {
 	holders, commands := map[[2]uint64]*operation{}, make([][]*operation, len(ev.devices))
+	closings := map[int32][]*operation{} // by administrators, by key
 	for _, o := range ev.ops {
 		if (o.op == opSignup || o.op == opLogin) && o.ok() {
 			holders[[2]uint64{o.ans.UID, epochOf(o)}] = o
+		}
+		if o.closesNamed() && o.code() == "" {
+			closings[o.key] = append(closings[o.key], o)
 		}
 		commands[o.device] = append(commands[o.device], o)
 	}
@@ -131,6 +135,9 @@ func (ev *evidence) earlyLogin(h *History, r *Report) {
 		}
 		holder := holders[[2]uint64{login.ans.UID, login.ans.Epoch - 1}]
 		if holder == nil || holder.device == login.device {
+			continue
+		}
+		if slices.ContainsFunc(closings[login.key], func(o *operation) bool { return !before(o, holder) && !before(login, o) }) {
 			continue
 		}
 		last := lastUse(holder, commands[holder.device], login)

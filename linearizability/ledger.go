@@ -100,6 +100,10 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 				w.end(account, other, at)
 			}
 		}
+	case opAdmin:
+		if st.closesNamed() {
+			w.end(out.account, nobody, at)
+		}
 	case opDelete:
 		w.end(account, nobody, at)
 	case opSend:

@@ -46,7 +46,7 @@ func newMatter(c *reduction) *matter {
 			}
 		}
 		switch st.op {
-		case opSignup, opLogin, opSend, opBlock, opUnblock:
+		case opSignup, opLogin, opSend, opBlock, opUnblock, opAdmin:
 			m.keys[st.key] = true
 		case opList:
 			for k := st.from; k < st.to; k++ {
@@ -123,7 +123,7 @@ func (m *matter) made(c *reduction, st *step, out outcome) bool {
 	switch st.op {
 	case opSend:
 		return out.code == "" && m.convs[both(out.author, out.account)]
-	case opSignup, opLogin:
+	case opSignup, opLogin, opAdmin:
 		return m.keys[st.key] || m.devices[st.dev]
 	}
 	return m.devices[st.dev] || m.accounts[c.state.devices[st.dev].account]

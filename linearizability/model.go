@@ -94,6 +94,8 @@ func (sp *spec) execute(s *state, st *step) outcome {
 		}
 	case opSend:
 		return sp.send(s, st)
+	case opAdmin:
+		return sp.administer(s, st)
 	case opBlock, opUnblock: // what comes of it, feeds show
 		if s.names[st.key] == nobody {
 			return outcome{code: codeNoSuchUser}
@@ -150,6 +152,9 @@ func (sp *spec) login(s *state, st *step) outcome {
 		return sp.refuse(s, st, codeDeviceInUse)
 	}
 	a := s.accounts[acct]
+	if a.suspended {
+		return sp.refuse(s, st, codeSuspended)
+	}
 	if sp.exclusive {
 		if a.lease != nobody && a.lease != st.dev && !st.Takeover && !sp.lapsed(st, a.lease) {
 			return sp.refuse(s, st, codeElsewhere)

@@ -27,7 +27,8 @@ type operation struct {
 	user   uint32 // number of the name as it is spelt: of the account, or of the recipient
 	body   uint32 // number of the word
 
-	op          head // its place in ops
+	op          head  // its place in ops
+	kind        uint8 // its place in adminKinds
 	Takeover    bool
 	CloseOthers bool
 
@@ -78,7 +79,7 @@ type answerDetails struct {
 func (o *operation) event() Event {
 	e := Event{E: Inv, ID: o.ID, T: o.call, Op: ops[o.op], Dev: o.deviceName(), Dseq: o.Dseq, Name: o.userName(),
 		Body: o.text(), Takeover: o.Takeover, Conv: o.Conv, After: o.After, Prefix: o.Prefix, AfterKey: o.AfterKey,
-		Limit: o.Limit, CloseOthers: o.CloseOthers}
+		Limit: o.Limit, CloseOthers: o.CloseOthers, Kind: o.adminKind()}
 	if o.op == opSend {
 		e.Name, e.To = "", e.Name
 	}
@@ -120,7 +121,9 @@ func (o *operation) isRead() bool { return o.op == opHistory || o.op == opList }
 func (o *operation) changesNothing() bool { return o.isRead() || o.code() == codeNoSession }
 
 // onlyCounts says that o uses up its number and renews a lease, and changes nothing else that a history shows.
-func (o *operation) onlyCounts() bool { return o.op == opVoid || o.op == opPasswd && !o.CloseOthers }
+func (o *operation) onlyCounts() bool {
+	return o.op == opVoid || o.op == opPasswd && !o.CloseOthers || o.adminKind() == AdminInvite
+}
 
 // outside says that o was refused for a reason that the specification lacks.
 func (o *operation) outside() bool {
@@ -202,12 +205,13 @@ const (
 	codeNoSuchUser  = "E_NO_SUCH_USER"
 	codeElsewhere   = "E_LOGGED_IN_ELSEWHERE"
 	codeNotMember   = "E_NOT_MEMBER"
+	codeSuspended   = "E_SUSPENDED"
 	codeTooMany     = "E_TOO_MANY_DEVICES" // only if the history names the limit
 )
 
 func inTable(code string) bool {
 	switch code {
-	case codeNoSession, codeFenced, codeDeviceInUse, codeNameTaken, codeNoSuchUser, codeElsewhere, codeNotMember:
+	case codeNoSession, codeFenced, codeDeviceInUse, codeNameTaken, codeNoSuchUser, codeElsewhere, codeNotMember, codeSuspended:
 		return true
 	}
 	return false
@@ -215,13 +219,11 @@ func inTable(code string) bool {
 
 // traceless says that a refusal with this code left the state as it was, lease included: decided
 // before the number counted, or before the command was executed.
-func traceless(op head, code string) bool {
+func traceless(code string) bool {
 	switch code {
 	case "E_NOT_LEADER", "E_UNAVAILABLE", "E_BUSY", "E_NO_SPACE", "E_REPLICAS_DIFFER", "E_OLDER_SERVER", "E_RATE", "E_SEQ_GAP",
 		"E_BAD_PASSWORD", "E_TOO_MANY_GUESSES", "E_SHORT_PASSWORD", "E_SEQ_REUSED", "E_WINDOW":
 		return true
-	case "E_SUSPENDED":
-		return op != opLogin // a refused first contact leaves a tombstone
 	}
 	return false
 }
@@ -332,6 +334,8 @@ func (w *recordWriter) inv(l *line) {
 	switch o.op {
 	case opSignup, opLogin, opBlock, opUnblock:
 		o.user, o.key = l.no[cName], w.key(l.no[cName])
+	case opAdmin:
+		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
 	case opSend:
 		o.user, o.key, o.body = l.no[cTo], w.key(l.no[cTo]), l.no[cBody]
 	case opHistory:
@@ -412,7 +416,7 @@ func (r *record) keep(all []operation, gone map[*operation]bool) {
 			r.denied = append(r.denied, o)
 		case o.unknown() && (o.isRead() || o.op == opVoid):
 			// seen by nobody; changes nothing
-		case o.outside() && traceless(o.op, o.code()):
+		case o.outside() && traceless(o.code()):
 			r.denied = append(r.denied, o)
 			if o.op != opVoid {
 				r.outside++

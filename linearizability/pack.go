@@ -143,7 +143,7 @@ const (
 
 func kindNo(k Kind) head { return head(slices.Index(kinds[:], k)) }
 
-var ops = [...]Op{"", OpSignup, OpLogin, OpLogout, OpDelete, OpPasswd, OpVoid, OpSend, OpHistory, OpList, OpExpire, OpBlock, OpUnblock, OpRenew}
+var ops = [...]Op{"", OpSignup, OpLogin, OpLogout, OpDelete, OpPasswd, OpVoid, OpSend, OpHistory, OpList, OpExpire, OpBlock, OpUnblock, OpAdmin, OpRenew}
 
 // Places in ops.
 const (
@@ -159,6 +159,7 @@ const (
 	opExpire
 	opBlock
 	opUnblock
+	opAdmin // the last place for a call: those from variantRefusal on are only for entries
 )
 
 func opNo(op Op) head { return head(slices.Index(ops[:], op)) }

@@ -10,7 +10,11 @@ func (ev *evidence) missing() string {
 	opened, made := make([]bool, len(ev.devices)), map[string]bool{}
 	begun, since := make([]bool, len(ev.devices)), map[int32]uint64{} // seen from number 1 on; by key, the first signup
 	first, unsure := uint64(forever), false
+	suspended := map[int32]bool{} // by key
 	for o := range each(ev.ops, ev.denied) {
+		if o.adminKind() == AdminSuspend {
+			suspended[o.key] = true
+		}
 		opened[o.device] = opened[o.device] || o.op == opSignup || o.op == opLogin
 		begun[o.device] = begun[o.device] || o.Dseq == 1
 		if o.op == opSignup && o.code() == "" {
@@ -34,8 +38,11 @@ func (ev *evidence) missing() string {
 			return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
 		case o.ok() && !opened[o.device], inTable(o.code()) && o.code() != codeNoSession && !begun[o.device] && strange(0):
 			return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
+		case o.op == opLogin && o.code() == codeSuspended && !(suspended[o.key] && made[fold(o.userName())]) && strange(0):
+			return fmt.Sprintf("%s is suspended, and nobody here did that", quoted(o.userName()))
 		case !o.ok():
-		case (o.op == opBlock || o.op == opUnblock) && !made[fold(o.userName())] && strange(o.ans.UID):
+		case (o.op == opBlock || o.op == opUnblock || o.op == opAdmin && o.adminKind() != AdminInvite) &&
+			!made[fold(o.userName())] && strange(o.ans.UID):
 			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), nobodyHere)
 		case o.op == opLogin && (!made[fold(o.userName())] || o.ret < since[o.key] && ev.signupOf[o.ans.UID] == nil) && strange(o.ans.UID):
 			return fmt.Sprintf("%s logs in as %s, %s", o.who(), quoted(o.userName()), nobodyHere)

@@ -155,6 +155,8 @@ func (s *scripter) call(label string, w []string) {
 	switch e.Op {
 	case OpSignup, OpLogin, OpBlock, OpUnblock:
 		e.Name = w[2]
+	case OpAdmin:
+		e.Kind, e.Name = w[2], word(w[3])
 	case OpPasswd:
 		e.Takeover, e.CloseOthers = false, takeover
 	case OpSend:

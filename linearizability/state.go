@@ -23,11 +23,12 @@ const nobody = -1
 // An account in the order of the signups that could make one. The spelling of its name does not
 // change and is in the signup.
 type account struct {
-	life   life
-	uid    uint64 // 0 while its signup's answer is unknown and nothing has shown it
-	epoch  uint64
-	lease  int32  // under exclusive: the device that has it, or nobody
-	cursor uint64 // as the last login saw it; never falls
+	life      life
+	suspended bool
+	uid       uint64 // 0 while its signup's answer is unknown and nothing has shown it
+	epoch     uint64
+	lease     int32  // under exclusive: the device that has it, or nobody
+	cursor    uint64 // as the last login saw it; never falls
 }
 
 // A life goes one way.
@@ -207,6 +208,9 @@ func cellKey(cell uint8, at int32) key {
 }
 
 func (a account) hash(k key) key {
+	if a.suspended {
+		k = k.with(1)
+	}
 	return k.with(uint64(a.life)<<32 | uint64(uint32(a.lease))).with(a.uid).with(a.epoch).with(a.cursor)
 }
 

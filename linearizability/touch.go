@@ -71,7 +71,7 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 	switch st.op {
 	case opSignup:
 		t.writes = append(t.writes, resource{nameResource, st.key, 0}, resource{sessionResource, st.key, 0})
-	case opLogin:
+	case opLogin, opAdmin:
 		t.reads = append(t.reads, resource{nameResource, st.key, 0})
 		t.writes = append(t.writes, resource{sessionResource, st.key, 0})
 	case opDelete:

@@ -154,6 +154,9 @@ func (v *validator) values(e *Event) problem {
 	if hasConv && len(e.Conv) == 0 {
 		return problem{"conv", "empty"}
 	}
+	if e.E == Inv && e.Op == OpAdmin && adminKindNo(e.Kind) == 0 {
+		return problem{"kind", fmt.Sprintf("%q is none of %v", e.Kind, adminKinds[1:])}
+	}
 	if e.E == Err && e.Code == "" {
 		return problem{"code", "empty"}
 	}

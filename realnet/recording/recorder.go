@@ -169,6 +169,19 @@ func arguments(e *lin.Event, o *realnet.Observation) bool {
 		e.Op, e.Name = lin.OpBlock, c.Name
 	case chat.Unblock:
 		e.Op, e.Name = lin.OpUnblock, c.Name
+	case chat.CreateInvite:
+		e.Op, e.Kind = lin.OpAdmin, lin.AdminInvite
+	case chat.SetRole:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminDemote, c.Name
+		if c.Admin {
+			e.Kind = lin.AdminPromote
+		}
+	case chat.Suspend:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSuspend, c.Name
+	case chat.Resume:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminResume, c.Name
+	case chat.ResetPassword:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminReset, c.Name
 	case chat.Send:
 		e.Op, e.To, e.Body = lin.OpSend, c.To, c.Body
 	}

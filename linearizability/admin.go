@@ -1,0 +1,67 @@
+package linearizability
+
+import "slices"
+
+// The specification knows what administrators do to accounts and devices. It does not know who is one, nor which invites
+// are good: operators change both, and are in no history. Refusals for these reasons are outside it.
+
+// The kinds of OpAdmin. All but AdminInvite have a Name.
+const (
+	AdminInvite  = "invite"
+	AdminPromote = "promote"
+	AdminDemote  = "demote"
+	AdminSuspend = "suspend" // closes the account's devices, and has its logins refused
+	AdminResume  = "resume"
+	AdminReset   = "reset" // of the password; closes the account's devices
+)
+
+var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset}
+
+// adminKindNo is a place in adminKinds, 0 for what is not there.
+func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
+
+// adminKind is empty unless o is an OpAdmin.
+func (o *operation) adminKind() string { return adminKinds[o.kind] }
+
+// closesNamed says that o, if it succeeds, closes all devices of the account that it names.
+func (o *operation) closesNamed() bool {
+	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset
+}
+
+func (sp *spec) administer(s *state, st *step) outcome {
+	if st.adminKind() == AdminInvite {
+		return outcome{}
+	}
+	acct := s.names[st.key]
+	switch acct {
+	case nobody:
+		return outcome{code: codeNoSuchUser}
+	case s.devices[st.dev].account:
+		return outcome{code: "E_YOURSELF"}
+	}
+	a := s.accounts[acct]
+	if st.closesNamed() {
+		a.lease = nobody
+		for _, dev := range sp.openDevices(s, acct) {
+			s.close(dev)
+		}
+	}
+	switch st.adminKind() {
+	case AdminSuspend:
+		a.suspended = true
+	case AdminResume:
+		a.suspended = false
+	}
+	s.setAccount(acct, a)
+	return outcome{account: acct}
+}
+
+func (o *operation) adminDeed() string {
+	switch o.adminKind() {
+	case AdminInvite:
+		return "makes an invite"
+	case AdminReset:
+		return "resets the password of " + o.userName()
+	}
+	return o.adminKind() + "s " + o.userName()
+}

@@ -1,0 +1,48 @@
+package linearizability
+
+import (
+	"strings"
+	"testing"
+)
+
+// Suspensions and resets end devices, leases and feeds, and nothing else does. Who may administer is not judged.
+func TestAdministration(t *testing.T) {
+	const suspended = "d1 admin suspend bob = @13;"
+	for _, test := range []struct {
+		text string
+		want Verdict
+	}{
+		{suspended + "d2 passwd ! E_NO_SESSION @13; d3 login bob ! E_SUSPENDED @15; d1 send bob m1 = 11,12#1 @16", Pass},
+		{suspended + "d2 passwd = @14", Illegal},
+		{suspended + "d3 login! bob = 12 2 0 @14", Illegal},
+		{suspended + "d1 admin resume BOB = @14; d3 login bob = 12 2 0 @15", Pass},
+		{suspended + "d1 admin resume bob = @14; d2 passwd = @15", Illegal},
+		{suspended + "d1 admin resume bob = @14; d3 login bob ! E_SUSPENDED @15", Illegal},
+		{suspended + "d1 admin reset bob = @14; d3 login bob ! E_SUSPENDED @15", Pass},
+		{"d1 admin reset bob = @13; d2 passwd ! E_NO_SESSION @13; d3 login bob = 12 2 0 @15", Pass},
+		{"d1 admin reset bob = @13; d3 login bob ! E_LOGGED_IN_ELSEWHERE @14", Illegal},
+		{"d1 admin invite - = @13; d1 admin promote bob = @14; d2 admin demote ann = @15; d1 passwd = @16", Pass},
+		{"d1 admin suspend ann = @13", Illegal},
+		{"d1 admin suspend bob ! E_NO_SUCH_USER @13", Illegal},
+		{"d1 admin suspend bob ! E_NOT_ADMIN @13; d2 passwd ! E_NO_SESSION @14", Illegal},
+		{"d1 admin suspend bob ! E_NOT_ADMIN @13;" + strings.Repeat("d2 list x - 5 = @13;", 20), Pass},
+		{"a: d1 admin suspend bob; b: d2 admin suspend ann; a = @13; b = @14", Illegal},
+		{"a: d1 admin suspend bob; a info; d2 passwd = @14; d3 login bob ! E_SUSPENDED @16", Pass},
+		{"sub 1 d2 0;" + suspended + "d1 send bob m1 = 11,12#1 @14; phase drained", Pass},
+		{"d3 login bob ! E_SUSPENDED @15", Unknown}, // by somebody who is not recorded
+		{"d1 admin suspend cat = @15", Unknown},
+		{"d3 login bob ! E_SUSPENDED @15; phase whole", Illegal},
+	} {
+		timed := never0
+		timed.Clock, timed.LeaseMs, timed.Rules.Expiry = ClockMono, 30_000, ExpiryAny
+		for _, meta := range []Meta{never0, withoutPositions(never0), timed} {
+			if r := checkFile(t, meta, annAndBob+test.text); r.Verdict != test.want {
+				t.Errorf("%s, %+v: want %v, got %v", test.text, meta, test.want, r)
+			}
+		}
+	}
+	shown := "sub 1 d2 0;" + suspended + "d1 send bob m1 = 11,12#1 @14; push 1 1 @14 11,12#1 11:m1"
+	if r := checkFile(t, never0, annAndBob+shown); r.Verdict <= Unknown {
+		t.Errorf("a feed goes on after the suspension: %v", r)
+	}
+}
