@@ -86,7 +86,7 @@ var rooms = []room{
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
 		tests:   "realnet/realnettest " + goCmp},
 	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/wire realnet/sqlite",
-		modules: "github.com/spf13", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
+		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/recording"},

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"errors"
 	"fmt"
@@ -140,8 +141,11 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
-	if err := s.recall(p.id, h.GetSeen()); err != nil {
-		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
+	keyErr := p.acceptKey(connOf(stream.Context()), h)
+	if keyErr == nil {
+		if err := s.recall(p.id, h.GetSeen()); err != nil {
+			return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
+		}
 	}
 	seen := s.witness.of(p.id)
 	welcome := &wire.PeerWelcome{Boot: s.boot, Life: s.lives.life[:], Seen: wire.EncodeSeen(&seen)}
@@ -149,10 +153,14 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 		welcome.Level = s.tells()
 	}
 	welcome.Proof = wire.Prove(s.home.Secret, h.GetNonce(), h, welcome)
+	welcome.Key = s.ownKey(welcome.Proof)
 	if err := stream.Send(&wire.PeerFrame{Welcome: welcome}); err != nil { // a peer that is refused must hear what was seen of it
 		return nil, nil, err
 	}
-	if err := s.witness.admits(p.id, h.GetBoot(), h.GetLife()); err != nil {
+	if errors.Is(keyErr, errUseTLS) {
+		return nil, nil, status.Error(codes.Aborted, keyErr.Error())
+	}
+	if err := cmp.Or(s.witness.admits(p.id, h.GetBoot(), h.GetLife()), keyErr); err != nil {
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}

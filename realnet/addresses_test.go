@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -34,5 +35,20 @@ func TestServerAddresses(t *testing.T) {
 		if err != nil || !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("%q: %q, %v, want %s", in, got, err, want)
 		}
+	}
+}
+
+// A leader that others name again and again, and that cannot be reached, is the cause. One that has just died is not.
+func TestLeaderOutOfReach(t *testing.T) {
+	r, refused := reach{leader: "n1:2056"}, errors.New("connection refused")
+	if r.lost("n1:2056", refused); r.obstacle() != nil {
+		t.Errorf("when the leader dies: %v", r.obstacle())
+	}
+	r.leader = "n1:2056"
+	if r.lost("n1:2056", refused); !errors.As(r.obstacle(), new(*LeaderError)) {
+		t.Errorf("when it is named again: %v", r.obstacle())
+	}
+	if r.lost("n2:2056", refused); r.obstacle() != nil {
+		t.Errorf("when who named it is gone, too: %v", r.obstacle())
 	}
 }

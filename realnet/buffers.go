@@ -94,7 +94,7 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	if c.dismissed.Load() { // what it sends from now on would count nowhere
 		<-c.closed
 	}
-	n, err := c.Conn.Read(b)
+	n, err := c.data.Read(b)
 	if bytes, pieces := c.frames.scan(b[:n]); bytes > 0 {
 		c.account(func(b *buffered) { b.unread, b.pieces = b.unread+bytes, b.pieces+pieces })
 	}
@@ -134,7 +134,7 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 }
 
 // countStream counts a stream from its headers to its end.
-func countStream(ctx context.Context, info *tap.Info) (context.Context, error) {
+func countStream(ctx context.Context, info *tap.Info) {
 	c, headers := connOf(ctx), 0
 	for name, values := range info.Header {
 		for _, v := range values {
@@ -151,7 +151,6 @@ func countStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 			}
 		})
 	})
-	return ctx, nil
 }
 
 // messageHead is what gRPC puts before each message.

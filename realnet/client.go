@@ -29,7 +29,8 @@ type ClientConfig struct {
 	Timeout time.Duration // of Do, Ask and Void when the context has no earlier end; 0: 10 s
 	Window  int           // commands in flight at once; 0: as many as the session allows
 
-	// Loopback servers are spoken to in clear. All others need TLS, or Insecure.
+	// Without Keys, loopback servers are spoken to in clear, and all others need a certificate that the system trusts, or Insecure:
+	// then their first key is taken, and clear text is spoken to those that have none. TLS, if set, is used for all servers instead.
 	TLS      *tls.Config
 	Insecure bool
 
@@ -40,6 +41,9 @@ type ClientConfig struct {
 	// before their first byte leaves, answers and pushes after they arrived. It stamps them itself,
 	// must not block for long, and may be called from several goroutines.
 	Record func(Observation)
+
+	// Keys are those of the cluster's servers, from an Invitation or from last time. Clients of one cluster may share them.
+	Keys *Keyring
 }
 
 // Request is one thing asked of a cluster: one of Command, Query, Void and Retry is set.
@@ -149,6 +153,9 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	}
 	if c.pool == nil {
 		c.pool, c.ownPool = NewClientPool(1, 0), true
+	}
+	if c.cfg.Keys == nil {
+		c.cfg.Keys = c.pool.keyring(cfg.Servers, cfg.Insecure)
 	}
 	c.owner = c.pool.owner()
 	c.owner.post(c, clientBorn{})
@@ -282,6 +289,7 @@ type Note struct {
 	Reply  *replica.Reply
 
 	Unreachable []Unreachable // NoMajority: all servers, if there is a connection to none
+	Cause       error         // NoMajority: a *TLSError or *LeaderError, if there may well be a majority
 }
 
 // NoteKind says what a Note tells.

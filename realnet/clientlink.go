@@ -167,7 +167,7 @@ func linkError(server string, err error) error {
 	case codes.ResourceExhausted:
 		return &LimitError{server, s.Message()}
 	}
-	if errors.Is(err, context.Canceled) {
+	if errors.Is(err, context.Canceled) || errors.As(err, new(*TLSError)) {
 		return err
 	}
 	return fmt.Errorf("%s: %w", server, err)
@@ -187,6 +187,9 @@ func (c *Client) useLink(server int) *clientLink {
 func (c *Client) dropLink(l *clientLink, err error) {
 	down := session.ServerDown{Server: l.server, Unsent: l.close()}
 	c.trouble = err
+	if !errors.Is(err, errRedirected) {
+		c.reach.lost(l.trunk.key.address, err)
+	}
 	s := &c.servers[l.server]
 	s.link, s.lost, s.trouble = nil, true, err
 	if len(c.spare) > 0 {
@@ -209,6 +212,7 @@ func (c *Client) greet(l *clientLink, h *wire.ServerHello) error {
 		return fmt.Errorf("it speaks protocol %d, this is %d", h.GetProtocol(), wire.Protocol)
 	}
 	c.nodes[raft.ID(h.GetId())], c.servers[l.server].trouble = l.server, nil
+	delete(c.reach.failed, l.trunk.key.address)
 	c.members = c.members[:0]
 	for _, m := range h.GetMembers() {
 		c.member(raft.ID(m.GetId()), m.GetAddress())
@@ -252,6 +256,7 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 	}
 	r.ID = call.id
 	c.saw(r.Pos)
+	c.reach.leader = address
 	in := session.Reply{
 		ID: call.id, DSeq: call.dseq, Class: r.Class, Code: r.Code, Leader: c.leader(l, r.Leader, address),
 		Expected: r.Expected, AfterMs: r.AfterMs, Replayed: r.Replayed,

@@ -2,7 +2,6 @@ package realnet
 
 import (
 	"crypto/rand"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -37,6 +36,7 @@ type clientState struct {
 	born    time.Time         // when this client was made
 	pos     replica.Pos
 	trouble error // the last one: with a connection, or the reason that a server gave
+	reach   reach
 
 	feeds []*Feed
 	subs  uint64
@@ -376,9 +376,9 @@ func (c *Client) done(d *session.Outcome) {
 	out := Outcome{DSeq: d.DSeq, Reply: c.reply(d)}
 	switch d.Reply.Class {
 	case session.Unknown:
-		out.Err = &UnknownError{d.DSeq, d.Reply.Code, c.trouble}
+		out.Err = &UnknownError{d.DSeq, d.Reply.Code, c.cause(d.Reply.Code)}
 	case session.NotApplied:
-		out.Err = &NotAppliedError{d.Reply.Code, d.Reply.AfterMs, c.trouble}
+		out.Err = &NotAppliedError{d.Reply.Code, d.Reply.AfterMs, c.cause(d.Reply.Code)}
 	}
 	switch session.Code(d.Reply.Code) {
 	case session.Window, session.Misuse: // another process was told, and has confirmed it
@@ -486,6 +486,7 @@ func (c *Client) note(n *session.ClientNote) {
 		told.Server = c.servers[n.Server].address
 	}
 	if n.Kind == session.NoMajority {
+		told.Cause = c.reach.obstacle()
 		told.Unreachable = c.unreachable()
 	}
 	for _, i := range n.Trying {
@@ -558,15 +559,3 @@ func (c *Client) shut(err error) {
 		c.feeds[len(c.feeds)-1].end(err)
 	}
 }
-
-// connKey says how to speak to a server: in clear only where nobody else listens, or by wish.
-func (c *Client) connKey(address string) connKey {
-	key := connKey{address, c.cfg.TLS}
-	if key.tls == nil && !isLoopback(address) && !c.cfg.Insecure {
-		key.tls = systemTLS
-	}
-	return key
-}
-
-// systemTLS trusts whom the system trusts.
-var systemTLS = &tls.Config{MinVersion: tls.VersionTLS13}

@@ -1,7 +1,9 @@
 package realnet
 
 import (
+	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -24,15 +26,53 @@ type ClientPool struct {
 	owners  []*owner
 	running sync.WaitGroup // the trunks' goroutines
 
-	mu    sync.Mutex // of what follows: connections are made and dropped rarely
-	conns map[connKey][]*sharedConn
-	next  int
+	mu       sync.Mutex // of what follows: connections are made and dropped rarely
+	conns    map[connKey][]*sharedConn
+	next     int
+	keyrings map[string]*Keyring // of clients that bring none
 }
 
 // connKey tells connections apart that must not be shared.
 type connKey struct {
-	address string
-	tls     *tls.Config // nil: in clear
+	address  string
+	tls      *tls.Config // nil: keys decide
+	keys     *Keyring
+	insecure bool
+}
+
+// connKey says how to speak to a server.
+func (c *Client) connKey(address string) connKey {
+	if c.cfg.TLS != nil {
+		return connKey{address: address, tls: c.cfg.TLS}
+	}
+	return connKey{address: address, keys: c.cfg.Keys, insecure: c.cfg.Insecure}
+}
+
+// keyring is for clients that bring none. Those of the same servers have the same, so that they share connections.
+func (p *ClientPool) keyring(servers []string, insecure bool) *Keyring {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	name := fmt.Sprint(slices.Sorted(slices.Values(servers)), insecure)
+	if p.keyrings[name] == nil {
+		p.keyrings[name] = NewKeyring(ClusterKeys{}, nil)
+		p.keyrings[name].clearHere = true
+	}
+	return p.keyrings[name]
+}
+
+// askForKeys asks the other servers about a key that was refused: they may have learned it since their hello.
+func (p *ClientPool) askForKeys(refused connKey) {
+	for _, address := range refused.keys.whomToAsk() {
+		key := refused
+		key.address = address
+		p.running.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			defer cancel()
+			if cc, err := p.conn(key); err == nil {
+				_, _ = key.askStatus(ctx, cc) // the next refusal asks again
+			}
+		})
+	}
 }
 
 type sharedConn struct {
@@ -49,7 +89,7 @@ func NewClientPool(owners, perConn int) *ClientPool {
 	if perConn <= 0 {
 		perConn = 64
 	}
-	p := &ClientPool{perConn: min(perConn, mostPerConn), conns: map[connKey][]*sharedConn{}}
+	p := &ClientPool{perConn: min(perConn, mostPerConn), conns: map[connKey][]*sharedConn{}, keyrings: map[string]*Keyring{}}
 	for range max(owners, 1) {
 		p.owners = append(p.owners, newOwner())
 	}
@@ -139,11 +179,18 @@ func (p *ClientPool) find(key connKey, fits func(*sharedConn) bool) (*sharedConn
 // retries behind the session's back.
 func dialServer(key connKey) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
-	if key.tls != nil {
+	if key.tls != nil || !key.insecure && !isLoopback(key.address) { // a proxy may want to see the scheme https
 		creds = credentials.NewTLS(key.tls)
 	}
+	dialer := grpc.DialOption(grpc.EmptyDialOption{})
+	if key.tls == nil {
+		creds = dialerCredentials{creds}
+		dialer = grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			return key.keys.dial(ctx, address, key.insecure)
+		})
+	}
 	return grpc.NewClient("passthrough:///"+key.address,
-		grpc.WithTransportCredentials(creds),
+		grpc.WithTransportCredentials(creds), dialer,
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{
 				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,

@@ -52,6 +52,7 @@ type ServerMember struct {
 	Linked  bool
 	Match   uint64 // leader: what it has saved
 	Heard   time.Duration
+	Key     Key
 }
 
 // ServerPolicy is what a client should know before it asks a person.
@@ -112,7 +113,7 @@ func (c *Client) serverStatus(ctx context.Context, address string) ServerStatus 
 		s.Err = err
 		return s
 	}
-	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{})
+	r, err := c.connKey(address).askStatus(ctx, cc)
 	if err != nil {
 		s.Err = linkError(s.Address, err)
 		return s
@@ -135,7 +136,7 @@ func (s *ServerStatus) fill(r *wire.StatusReply) {
 	for _, m := range r.GetMembers() {
 		s.Members = append(s.Members, ServerMember{
 			Node: m.GetId(), Address: m.GetAddress(), Linked: m.GetLinked(), Match: m.GetMatch(),
-			Heard: ms(m.GetHeardMs()),
+			Heard: ms(m.GetHeardMs()), Key: keyFrom(m.GetKey()),
 		})
 	}
 }

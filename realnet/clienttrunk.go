@@ -2,10 +2,12 @@ package realnet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/realnet/wire"
 )
@@ -91,6 +93,9 @@ func (t *trunk) run(ctx context.Context, pool *ClientPool) error {
 	defer free()
 	stream, err := wire.NewChatClient(cc).Session(ctx)
 	if err != nil {
+		if err = t.key.keys.explain(t.key.address, err); errors.As(err, new(*TLSError)) {
+			pool.askForKeys(t.key.connKey)
+		}
 		return err
 	}
 	t.owner.post(nil, trunkOpened{t, stream})
@@ -98,6 +103,10 @@ func (t *trunk) run(ctx context.Context, pool *ClientPool) error {
 		frame, err := stream.Recv()
 		if err != nil {
 			return err
+		}
+		if h := frame.GetHello(); h != nil {
+			server, _ := grpcpeer.FromContext(stream.Context())
+			t.key.keys.learn(t.key.address, shownKey(server), keysTold(t.key.address, h.GetCluster(), h.GetId(), h.GetMembers()))
 		}
 		t.owner.post(nil, trunkFrame{t, frame})
 	}

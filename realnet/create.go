@@ -149,6 +149,23 @@ func writeHome(path string, h *Home) error {
 	return fsyncDir(filepath.Dir(path))
 }
 
+// replaceFile gives a file that only its owner may read new content: all of it, or none.
+func replaceFile(path string, text []byte) error {
+	draft := path + ".new"
+	f, err := os.OpenFile(draft, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(draft, path); err != nil {
+		return err
+	}
+	return fsyncDir(filepath.Dir(path))
+}
+
 func fsyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -108,7 +108,7 @@ func missingFrom(left *sqlite.Remains, lost []chat.Lost, at raft.Index, known bo
 
 // writeSnapshot makes a snapshot of rows in a file. Done closes it.
 func writeSnapshot(path string, at raft.Mark, rows []row.Row) (snap replica.Snapshot, load replica.Pieces, done func(), err error) {
-	f, err := os.Create(path)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return snap, nil, nil, err
 	}

@@ -3,7 +3,6 @@ package realnet
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -11,8 +10,11 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
 
 	"parley/realnet/wire"
 )
@@ -21,7 +23,6 @@ import (
 
 func serverOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.Creds(plainCredentials{insecure.NewCredentials()}),
 		grpc.ForceServerCodecV2(wire.Codec{}),
 		grpc.MaxRecvMsgSize(wire.MaxFrame), grpc.MaxSendMsgSize(wire.MaxServerFrame),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(5 * time.Second),
@@ -34,8 +35,19 @@ func serverOptions() []grpc.ServerOption {
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: 5 * time.Second, PermitWithoutStream: true,
 		}),
-		grpc.WaitForHandlers(true), grpc.InTapHandle(countStream),
+		grpc.WaitForHandlers(true),
 	}
+}
+
+// beginStream sees every call before its handler does.
+func (s *Server) beginStream(ctx context.Context, info *tap.Info) (context.Context, error) {
+	if info.FullMethodName != wire.Peers_Link_FullMethodName { // which may exchange keys in clear text: see peerkeys.go
+		if err := s.checkClear(connOf(ctx)); err != nil {
+			return ctx, status.Error(codes.FailedPrecondition, err.Error())
+		}
+	}
+	countStream(ctx, info)
+	return ctx, nil
 }
 
 // maxStreams is how many sessions one TCP connection may carry.
@@ -44,7 +56,7 @@ const maxStreams = 4096
 // dialPeer makes a connection to another server. It does not wait, and goes on trying for ever.
 func dialPeer(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial),
+		grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}), grpc.WithContextDialer(dial),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: minBackoff, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxBackoff},
 			MinConnectTimeout: time.Second,
@@ -65,18 +77,23 @@ const (
 
 // watchedDialer dials so that it comes out, at once, when nobody is there any more: the connection
 // was refused, reset, or ended by the other side. A connection that we give up ourselves, because
-// nothing came in time, says nothing about the other.
-func watchedDialer(gone func()) func(context.Context, string) (net.Conn, error) {
+// nothing came in time, says nothing about the other; nor does a TLS handshake that fails.
+func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		var dialer net.Dialer
-		c, err := dialer.DialContext(ctx, "tcp", address)
+		conn, err := dialer.DialContext(ctx, "tcp", address)
 		if err != nil {
-			if errors.Is(err, syscall.ECONNREFUSED) {
+			if p.tlsError.Store(nil); errors.Is(err, syscall.ECONNREFUSED) {
 				gone()
 			}
 			return nil, err
 		}
-		return &watchedConn{Conn: c, gone: sync.OnceFunc(gone)}, nil
+		c, err := p.secure(ctx, conn)
+		if err != nil {
+			return nil, err
+		}
+		c.Conn = &watchedConn{Conn: c.Conn, gone: sync.OnceFunc(gone)}
+		return c, nil
 	}
 }
 
@@ -87,7 +104,7 @@ type watchedConn struct {
 
 func (c *watchedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+	if hungUp(err) {
 		c.gone()
 	}
 	return n, err

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
@@ -26,6 +25,7 @@ type guests struct {
 
 	mu       sync.Mutex
 	open     map[*guestConn]struct{} // those of conns
+	exposed  map[string]int          // sessions in clear text from other machines, by origin
 	conns    replica.Crowd[*guestConn]
 	sessions replica.Crowd[*chatSession]
 	links    replica.Crowd[chan error] // that have not shown whose they are
@@ -40,7 +40,7 @@ type (
 
 func newGuests(s *Server) *guests {
 	limits, knocks := s.cfg.Limits.within(descriptors(), len(s.peers))
-	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}}
+	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, exposed: map[string]int{}}
 	g.sessions.Most, g.sessions.MostOfOne = limits.Connections, limits.OfOne
 	g.conns.Most, g.conns.MostOfOne = limits.Connections+knocks, limits.OfOne+knocks
 	g.links.Most, g.links.MostOfOne = mostKnocks, mostKnocks
@@ -57,6 +57,11 @@ type guestConn struct {
 	guests *guests
 	guest  connGuest
 	origin string // see networkOf
+
+	// Set by the handshake:
+	data      net.Conn // what is read and written: Conn, or TLS on it
+	encrypted bool
+	key       Key // that the other end has shown, if any
 
 	frames    frameScanner // the reader's
 	buffered  buffered
@@ -166,6 +171,9 @@ func (g *guests) begin(c *chatSession) error {
 	if conn := connOf(c.stream.Context()); conn != nil {
 		conn.session = c
 	}
+	if c.socket.exposed() && goes != &c.guest {
+		g.exposed[c.origin]++
+	}
 	g.mu.Unlock()
 	if goes == nil {
 		return nil
@@ -195,6 +203,11 @@ func (g *guests) end(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.sessions.Leave(&c.guest)
+	if c.socket.exposed() {
+		if g.exposed[c.origin]--; g.exposed[c.origin] == 0 {
+			delete(g.exposed, c.origin)
+		}
+	}
 	if conn := connOf(c.stream.Context()); conn != nil && conn.session == c {
 		conn.session = nil
 	}
@@ -268,17 +281,9 @@ func connOf(ctx context.Context) *guestConn {
 }
 
 // AuthType makes a connection something that gRPC tells its streams.
-func (c *guestConn) AuthType() string { return "none" }
+func (c *guestConn) AuthType() string { return "parley" }
 
-// plainCredentials encrypt nothing.
-type plainCredentials struct {
-	credentials.TransportCredentials
-}
-
-func (plainCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c, _ := conn.(*guestConn)
-	return conn, c, nil
-}
+func (c *guestConn) Write(b []byte) (int, error) { return c.data.Write(b) }
 
 // networkOf is what counts as one address: of IPv6 a whole /64, as anybody has that many.
 func networkOf(a net.Addr) string {

@@ -35,6 +35,7 @@ type Birth struct {
 	Settings chat.Settings
 	Backup   string // restored clusters: the SHA-256 of the backup that all founders begin with
 	Level    uint8  // the feature level that comes into force once all founders know it; 0: the first
+	TLS      bool   // all founders have keys from the start, so they dial each other with TLS before they know them
 }
 
 // Member is a founder and the address at which the others, and clients, reach it.
@@ -52,7 +53,7 @@ type Home struct {
 
 // NewBirth draws a cluster's id and secret.
 func NewBirth(name string, members []Member, settings chat.Settings) (Birth, error) {
-	b := Birth{Name: name, Epoch: 1, Secret: make([]byte, 32), Members: slices.Clone(members), Settings: settings, Level: chat.NewestLevel}
+	b := Birth{Name: name, Epoch: 1, Secret: make([]byte, 32), Members: slices.Clone(members), Settings: settings, Level: chat.NewestLevel, TLS: true}
 	rand.Read(b.Cluster[:]) // never fails
 	rand.Read(b.Secret)
 	slices.SortFunc(b.Members, func(x, y Member) int { return int(x.ID) - int(y.ID) })
@@ -175,12 +176,13 @@ type birthFile struct {
 	Settings chat.Settings     `json:"settings"`
 	Backup   string            `json:"backup,omitempty"`
 	Level    uint8             `json:"level,omitempty"`
+	TLS      bool              `json:"tls,omitempty"`
 }
 
 func (b *Birth) file() birthFile {
 	f := birthFile{
 		Cluster: hex.EncodeToString(b.Cluster[:]), Name: b.Name, Epoch: b.Epoch, Secret: b.Secret,
-		Members: map[string]string{}, Settings: b.Settings, Backup: b.Backup, Level: b.Level,
+		Members: map[string]string{}, Settings: b.Settings, Backup: b.Backup, Level: b.Level, TLS: b.TLS,
 	}
 	for _, m := range b.Members {
 		f.Members[NodeName(m.ID)] = m.Address
@@ -189,7 +191,7 @@ func (b *Birth) file() birthFile {
 }
 
 func (f *birthFile) birth() (Birth, error) {
-	b := Birth{Name: f.Name, Epoch: f.Epoch, Secret: f.Secret, Settings: f.Settings, Backup: f.Backup, Level: f.Level}
+	b := Birth{Name: f.Name, Epoch: f.Epoch, Secret: f.Secret, Settings: f.Settings, Backup: f.Backup, Level: f.Level, TLS: f.TLS}
 	if n, err := hex.Decode(b.Cluster[:], []byte(f.Cluster)); err != nil || n != len(b.Cluster) || len(f.Cluster) != 32 {
 		return Birth{}, fmt.Errorf("cluster id %q: want 32 hexadecimal digits", f.Cluster)
 	}

@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"parley/core/raft"
@@ -31,6 +33,9 @@ type peer struct {
 	bulk    *sender      // chunks of snapshots, so that they never delay a heartbeat
 	linked  atomic.Int32 // links it has to us, bulk ones apart
 	heard   atomic.Int64 // when it was last heard, in the machine's time; 0: never
+
+	keyless  atomic.Bool              // it has proved that it is of a version without TLS
+	tlsError atomic.Pointer[TLSError] // of the last connection to it
 }
 
 // start begins to dial; it goes on until ctx ends.
@@ -100,23 +105,29 @@ func newSender(p *peer, bulk bool) *sender {
 
 // run links again and again until ctx ends.
 func (s *sender) run(ctx context.Context) {
+	for s.runConn(ctx) {
+	}
+}
+
+// runConn is run with one grpc.ClientConn; again: it speaks clear text, and another is to speak TLS.
+func (s *sender) runConn(ctx context.Context) (again bool) {
 	cc, err := dialPeer(s.peer.address, s.dialer())
 	if err != nil {
 		s.peer.server.fail("dial "+s.peer.address, err) // an address that cannot be one
-		return
+		return false
 	}
 	defer cc.Close()
 	pause, said := minBackoff, ""
 	for ctx.Err() == nil {
 		if !s.connect(ctx, cc) {
-			return
+			return false
 		}
 		linked, err := s.link(ctx, cc)
-		if linked {
+		if linked = linked && status.Code(err) != codes.FailedPrecondition; linked { // a refusal may follow the welcome
 			pause, said = minBackoff, ""
 		}
-		if ctx.Err() != nil {
-			return
+		if ctx.Err() != nil || errors.Is(err, errUseTLS) {
+			return ctx.Err() == nil
 		}
 		if why := status.Convert(err).Message(); why != said && !s.bulk {
 			said = why
@@ -126,10 +137,11 @@ func (s *sender) run(ctx context.Context) {
 			pause = min(2*pause, maxBackoff)
 		}
 	}
+	return false
 }
 
 func (s *sender) dialer() func(context.Context, string) (net.Conn, error) {
-	return watchedDialer(func() {
+	return watchedDialer(s.peer, func() {
 		if !s.bulk {
 			s.peer.server.post(happening{input: replica.PeerDown{Peer: s.peer.id}})
 		}
@@ -303,6 +315,7 @@ func (s *sender) shakeHands(stream peerStream) error {
 		hello.Level = srv.tells()
 	}
 	hello.Proof = wire.Prove(srv.home.Secret, f.GetChallenge().GetNonce(), hello, nil)
+	hello.Key = srv.ownKey(hello.Proof)
 	if err := stream.Send(&wire.PeerFrame{Hello: hello}); err != nil {
 		return err
 	}
@@ -312,6 +325,11 @@ func (s *sender) shakeHands(stream peerStream) error {
 	w := f.GetWelcome()
 	if w == nil || !hmac.Equal(w.GetProof(), wire.Prove(srv.home.Secret, hello.Nonce, hello, w)) {
 		return fmt.Errorf("%s at %s does not know the cluster's secret", NodeName(s.peer.id), s.peer.address)
+	}
+	acceptor, _ := grpcpeer.FromContext(stream.Context())
+	shown := shownKey(acceptor)
+	if err := s.peer.takeKey(w.GetKey(), w.GetProof(), shown.known(), shown); err != nil {
+		return err
 	}
 	if err := srv.recall(s.peer.id, w.GetSeen()); err != nil {
 		return err

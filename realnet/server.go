@@ -31,7 +31,7 @@ const Version = "0.1.0"
 type ServerConfig struct {
 	Dir      string         // made by CreateHome
 	Listen   string         // host:port; empty: as the directory says
-	Insecure bool           // listen beyond this machine although nothing is encrypted
+	Insecure bool           // accept clear text from other machines, too
 	Logger   *slog.Logger   // nil: slog.Default
 	Argon    Argon          // zero: DefaultArgon
 	WallDate func() int64   // Unix milliseconds, for people to read; nil: the wall clock
@@ -78,6 +78,7 @@ type Server struct {
 	boot     uint64
 	lives    *lives   // what others may have seen of the store …
 	witness  *witness // … and what was seen of theirs
+	keys     *serverKeys
 	space    *space
 	refusals news
 	guests   *guests
@@ -114,10 +115,6 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if cfg.Listen == "" {
 		cfg.Listen = h.Listen
 	}
-	if !cfg.Insecure && !isLoopback(cfg.Listen) {
-		return nil, fmt.Errorf("refuse to listen on %s: nothing is encrypted yet, so all could read along; "+
-			"listen on 127.0.0.1, or say --insecure", cfg.Listen)
-	}
 	s := newServer(cfg, h)
 	if err := MayServe(cfg.Dir); err != nil {
 		return nil, err
@@ -129,6 +126,9 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	s.space.drop()
 	if err := s.recover(); err != nil {
 		return nil, err
+	}
+	if s.keys, err = openKeys(cfg.Dir, h); err != nil { // under the store's lock
+		return nil, errors.Join(err, s.store.Close())
 	}
 	if s.listener, err = net.Listen("tcp", cfg.Listen); err != nil {
 		return nil, errors.Join(err, s.store.Close())
@@ -231,7 +231,7 @@ func (s *Server) ID() raft.ID { return s.home.ID }
 // should end.
 func (s *Server) Serve(ctx context.Context) error {
 	defer s.abort()
-	s.grpc = grpc.NewServer(serverOptions()...)
+	s.grpc = grpc.NewServer(append(serverOptions(), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
 
@@ -247,7 +247,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}
-	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "boot", s.boot,
+	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "key", s.keys.of(s.home.ID), "boot", s.boot,
 		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", s.home.memberList(), "max-connections", s.guests.limits.Connections)
 
 	l := newLoop(s)

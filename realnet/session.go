@@ -271,7 +271,7 @@ func (s *Server) hello() *wire.ServerHello {
 		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(),
 	}
 	for _, m := range s.home.Members {
-		h.Members = append(h.Members, &wire.Member{Id: uint64(m.ID), Address: m.Address})
+		h.Members = append(h.Members, &wire.Member{Id: uint64(m.ID), Address: m.Address, Key: s.keys.of(m.ID).bytes()})
 	}
 	return h
 }

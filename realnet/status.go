@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/raft"
 	"parley/realnet/wire"
@@ -26,7 +26,7 @@ func (l *loop) status() *wire.StatusReply {
 		Free: st.Free, ShortOfSpace: st.Short, Full: st.Full,
 		Quarantine: st.Quarantine, Diverged: st.Diverged, Mending: st.Mending, Aside: st.Aside,
 	}
-	reply.Level = uint32(l.machine.Level())
+	reply.Level, reply.ClearClients = uint32(l.machine.Level()), l.guests.clearClients()
 	for _, id := range st.Behind {
 		reply.Behind = append(reply.Behind, uint64(id))
 	}
@@ -40,9 +40,12 @@ func (l *loop) status() *wire.StatusReply {
 }
 
 func (l *loop) memberStatus(m Member, progress []raft.Progress) *wire.MemberStatus {
-	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1}
+	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1, Key: l.keys.of(m.ID).bytes()}
 	if p := l.peers[m.ID]; p != nil {
 		w.Linked = p.linked.Load() > 0
+		if err := p.tlsError.Load(); err != nil {
+			w.TlsError = err.Reason()
+		}
 		if at := p.heard.Load(); at != 0 {
 			w.HeardMs = (l.now() - time.Duration(at)).Milliseconds()
 		}
@@ -57,14 +60,29 @@ func (l *loop) memberStatus(m Member, progress []raft.Progress) *wire.MemberStat
 	return w
 }
 
-// AskStatus asks the server at an address how it is.
+// AskStatus asks the server at an address how it is. It takes whatever key the server shows: the question holds no secret.
 func AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
-	cc, err := grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDisableRetry(),
-		grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
+	return ClusterKeys{}.AskStatus(ctx, address)
+}
+
+// AskStatus asks the server at an address how it is, and checks its key if that is known.
+func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
+	key := connKey{address: address, keys: NewKeyring(k, nil), insecure: true}
+	cc, err := dialServer(key)
 	if err != nil {
 		return nil, err
 	}
 	defer cc.Close()
-	return wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{})
+	return key.askStatus(ctx, cc)
+}
+
+// askStatus asks a server how it is, and learns the keys that it tells.
+func (key connKey) askStatus(ctx context.Context, cc *grpc.ClientConn) (*wire.StatusReply, error) {
+	var server grpcpeer.Peer
+	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{}, grpc.Peer(&server))
+	if err != nil {
+		return nil, key.keys.explain(key.address, err)
+	}
+	key.keys.learn(key.address, shownKey(&server), keysTold(key.address, r.GetCluster(), r.GetId(), r.GetMembers()))
+	return r, nil
 }

@@ -18,7 +18,7 @@ func (h *Home) identity() sqlite.Identity {
 
 func createStore(dir string, h *Home) error {
 	if h.Backup != "" { // an empty founder could help others like it to outvote those that remember
-		return errors.New("this cluster begins with a backup, and so must each of its founders: parleyd backup restore FILE --cluster TOKEN")
+		return errors.New("this cluster begins with a backup, and so must each of its founders: parleyd backup restore FILE --cluster -")
 	}
 	return sqlite.Init(dir, h.identity(), h.Genesis(), replica.Catalogue())
 }

@@ -183,19 +183,7 @@ func (w *witness) write(seen map[raft.ID]replica.Seen) error {
 	if err != nil {
 		return err
 	}
-	draft := w.path + ".new"
-	f, err := os.OpenFile(draft, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(text, '\n'))
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(draft, w.path); err != nil {
-		return err
-	}
-	if err := fsyncDir(filepath.Dir(w.path)); err != nil {
+	if err := replaceFile(w.path, append(text, '\n')); err != nil {
 		return err
 	}
 	w.written = seen

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/term"
 
+	"parley/realnet"
 	"parley/realnet/recording"
 )
 
@@ -26,8 +27,9 @@ type app struct {
 
 	settings settings
 	places   places
-	started  bool        // a command has begun: errors from here on are not about usage
-	decided  atomic.Bool // the cluster has decided a command: no trouble here changes that
+	keyring  *realnet.Keyring // of the servers in settings
+	started  bool             // a command has begun: errors from here on are not about usage
+	decided  atomic.Bool      // the cluster has decided a command: no trouble here changes that
 	recorder *recording.Recorder
 	input    *textReader // of stdin, once somebody reads text from it
 	signals  chan os.Signal

@@ -17,6 +17,7 @@ type contact struct {
 	label    string
 	password string
 	takeover bool
+	invite   []byte // the code of one, for a signup
 }
 
 func (c contact) command(d *device) chat.Command {
@@ -35,7 +36,7 @@ func (s *seat) enter(ctx context.Context, c contact) (replica.Reply, error) {
 	for range 3 {
 		reply, done, err := s.unfinished(ctx, c)
 		if !done && err == nil {
-			reply, err = s.decide(ctx, c.command(s.profile.device), details{name: c.name}, c.password)
+			reply, err = s.await(ctx, realnet.Request{Command: c.command(s.profile.device), Invite: c.invite}, details{name: c.name}, []string{c.password})
 		}
 		again, err := s.entered(c, reply, err)
 		if !again {
@@ -54,8 +55,7 @@ func (s *seat) unfinished(ctx context.Context, c contact) (reply replica.Reply, 
 	case d == nil, d.known() && d.Over && !sameName(d.Account, c.name):
 		return reply, false, s.newDevice(c)
 	case d.known() && (c.signup || !sameName(d.Account, c.name)):
-		return reply, false, &problem{exit: exitRefused, text: fmt.Sprintf("already logged in as %q", d.Account),
-			hint: "parley logout first, or use another --profile"}
+		return reply, false, alreadyLoggedIn(d)
 	case s.link == nil:
 		if err := s.connect(); err != nil {
 			return reply, false, err
@@ -65,7 +65,7 @@ func (s *seat) unfinished(ctx context.Context, c contact) (reply replica.Reply, 
 		return reply, false, nil
 	}
 	for _, line := range s.link.Pending() {
-		if _, err := s.await(ctx, realnet.Request{Retry: line.DSeq}, details{name: d.Account}, []string{c.password}); err != nil {
+		if _, err := s.await(ctx, realnet.Request{Retry: line.DSeq, Invite: c.invite}, details{name: d.Account}, []string{c.password}); err != nil {
 			return reply, false, err
 		}
 	}
@@ -78,6 +78,11 @@ func (s *seat) unfinished(ctx context.Context, c contact) (reply replica.Reply, 
 		return me, true, nil
 	}
 	return reply, false, s.newDevice(c)
+}
+
+func alreadyLoggedIn(d *device) *problem {
+	return &problem{exit: exitRefused, text: fmt.Sprintf("already logged in as %q", d.Account),
+		hint: "parley logout first, or use another --profile"}
 }
 
 func (s *seat) newDevice(c contact) error {

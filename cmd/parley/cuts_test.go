@@ -29,8 +29,9 @@ type cutCase struct {
 func startCuts(t *testing.T) *cuts {
 	t.Helper()
 	var net *proxy
-	s, err := startServers(t.TempDir(), 1, true, func(address string) string {
-		net = newProxy(t, address)
+	dir := t.TempDir()
+	s, err := startServers(dir, 1, true, func(address string) string {
+		net = newProxy(t, address, dir, 1)
 		return net.listener.Addr().String()
 	})
 	if err != nil {
@@ -229,8 +230,9 @@ func TestOutboxVoid(t *testing.T) {
 // (T10, C40–C44).
 func TestT10DeleteDuringFailover(t *testing.T) {
 	var nets []*proxy
-	s, err := startServers(t.TempDir(), 3, true, func(address string) string {
-		nets = append(nets, newProxy(t, address))
+	dir := t.TempDir()
+	s, err := startServers(dir, 3, true, func(address string) string {
+		nets = append(nets, newProxy(t, address, dir, uint64(len(nets)+1)))
 		return nets[len(nets)-1].listener.Addr().String()
 	})
 	if err != nil {

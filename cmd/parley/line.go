@@ -51,6 +51,9 @@ func connection(n realnet.Note) string {
 		if len(n.Unreachable) > 0 {
 			return safe(troubles(n.Unreachable)) + "; " + kept(n.Kept)
 		}
+		if p := obstacle(n.Cause); p != nil {
+			return safe(p.text) + "; " + kept(n.Kept)
+		}
 		return "no majority; " + kept(n.Kept)
 	}
 	return ""
@@ -88,6 +91,9 @@ func shapeOf(n realnet.Note) any {
 		c.State = "back"
 	case realnet.NoMajority:
 		c.State = "no majority"
+		if p := obstacle(n.Cause); p != nil {
+			c.Error = p.text
+		}
 	default:
 		return nil
 	}

@@ -56,6 +56,9 @@ func (a *app) lineMode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := a.confirmKey(ctx, " --name NAME"); err != nil {
+		return err
+	}
 	m := &lineMode{seat: s, ctx: ctx, mail: newMailbox(), nodes: map[string]string{}}
 	m.dialogue.paint = a.painter()
 	if m.reader, err = s.openReader(); err != nil {

@@ -29,6 +29,17 @@ func (p *passwords) flags(f *pflag.FlagSet) {
 	f.StringVar(&p.file, "password-file", "", "read the password from the first line of `FILE`")
 }
 
+// flag is how the command was told where its passwords are, for a hint that names another command.
+func (p *passwords) flag() string {
+	switch {
+	case p.stdin:
+		return " --password-stdin"
+	case p.file != "":
+		return fmt.Sprintf(" --password-file %q", p.file)
+	}
+	return ""
+}
+
 // next gives a password. twice: a new one is typed twice, so that it is the one meant.
 func (p *passwords) next(ctx context.Context, prompt string, twice bool) (string, error) {
 	switch {

@@ -42,7 +42,8 @@ type problem struct {
 	quiet bool // it has been said already
 	line  int  // of standard input, at which send --lines stopped
 
-	where string // E_LOGGED_IN_ELSEWHERE: the device in use, and since when
+	where string            // E_LOGGED_IN_ELSEWHERE: the device in use, and since when
+	tls   *realnet.TLSError // if that is the cause
 }
 
 func (p *problem) Error() string { return p.text }
@@ -127,6 +128,10 @@ var sentences = map[string]sentence{
 
 // refusal is the problem for a code of the cluster's.
 func refusal(class session.Class, code string, d details) *problem {
+	if p := obstacle(d.why); p != nil && (code == "E_UNAVAILABLE" || code == "E_NOT_LEADER" || code == "E_TIMEOUT") {
+		p.code, p.class = code, className(class)
+		return p
+	}
 	s, ok := sentences[code]
 	if !ok { // of a newer server
 		s = sentence{exitRefused, "refused: " + code, ""}

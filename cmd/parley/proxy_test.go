@@ -1,8 +1,16 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
+	"crypto"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"net"
+	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +20,8 @@ import (
 type proxy struct {
 	listener net.Listener
 	target   string
+	homes    string // of all servers: with their keys it reads along
+	node     string // whose proxy it is
 
 	mu     sync.Mutex
 	conns  map[net.Conn]bool
@@ -20,12 +30,12 @@ type proxy struct {
 	cut    chan struct{}
 }
 
-func newProxy(t *testing.T, target string) *proxy {
+func newProxy(t *testing.T, target, dir string, node uint64) *proxy {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &proxy{listener: l, target: target, conns: map[net.Conn]bool{}}
+	p := &proxy{listener: l, target: target, homes: filepath.Join(dir, ".servers"), node: nodeName(node), conns: map[net.Conn]bool{}}
 	go p.accept()
 	t.Cleanup(func() { l.Close(); p.heal() })
 	return p
@@ -45,10 +55,47 @@ func (p *proxy) accept() {
 		p.mu.Lock()
 		p.conns[client], p.conns[server] = true, true
 		p.mu.Unlock()
-		mute := new(atomic.Bool)
-		go p.forward(server, client, func(b []byte) (bool, bool) { return p.fromClient(b, mute) })
-		go p.forward(client, server, func([]byte) (bool, bool) { return !mute.Load(), false })
+		go func() {
+			client, server := p.decrypt(client, server)
+			mute := new(atomic.Bool)
+			go p.forward(server, client, func(b []byte) (bool, bool) { return p.fromClient(b, mute) })
+			p.forward(client, server, func([]byte) (bool, bool) { return !mute.Load(), false })
+		}()
 	}
+}
+
+// peeked is a connection whose first bytes can be looked at.
+type peeked struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+func (c peeked) Read(b []byte) (int, error) { return c.in.Read(b) }
+
+// decrypt stands in for each end towards the other, if the client begins with TLS.
+func (p *proxy) decrypt(client, server net.Conn) (_, _ net.Conn) {
+	c := peeked{client, bufio.NewReader(client)}
+	if first, _ := c.in.Peek(1); string(first) != "\x16" {
+		return c, server
+	}
+	near := tls.Server(c, &tls.Config{Certificates: p.certificate(p.node), ClientAuth: tls.RequestClientCert})
+	_ = near.Handshake() // the first read tells
+	onward := &tls.Config{InsecureSkipVerify: true}
+	for _, peer := range near.ConnectionState().PeerCertificates {
+		onward.Certificates = p.certificate(peer.Subject.CommonName)
+	}
+	return near, tls.Client(server, onward)
+}
+
+func (p *proxy) certificate(node string) []tls.Certificate {
+	text, err := os.ReadFile(filepath.Join(p.homes, node, "key.pem"))
+	if err != nil {
+		return nil // the test is over
+	}
+	block, _ := pem.Decode(text)
+	key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+	der, _ := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.(crypto.Signer).Public(), key)
+	return []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
 }
 
 // forward copies until pass says no or an end closes.

@@ -105,6 +105,8 @@ func (s *seat) hear(events <-chan realnet.Note, news func(realnet.Note)) {
 			news(n)
 		case len(n.Unreachable) > 0:
 			s.note("%s; trying for %v", safe(troubles(n.Unreachable)), s.settings.timeout)
+		case errors.As(n.Cause, new(*realnet.TLSError)):
+			s.note("%s; trying for %v", safe(obstacle(n.Cause).text), s.settings.timeout)
 		}
 	}
 }
@@ -133,7 +135,7 @@ func (s *seat) connect() error {
 func (a *app) clientConfig() realnet.ClientConfig {
 	cfg := realnet.ClientConfig{
 		Servers: a.settings.servers, Timeout: a.settings.timeout, Insecure: a.settings.insecure,
-		Agent: "parley " + version(),
+		Agent: "parley " + version(), Keys: a.keyring,
 	}
 	if a.recorder != nil {
 		cfg.Record = a.recorder.Observe
@@ -191,9 +193,7 @@ func (a *app) firstOf(ctx context.Context, link cluster) (realnet.ServerStatus, 
 			slow = slow || trouble(server.Err) == noAnswer
 		}
 		if !slow || ctx.Err() != nil || time.Now().After(late) {
-			p := refusal(session.NotApplied, "E_UNAVAILABLE", details{})
-			p.text = troubles(none)
-			return realnet.ServerStatus{}, p
+			return realnet.ServerStatus{}, noServer(none)
 		}
 		time.Sleep(betweenRounds)
 	}
@@ -263,7 +263,7 @@ func (s *seat) ask(ctx context.Context, q replica.Query) (replica.Reply, error) 
 	}
 	var unknown *realnet.UnknownError
 	if errors.As(err, &unknown) { // a read leaves no trace
-		err = refusal(session.NotApplied, string(session.Timeout), d)
+		err = refusal(session.NotApplied, string(session.Timeout), details{name: d.name, why: unknown.Cause})
 	}
 	err = judge(realnet.Outcome{Reply: reply, Err: err}, d)
 	if err != nil {

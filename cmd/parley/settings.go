@@ -41,7 +41,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.color, "color", "auto", "`WHEN` to colour names: auto, always or never")
 	f.StringVar(&s.notify, "notify", "", "`HOW` line mode tells of new messages: off, bell or desktop (default: as last time)")
 	f.StringVar(&s.record, "record", "", "write a history of all calls and answers to a new `FILE`, for parley check")
-	f.BoolVar(&s.insecure, "insecure", false, "speak to servers on other machines without TLS")
+	f.BoolVar(&s.insecure, "insecure", false, "take a server's first key without asking, and speak clear text to one that has none")
 }
 
 // environment names the variables that stand for flags.

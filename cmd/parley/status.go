@@ -41,6 +41,11 @@ func (a *app) showStatus(list []realnet.ServerStatus) error {
 		}
 	}
 	if up == 0 {
+		for i := range list {
+			if p := obstacle(list[i].Err); p != nil {
+				return p
+			}
+		}
 		return &problem{exit: exitNotApplied, code: "E_UNAVAILABLE", class: className(session.NotApplied),
 			text: "no server answers", hint: "parleyd dev starts three on this machine"}
 	}
@@ -61,6 +66,9 @@ func statusShape(s *realnet.ServerStatus) jsonConn {
 }
 
 func statusLine(s *realnet.ServerStatus) string {
+	if obstacle(s.Err) != nil {
+		return fmt.Sprintf("%-21s  not used: %s", s.Address, trouble(s.Err))
+	}
 	if s.Err != nil {
 		return fmt.Sprintf("%-21s  down: %s", s.Address, safe(cause(s.Err)))
 	}

@@ -43,8 +43,8 @@ ends, for people and scripts.`,
 	}
 	group("Messages:", sendCommand(a), readCommand(a), watchCommand(a), historyCommand(a), listCommand(a), outboxCommand(a),
 		blockCommand(a), unblockCommand(a))
-	group("Account:", signupCommand(a), loginCommand(a), logoutCommand(a), whoamiCommand(a), passwdCommand(a), deleteCommand(a))
-	group("Administration:", userCommand(a))
+	group("Account:", joinCommand(a), signupCommand(a), loginCommand(a), logoutCommand(a), whoamiCommand(a), passwdCommand(a), deleteCommand(a))
+	group("Administration:", inviteCommand(a), userCommand(a))
 	group("Servers and proof:", statusCommand(a), checkCommand(a), demoCommand(a))
 	root.AddCommand(versionCommand(a), replicaCommand(a))
 	root.AddCommand(topics()...)
@@ -79,7 +79,10 @@ func (a *app) configure(flags *pflag.FlagSet) (err error) {
 	if err := a.settings.fill(flags, a.getenv, a.places.configFile()); err != nil {
 		return err
 	}
-	return a.recallServers()
+	if err := a.recallServers(); err != nil {
+		return err
+	}
+	return a.recallKeys()
 }
 
 // args makes wrong usage of what cobra finds wrong with the arguments.
@@ -120,7 +123,7 @@ func topics() []*cobra.Command {
 
 const environmentHelp = `A flag beats the environment, the environment the config file, the file the default.
 
-Servers have to be named once, at signup or login: the profile remembers them, and learns from them
+Servers have to be named once, at join, signup or login: the profile remembers them, and learns from them
 which others there are. --server and the like still come first, and name another cluster at the next
 login. parley status shows which servers are asked.
 
@@ -133,7 +136,7 @@ NO_COLOR, TERM        no colour if set, or if dumb
 
 $XDG_CONFIG_HOME/parley/config     global flags, one "flag = value" per line
 $XDG_STATE_HOME/parley/PROFILE/    the device (a secret), its outbox, inbox, receipts and locks,
-                                   and the addresses of its servers
+                                   and the addresses and keys of its servers
 $XDG_STATE_HOME/parley/history     lines typed in line mode, without passwords
 
 If the XDG variables are not set, they are ~/.config and ~/.local/state.`
@@ -152,7 +155,7 @@ const exitHelp = `  0  done
  73  the name is taken
  75  not known yet: parley outbox retry settles it; running send again would be a second message,
      unless it has an --id
- 76  other protocol version or other cluster
+ 76  other protocol version, other cluster, or a changed key
  77  not allowed: wrong password, not logged in, taken over, and every other refusal
  78  configuration
  79  logged in elsewhere

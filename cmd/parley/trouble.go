@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
+	"parley/core/session"
 	"parley/realnet"
 )
 
@@ -12,6 +14,9 @@ const noAnswer = "no answer"
 
 // trouble says in plain words why a server cannot be reached.
 func trouble(err error) string {
+	if wrong := new(realnet.TLSError); errors.As(err, &wrong) {
+		return wrong.Reason()
+	}
 	text := cause(err)
 	for _, known := range []struct{ part, plain string }{
 		{"connection refused", "nobody listens there"},
@@ -19,7 +24,6 @@ func trouble(err error) string {
 		{"use of closed network connection", noAnswer}, // gRPC has given up waiting for one
 		{"server preface", "something other than Parley answers there"},
 		{"HTTP/1.1 header", "something other than Parley answers there"},
-		{"does not look like a TLS handshake", "it speaks without TLS; --insecure allows that"},
 		{"i/o timeout", noAnswer},
 		{"deadline exceeded", noAnswer},
 	} {
@@ -45,4 +49,16 @@ func troubles(list []realnet.Unreachable) string {
 		reasons[i] = join(servers[why]) + ": " + why
 	}
 	return "no server can be reached; " + strings.Join(reasons, "; ")
+}
+
+// noServer is the problem when none answers.
+func noServer(list []realnet.Unreachable) *problem {
+	for _, u := range list {
+		if p := obstacle(u.Err); p != nil {
+			return p
+		}
+	}
+	p := refusal(session.NotApplied, "E_UNAVAILABLE", details{})
+	p.text = troubles(list)
+	return p
 }

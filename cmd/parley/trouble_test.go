@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -16,6 +15,9 @@ import (
 	"parley/realnet"
 )
 
+// far spells an address on loopback so that parley takes it for another machine's.
+func far(address string) string { return strings.Replace(address, "127.0.0.1", "LOCALHOST", 1) }
+
 // Why no server can be reached is said at once and in plain words, whatever is there instead.
 func TestTroubles(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
@@ -25,17 +27,13 @@ func TestTroubles(t *testing.T) {
 		t.Fatal(err)
 	}
 	closed.Close()
-	r := newRoom(t, true)
 	for address, want := range map[string]string{
-		web.Listener.Addr().String(): "something other than Parley answers there",
-		closed.Addr().String():       "nobody listens there",
-		"no..host:2056":              "there is no such host",
-		r.servers.addresses()[0]:     "it speaks without TLS; --insecure allows that",
+		web.Listener.Addr().String():      "something other than Parley answers there",
+		closed.Addr().String():            "nobody listens there",
+		"no..host:2056":                   "there is no such host",
+		far(web.Listener.Addr().String()): "it speaks without TLS",
 	} {
 		cfg := realnet.ClientConfig{Servers: []string{address}, Timeout: 10 * time.Second}
-		if strings.Contains(want, "TLS") {
-			cfg.TLS = &tls.Config{}
-		}
 		c, err := realnet.NewClient(cfg)
 		if err != nil {
 			t.Fatal(err)

@@ -39,7 +39,7 @@ func (l *load) indulge(ctx context.Context) error {
 	g := &greedy{load: l, pool: realnet.NewClientPool(1, 1), name: l.o.prefix + "-greedy"}
 	l.greedy = g
 	cfg := realnet.ClientConfig{Servers: l.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
-		Agent: "parleybench", Pool: g.pool, Insecure: l.o.insecure}
+		Agent: "parleybench", Pool: g.pool, Insecure: l.o.insecure, TLS: l.o.tlsConfig()}
 	for range l.o.greedy {
 		c, err := realnet.NewClient(cfg)
 		if err != nil {

@@ -65,7 +65,7 @@ func (w *window) has(t time.Duration) bool {
 func (l *load) client(device session.DeviceID) (*realnet.Client, error) {
 	cfg := realnet.ClientConfig{
 		Servers: l.servers, Device: device, Secret: [32]byte(random(32)),
-		Agent: "parleybench", Pool: l.pool, Insecure: l.o.insecure,
+		Agent: "parleybench", Pool: l.pool, Insecure: l.o.insecure, TLS: l.o.tlsConfig(),
 	}
 	if l.rec != nil {
 		cfg.Record = l.rec.Observe

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"flag"
 	"fmt"
@@ -21,6 +22,7 @@ type options struct {
 	password string
 	prefix   string
 	insecure bool
+	tls      bool
 	share    int // accounts on a stream
 	owners   int
 
@@ -112,7 +114,8 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.BoolVar(&o.profile, "profile", false, "with --keep: each server also leaves a CPU profile there")
 	f.StringVar(&t.passwordFile, "password-file", "", "password of the accounts made here (default: one is drawn if the cluster wants any)")
 	f.StringVar(&o.prefix, "prefix", "", "how names of the accounts begin (default: drawn)")
-	f.BoolVar(&o.insecure, "insecure", false, "servers beyond this machine, without TLS")
+	f.BoolVar(&o.insecure, "insecure", false, "servers beyond this machine: take their first keys, or speak clear text")
+	f.BoolVar(&o.tls, "tls", false, "clients speak TLS on loopback, too; servers always do among themselves")
 	f.IntVar(&o.share, "share", 64, "accounts that share a stream and its TCP connection")
 	f.IntVar(&o.owners, "owners", max(1, runtime.NumCPU()/2), "goroutines that own connections")
 
@@ -178,6 +181,16 @@ func (o *options) check() error {
 		if bad.is {
 			return usageError{errors.New(bad.what)}
 		}
+	}
+	return nil
+}
+
+// anyKey takes whatever key a server shows: the accounts of a benchmark have nothing to hide.
+var anyKey = &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
+
+func (o *options) tlsConfig() *tls.Config {
+	if o.tls {
+		return anyKey
 	}
 	return nil
 }

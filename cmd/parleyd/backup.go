@@ -321,7 +321,7 @@ func newBackupRestore(io stdio) *cobra.Command {
 		Long: "restore makes the directory of one founder of a new cluster, with a new id and secret. All founders\n" +
 			"begin with the same backup: the first prints a token, the others are made with it.\n\n" +
 			"  parleyd backup restore FILE --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
-			"  parleyd backup restore FILE --name n2 --cluster TOKEN\n\n" +
+			"  parleyd backup restore FILE --name n2 --cluster -      (asks for the token)\n\n" +
 			"Stop the old cluster first: its servers cannot talk to the new one, and clients that go on with it\n" +
 			"go on in another history. FILE is - for standard input.",
 		Args: oneFile,

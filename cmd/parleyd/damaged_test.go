@@ -30,15 +30,16 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	s := cluster(t, 1)
 	ada := realnettest.NewPerson("ada", "", s.addresses)
 	ada.Signup(t)
+	var entries []uint64
 	for i := range 40 {
-		ada.Say(t, "ada", fmt.Sprintf("word%03d", i+1))
+		entries = append(entries, uint64(ada.Say(t, "ada", fmt.Sprintf("word%03d", i+1)).Pos.Index))
 	}
 	s.kill(0)
 	if stored { // who begins to lead stores the rows of all that was before
 		s.start(0)
 		realnettest.Until(t, "the rows to be stored", func() bool {
 			st, err := realnet.AskStatus(context.Background(), s.addresses[0])
-			return err == nil && st.GetDurable() >= 42
+			return err == nil && st.GetDurable() >= entries[39]
 		})
 		s.kill(0)
 	}
@@ -69,7 +70,7 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	list, err := os.ReadFile(file + ".missing.txt")
 	want := "message 17 of conversation"
 	if !stored && !strings.Contains(string(list), want) { // on a busy machine its row may have been stored before the end
-		want = "entry 19 of the log"
+		want = fmt.Sprintf("entry %d of the log", entries[16])
 	}
 	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) {
 		t.Errorf("the list of what is missing: %v\n%s\nsaid was:\n%s", err, list, stderr)

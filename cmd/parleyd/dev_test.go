@@ -121,7 +121,8 @@ func TestDev(t *testing.T) {
 func TestDevGoesOnMakingDirectories(t *testing.T) {
 	s := found(t, 3)
 	if err := errors.Join(os.RemoveAll(s.dirs[1]), os.Rename(filepath.Join(s.dirs[2], "node.json"), filepath.Join(s.dirs[2], "store", "node.json")),
-		os.Rename(filepath.Join(s.dirs[2], "store"), filepath.Join(s.dirs[2], ".init"))); err != nil {
+		os.Rename(filepath.Join(s.dirs[2], "store"), filepath.Join(s.dirs[2], ".init")),
+		os.Remove(filepath.Join(s.dirs[2], "key.pem")), os.Remove(filepath.Join(s.dirs[2], "keys.json"))); err != nil {
 		t.Fatal(err)
 	}
 	d := startDev(t, filepath.Dir(s.dirs[0]), s.addresses)

@@ -3,10 +3,12 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"parley/realnet"
 )
@@ -23,7 +25,7 @@ func (f *founder) add(cmd *cobra.Command) {
 	fl.StringVar(&f.data, "data", "", "its directory (default parley-data/NAME)")
 	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as --peers says)")
 	fl.StringVar(&f.peers, "peers", defaultPeers, "all founders and their addresses")
-	fl.StringVar(&f.token, "cluster", "", "`token` of the cluster to found with others; - reads it from standard input")
+	fl.StringVar(&f.token, "cluster", "", "`token` of the cluster to found with others; better -, which asks for it or reads standard input")
 }
 
 // founding is what differs from one way to begin a cluster to the next.
@@ -55,10 +57,16 @@ func (f *founder) found(cmd *cobra.Command, io stdio, how founding) error {
 	if err := how.create(dir, home); err != nil {
 		return err
 	}
+	if err := realnet.MakeKey(dir); err != nil {
+		return refuse(dir, err)
+	}
 	fmt.Fprintf(io.err, "made %s for %s of cluster %s\n", dir, f.name, birth.Name)
 	if f.token == "" {
-		fmt.Fprintf(io.err, "the other founders are made with this token, which is a secret:\n  %s --name NAME --cluster TOKEN\n", how.command)
+		fmt.Fprintf(io.err, "on the other founders run  %s --name NAME --cluster -  and paste this token, which is a secret:\n", how.command)
 		fmt.Fprintln(io.out, birth.Token())
+		if err := tellFirstInvite(io, dir, &birth); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintf(io.err, "run it with:  parleyd serve --data %s\n", dir)
 	return nil
@@ -84,6 +92,9 @@ func (f *founder) birth(cmd *cobra.Command, io stdio, how founding) (b realnet.B
 // birthOfToken reads a token, from standard input if it is "-".
 func birthOfToken(token string, io stdio) (realnet.Birth, error) {
 	if token == "-" {
+		if in, ok := io.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+			fmt.Fprint(io.err, "Token: ")
+		}
 		line, err := bufio.NewReader(io.in).ReadString('\n')
 		if err != nil && line == "" {
 			return realnet.Birth{}, fmt.Errorf("read the token: %w", err)

@@ -23,7 +23,7 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&p.auth, "auth", "password", "`password`, or open: anyone may be anyone")
 	f.StringVar(&p.login, "login-policy", "exclusive", "`exclusive`: one device at a time; or multi")
-	f.StringVar(&p.registration, "registration", "open", "`open`, or closed: nobody can sign up")
+	f.StringVar(&p.registration, "registration", "open", "who can sign up: `open` (anybody), invite, or closed (nobody)")
 	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "messages per second and account, 0: unlimited")
 	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "undelivered events per account")
 }
@@ -39,7 +39,10 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	}
 	s.OpenAuth = choose("auth", p.auth, "password", "open")
 	s.MultiLogin = choose("login-policy", p.login, "exclusive", "multi")
-	s.ClosedRegistration = choose("registration", p.registration, "open", "closed")
+	s.ClosedRegistration, s.InviteOnly = p.registration == "closed", p.registration == "invite"
+	if !s.ClosedRegistration && !s.InviteOnly && p.registration != "open" {
+		err = errors.Join(err, usage("--registration is %q, want open, invite or closed", p.registration))
+	}
 	s.SendPerSec, s.MaxQueue = p.rate, p.queue
 	if err == nil {
 		if bad := s.Check(); bad != nil {
@@ -56,9 +59,10 @@ func newInit(io stdio) *cobra.Command {
 		Use:   "init --name n1",
 		Short: "Make a server's directory",
 		Long: "init makes the directory of one server. The first founder's prints a cluster token; the\n" +
-			"other founders are made with it. Whoever has the token can pose as a server of the cluster.\n\n" +
+			"other founders are made with it. Whoever has the token can pose as a server of the cluster.\n" +
+			"It also prints the invite with which people join.\n\n" +
 			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
-			"  parleyd init --name n2 --cluster TOKEN",
+			"  parleyd init --name n2 --cluster -      (asks for the token, or reads standard input)",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.found(cmd, io, founding{command: "parleyd init", settled: policyNames, create: createHome,
 				birth: func(members []realnet.Member) (realnet.Birth, error) { return policy.birth(f.cluster, members) }})

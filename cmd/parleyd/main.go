@@ -99,6 +99,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd serve     run it\n" +
 			"  parleyd status    see how the cluster is\n" +
 			"  parleyd user      say who is an administrator\n" +
+			"  parleyd invite    print a string with which a person can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    look whether a server's data is sound\n" +
 			"  parleyd condemn   say whose data is wrong, when servers differ and none is known to be right\n" +
@@ -114,7 +115,7 @@ func newRoot(io stdio) *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return &exitError{exitUsage, err, cmd.CommandPath() + " --help shows its flags"}
 	})
-	root.AddCommand(newInit(io), newServe(io), newDev(io), newStatus(io), newVerify(io), newCondemn(io), newUpgrade(io), newVersion(io))
+	root.AddCommand(newInit(io), newServe(io), newDev(io), newStatus(io), newVerify(io), newCondemn(io), newInvite(io), newUpgrade(io), newVersion(io))
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}

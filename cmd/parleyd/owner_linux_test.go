@@ -117,7 +117,7 @@ func TestAnotherUsersDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(data, []string{"serve"}, []string{"verify"}, []string{"backup", "create", "-"})
-	own("", "node.json", "store", "store/LOCK")
+	own("", "node.json", "key.pem", "keys.json", "store", "store/LOCK")
 	refused("node.db", []string{"serve"}, []string{"verify"})
 }
 

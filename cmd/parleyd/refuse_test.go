@@ -37,7 +37,6 @@ func TestRefusals(t *testing.T) {
 	says(t, exitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
 	says(t, exitConfig, "there is data already", "init", "--name", "n1", "--data", s.dirs[0])
 	says(t, exitConfig, "holds no server", "serve", "--data", empty)
-	says(t, exitConfig, "refuse to listen on 0.0.0.0:0", "serve", "--data", s.dirs[0], "--listen", "0.0.0.0:0")
 	says(t, exitNoQuorum, "no server answers", "status", "--data", s.dirs[0])
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
 		t.Errorf("something was left behind: %v %v", entries, err)

@@ -39,7 +39,7 @@ func newServe(io stdio) *cobra.Command {
 	fl := cmd.Flags()
 	fl.StringVar(&f.data, "data", "", "the server's directory")
 	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as init was told)")
-	fl.BoolVar(&f.insecure, "insecure", false, "listen beyond this machine, although nothing is encrypted")
+	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
 	fl.StringVar(&f.log, "log", "text", "`text` or json")
 	fl.Var(&f.ballast, "ballast", "room kept in the directory, so that the server can start when the disk is full")
 	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")

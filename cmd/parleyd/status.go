@@ -48,15 +48,19 @@ func (f *statusFlags) run(ctx context.Context, io stdio) error {
 	if err != nil && f.data == "" {
 		return usage("--server: %v", err)
 	}
+	var keys realnet.ClusterKeys
 	if f.data != "" {
 		home, err := realnet.LoadHome(f.data)
+		if err == nil {
+			keys, err = realnet.ReadKeys(f.data)
+		}
 		if err != nil {
 			return refuse(f.data, err)
 		}
 		addresses = addressesOf(home)
 	}
 	for {
-		view := look(ctx, addresses)
+		view := lookWith(ctx, addresses, keys)
 		if err := view.print(io.out, f.json); err != nil {
 			return err
 		}
@@ -96,7 +100,9 @@ type view struct {
 	Wrong   []string     `json:"problems"`
 	Level   uint32       `json:"feature_level"` // in force
 	Older   []string     `json:"older"`         // servers that do not know the newest level that another knows, or did not say so yet
-	leading time.Duration
+
+	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
+	leading   time.Duration
 }
 
 type memberView struct {
@@ -125,6 +131,9 @@ type memberView struct {
 	Mending    string `json:"mending,omitempty"`       // why parts of its log are
 	Aside      bool   `json:"before_repair,omitempty"` // its directory has a copy from before a repair
 
+	Key          string   `json:"key,omitempty"`
+	ClearClients []string `json:"clear_clients,omitempty"` // other machines that speak clear text to it
+
 	leader uint64
 	digest row.Digest
 	differ bool // it leads, and knows that nobody is known to be right
@@ -132,11 +141,23 @@ type memberView struct {
 
 // look asks the addresses, then whoever else they name as members.
 func look(ctx context.Context, addresses []string) *view {
+	return lookWith(ctx, addresses, realnet.ClusterKeys{})
+}
+
+// lookWith is look for who knows keys of the servers.
+func lookWith(ctx context.Context, addresses []string, keys realnet.ClusterKeys) *view {
+	var refused []string
 	replies := map[uint64]*wire.StatusReply{}
 	asked := map[string]bool{}
 	for len(addresses) > 0 {
 		var next []string
-		for _, r := range askAll(ctx, addresses, asked) {
+		answers, errs := askAll(ctx, addresses, asked, keys)
+		for _, err := range errs {
+			if errors.As(err, new(*realnet.TLSError)) {
+				refused = append(refused, err.Error())
+			}
+		}
+		for _, r := range answers {
 			replies[r.GetId()] = r
 			for _, m := range r.GetMembers() {
 				if !asked[m.GetAddress()] && !slices.Contains(next, m.GetAddress()) {
@@ -146,20 +167,22 @@ func look(ctx context.Context, addresses []string) *view {
 		}
 		addresses = next
 	}
-	return judge(replies)
+	v := judge(replies)
+	v.TLSErrors, v.Wrong = append(v.TLSErrors, refused...), append(v.Wrong, refused...)
+	return v
 }
 
-func askAll(ctx context.Context, addresses []string, asked map[string]bool) []*wire.StatusReply {
+func askAll(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]*wire.StatusReply, []error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	replies := make([]*wire.StatusReply, len(addresses))
+	replies, errs := make([]*wire.StatusReply, len(addresses)), make([]error, len(addresses))
 	var wait sync.WaitGroup
 	for i, address := range addresses {
 		asked[address] = true
-		wait.Go(func() { replies[i], _ = realnet.AskStatus(ctx, address) }) // no answer is an answer here
+		wait.Go(func() { replies[i], errs[i] = keys.AskStatus(ctx, address) })
 	}
 	wait.Wait()
-	return slices.DeleteFunc(replies, func(r *wire.StatusReply) bool { return r == nil })
+	return slices.DeleteFunc(replies, func(r *wire.StatusReply) bool { return r == nil }), errs
 }
 
 // judge makes one picture of what the members said.
@@ -191,6 +214,7 @@ func judge(replies map[uint64]*wire.StatusReply) *view {
 	}
 	v.findLeader(replies)
 	v.findOlder(replies)
+	v.findKeys(replies)
 	v.compare()
 	v.weigh()
 	return v
@@ -333,6 +357,8 @@ func (v *view) weigh() {
 
 func (v *view) verdict() error {
 	switch {
+	case v.Health == "no majority" && len(v.TLSErrors) > 0:
+		return &exitError{exitNoQuorum, errors.New(strings.Join(v.TLSErrors, "; ")), "check the addresses, and that each server runs in its own directory"}
 	case v.Size == 0:
 		return &exitError{exitNoQuorum, errors.New("no server answers"), "parleyd dev starts three on this machine; --server names others"}
 	case v.Health == "no majority":
@@ -372,6 +398,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	if spare := v.Up - (v.Size/2 + 1); v.Leader != "" {
 		fmt.Fprintf(w, "can lose %d more\n", max(spare, 0))
 	}
+	v.printKeys(w)
 	if len(v.Older) == 0 {
 		return nil
 	}

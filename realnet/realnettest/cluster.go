@@ -94,7 +94,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		t.Fatal(err)
 	}
 	if o.Older != nil { // such a cluster was founded by an older version
-		c.Birth.Level = 0
+		c.Birth.Level, c.Birth.TLS = 0, false
 	}
 	for i, m := range members {
 		h := realnet.Home{Birth: c.Birth, ID: m.ID, Listen: m.Address}

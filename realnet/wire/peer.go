@@ -36,6 +36,14 @@ func Prove(secret, nonce []byte, h *PeerHello, w *PeerWelcome) []byte {
 	return mac.Sum(nil)
 }
 
+// ProveKey is the proof for a key, in the hello or welcome that has the given proof. It is a second one, since a version without
+// keys must be able to check the first.
+func ProveKey(secret, proof, key []byte) []byte {
+	mac := hmac.New(sha256.New, secret)
+	fmt.Fprintf(mac, "parley key %x %x", proof, key)
+	return mac.Sum(nil)
+}
+
 // Level is a feature level as a server tells it. Later versions may know higher ones than a byte holds.
 func Level(told uint32) uint8 { return uint8(min(told, 255)) }
 

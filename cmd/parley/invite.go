@@ -1,0 +1,186 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/session"
+	"parley/realnet"
+)
+
+func inviteCommand(a *app) *cobra.Command {
+	var uses int
+	var admin, noCode bool
+	life := realnet.Lifetime(7 * 24 * time.Hour)
+	cmd := &cobra.Command{
+		Use: "invite", Short: "Print a string with which somebody can join", Args: args(cobra.NoArgs),
+		Long: `Print an invite for parley join. It holds the servers' addresses and keys, and a secret code that lets
+somebody sign up. Only administrators can make one.
+
+Anybody can print one with --no-code. It only says where the cluster is: for your own next device, or
+where anybody may sign up.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := a.sitLoggedIn(nil)
+			if err != nil {
+				return err
+			}
+			defer s.close()
+			in, err := s.invitation(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if noCode {
+				return s.show(jsonInvite{V: 1, T: "invite", Invite: in.String()}, safe(in.String()))
+			}
+			code, create := realnet.NewInvite(uses, time.Duration(life), admin)
+			if _, err := s.administer(cmd.Context(), create, details{}); err != nil {
+				return err
+			}
+			in.Code = code
+			s.note("uses: %d, within %v. Pass it on in private; parley join asks for it", uses, life)
+			return s.show(jsonInvite{1, "invite", in.String(), uses, time.Duration(life).Milliseconds(), admin}, safe(in.String()))
+		},
+	}
+	cmd.Flags().IntVar(&uses, "uses", 1, "`N` people can sign up with it")
+	cmd.Flags().Var(&life, "expires", "it ends after this time, such as 12h or 30d")
+	cmd.Flags().BoolVar(&admin, "admin", false, "who uses it becomes an administrator")
+	cmd.Flags().BoolVar(&noCode, "no-code", false, "only addresses and keys")
+	for _, flag := range []string{"uses", "expires", "admin"} {
+		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
+	}
+	return cmd
+}
+
+type jsonInvite struct {
+	V         int    `json:"v"`
+	T         string `json:"t"` // invite
+	Invite    string `json:"invite"`
+	Uses      int    `json:"uses,omitempty"`
+	ExpiresMs int64  `json:"expires_in_ms,omitempty"`
+	Admin     bool   `json:"admin,omitempty"`
+}
+
+// invitation says where the cluster is, as a server tells it.
+func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, err error) {
+	server, err := s.firstOf(ctx, s.link)
+	keys := realnet.ClusterKeys{Servers: map[string]realnet.Key{}}
+	for _, m := range server.Members {
+		keys.Servers[m.Address] = m.Key
+	}
+	if in = keys.Invitation(nil); err == nil && len(in.Keys) == 0 {
+		err = refusal(session.NotApplied, "E_OLDER_SERVER", details{why: errOlder(nodeName(server.Node))})
+	}
+	return in, err
+}
+
+func joinCommand(a *app) *cobra.Command {
+	pw := &passwords{app: a}
+	var c contact
+	var login bool
+	cmd := &cobra.Command{
+		Use: "join [INVITE]", Short: "Sign up with an invite", Args: args(cobra.MaximumNArgs(1)),
+		Long: `Sign up with an invite. The profile remembers the servers and their keys, so no command needs an
+address again. Without an argument, join asks for the invite or reads one line of standard input.
+That is safer: others on this machine can see a command line.
+
+In a profile that is logged in, an invite without a code replaces addresses and keys, and the login stays.`,
+		Example: "  parley join\n  parley join --name bot --password-file FILE < invite.txt",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			in, err := a.readInvitation(cmd.Context(), list)
+			if err != nil {
+				return err
+			}
+			if c.signup = !login; c.signup {
+				c.invite = in.Code
+			}
+			return a.joinCluster(cmd.Context(), in, c, pw)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().StringVar(&c.name, "name", "", "the account's `NAME` (default: ask)")
+	cmd.Flags().BoolVar(&login, "login", false, "log in to an account that exists")
+	cmd.Flags().StringVar(&c.label, "label", "", "what other devices are told of this one: `TEXT` (default: the host's name)")
+	return cmd
+}
+
+// readInvitation takes the argument, or else the first line that is not empty.
+func (a *app) readInvitation(ctx context.Context, arguments []string) (in realnet.Invitation, err error) {
+	text := strings.Join(arguments, "")
+	for err == nil && (text == "" || text == "-") {
+		text, err = a.prompt(ctx, "Invite: ")
+	}
+	if err != nil {
+		return in, err
+	}
+	if in, err = realnet.ParseInvitation(text); err != nil {
+		return in, &problem{exit: exitData, text: err.Error(), hint: "it is the one line that parley invite or parleyd init has printed"}
+	}
+	return in, nil
+}
+
+// joinCluster points the profile at the cluster of an invitation, if that answers, and then signs up or logs in.
+func (a *app) joinCluster(ctx context.Context, in realnet.Invitation, c contact, pw *passwords) error {
+	s, err := a.sit()
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	d := s.profile.device
+	loggedIn := d.known() && !d.Over
+	switch {
+	case loggedIn && (in.Code != nil || c.name != "" && !sameName(c.name, d.Account)):
+		return alreadyLoggedIn(d)
+	case !loggedIn && c.name == "" && !a.typedAt():
+		return &problem{exit: exitUsage, text: "a name is needed, and nobody is there to type it", hint: "parley join --name NAME"}
+	}
+	if given := a.settings.given; given != "" && given != fromMemory && given != "--server" {
+		a.note("%s names servers, too: other commands take those, and not the ones of the invite", given)
+	}
+	a.settings.servers, a.settings.given, a.settings.insecure = in.Servers, "the invite", false
+	a.trust(in.ClusterKeys())
+	server, err := a.anyServer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.keepServers(true, nil); err != nil {
+		return fmt.Errorf("remember the servers: %w", err)
+	}
+	if loggedIn {
+		return a.show(s.account("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.", safe(d.Account), safe(server.Cluster), safe(join(in.Servers))))
+	}
+	for c.name == "" {
+		if c.name, err = a.prompt(ctx, "Name: "); err != nil {
+			return err
+		}
+	}
+	return a.enter(ctx, c, pw)
+}
+
+// prompt reads a line of standard input, and asks for it if a person sits there.
+func (a *app) prompt(ctx context.Context, question string) (string, error) {
+	if a.typedAt() {
+		fmt.Fprint(a.stderr, question)
+	}
+	var line string
+	done := make(chan error, 1)
+	go func() { // ends with the process at the latest
+		var err error
+		line, err = a.line()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if errors.Is(err, io.EOF) {
+			err = usage("standard input ended before an answer to %q", strings.TrimSpace(question))
+		}
+		return strings.TrimSpace(line), err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}

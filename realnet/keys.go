@@ -1,0 +1,223 @@
+package realnet
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/core/raft"
+)
+
+// Key names a server's public key: the first 144 bits of the SHA-256 of its DER form. There is no certificate authority; servers
+// and clients accept exactly the keys that they know. The zero Key is none.
+type Key [18]byte
+
+// String gives the 24 characters that people compare.
+func (k Key) String() string { return base64.RawURLEncoding.EncodeToString(k[:]) }
+
+// MarshalText is String, and nothing for no key.
+func (k Key) MarshalText() ([]byte, error) {
+	return base64.RawURLEncoding.AppendEncode(nil, k.bytes()), nil
+}
+
+// UnmarshalText reads what MarshalText wrote.
+func (k *Key) UnmarshalText(text []byte) error {
+	b, err := base64.RawURLEncoding.DecodeString(string(text))
+	if err != nil || len(b) != 0 && len(b) != len(k) {
+		return fmt.Errorf("%q is not a key of 24 characters", text)
+	}
+	*k = keyFrom(b)
+	return nil
+}
+
+func (k Key) known() bool { return k != Key{} }
+
+// bytes and keyFrom convert for the wire, where no key is no bytes.
+func (k Key) bytes() []byte {
+	if !k.known() {
+		return nil
+	}
+	return k[:]
+}
+
+func keyFrom(b []byte) Key {
+	if len(b) != len(Key{}) {
+		return Key{}
+	}
+	return Key(b)
+}
+
+func keyOf(cert *x509.Certificate) Key {
+	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
+	return Key(sum[:])
+}
+
+const (
+	keyName  = "key.pem"   // the server's private key
+	keysName = "keys.json" // the Key of each founder that it has met, and its own, by name
+)
+
+// serverKeys are a server's own key pair, and the keys of the members.
+type serverKeys struct {
+	dir  string
+	home *Home
+	cert tls.Certificate
+
+	writing sync.Mutex                     // held as long as the disk takes
+	members atomic.Pointer[map[string]Key] // as on the disk; the map is never changed
+}
+
+// openKeys reads the keys in a server's directory. A server that has never had one gets one.
+func openKeys(dir string, h *Home) (*serverKeys, error) {
+	k, err := readKeys(dir, h)
+	if err != nil {
+		return nil, err
+	}
+	path, had := filepath.Join(dir, keyName), k.of(h.ID)
+	private, err := readPrivateKey(path)
+	if errors.Is(err, fs.ErrNotExist) && !had.known() {
+		private, err = makePrivateKey(path)
+	}
+	if err == nil {
+		k.cert, err = certify(private, h)
+	}
+	if err == nil && had.known() && had != keyOf(k.cert.Leaf) {
+		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v", path, keyOf(k.cert.Leaf), had)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/security.md, \"A lost key\")", err)
+	}
+	return k, k.set(h.ID, keyOf(k.cert.Leaf))
+}
+
+// readKeys reads the members' keys only.
+func readKeys(dir string, h *Home) (*serverKeys, error) {
+	k, members := &serverKeys{dir: dir, home: h}, map[string]Key{}
+	text, err := os.ReadFile(filepath.Join(dir, keysName))
+	if err == nil {
+		err = json.Unmarshal(text, &members)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read %s, of which each other server has a copy: %w", filepath.Join(dir, keysName), err)
+	}
+	k.members.Store(&members)
+	return k, nil
+}
+
+func readPrivateKey(path string) (ed25519.PrivateKey, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
+		if err := os.Chmod(path, 0o600); err != nil { // a copy of the directory may have lost its modes
+			return nil, err
+		}
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if block, _ := pem.Decode(text); block != nil {
+		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+		if private, ok := key.(ed25519.PrivateKey); ok {
+			return private, nil
+		}
+	}
+	return nil, fmt.Errorf("%s holds no Ed25519 key", path)
+}
+
+func makePrivateKey(path string) (ed25519.PrivateKey, error) {
+	_, private, _ := ed25519.GenerateKey(nil)      // never fails
+	der, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
+	return private, replaceFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+}
+
+// certify wraps a key into the certificate that TLS wants. Nobody checks its dates, and its names serve only error messages.
+func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: NodeName(h.ID), SerialNumber: hex.EncodeToString(h.Cluster[:])},
+		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // RFC 5280, 4.1.2.5: no end
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}, err
+}
+
+// of is a member's key, if it is known.
+func (k *serverKeys) of(id raft.ID) Key { return (*k.members.Load())[NodeName(id)] }
+
+// complete says that the keys of all members are known. From then on they speak only TLS to each other.
+func (k *serverKeys) complete() bool {
+	for _, m := range k.home.Members {
+		if !k.of(m.ID).known() {
+			return false
+		}
+	}
+	return true
+}
+
+// set takes a member's first key. No key means that it has gone back to a version without TLS, which it may until all have one.
+func (k *serverKeys) set(id raft.ID, key Key) error {
+	k.writing.Lock()
+	defer k.writing.Unlock()
+	switch had := k.of(id); {
+	case had == key:
+		return nil
+	case !key.known() && k.complete():
+		return &TLSError{Server: NodeName(id), Problem: NoTLS, Want: had}
+	case key.known() && had.known():
+		return &TLSError{Server: NodeName(id), Problem: ChangedKey, Got: key, Want: had}
+	}
+	members := map[string]Key{}
+	maps.Copy(members, *k.members.Load())
+	members[NodeName(id)] = key
+	text, _ := json.MarshalIndent(members, "", "  ") // plain data
+	if err := replaceFile(filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
+		return fmt.Errorf("save the key of %s: %w", NodeName(id), err)
+	}
+	k.members.Store(&members)
+	return nil
+}
+
+// MakeKey gives the server in dir its key now, and not at its first start. The server must not run.
+func MakeKey(dir string) error {
+	h, err := LoadHome(dir)
+	if err != nil {
+		return err
+	}
+	_, err = openKeys(dir, h)
+	return errors.Join(err, giveToOwner(dir, dir))
+}
+
+// ReadKeys gives the keys that the server in dir knows.
+func ReadKeys(dir string) (ClusterKeys, error) {
+	h, err := LoadHome(dir)
+	if err != nil {
+		return ClusterKeys{}, err
+	}
+	k, err := readKeys(dir, h)
+	if err != nil {
+		return ClusterKeys{}, err
+	}
+	keys := ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]Key{}, Required: k.complete(), Chosen: true}
+	for _, m := range h.Members {
+		keys.Servers[m.Address] = k.of(m.ID)
+	}
+	return keys, nil
+}
