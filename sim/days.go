@@ -32,8 +32,8 @@ func dayFaults() []family {
 // leap moves the clock of a server on. A command comes before the next tick, so that an entry has the new time even if the
 // leader then misses its followers and steps down.
 func (s *server) leap(by time.Duration) {
-	if open := s.w.checks.ledger.open(0); s.up && !s.paused && len(open) > 0 {
-		s.w.say(node(s.id), "%v pass", by)
+	if open := s.w.checks.ledger.open(0); s.up && !s.paused && len(open) > 0 && by > 0 {
+		s.w.say(node(s.id), "sees %d hours pass", by/time.Hour)
 		s.clock.start, s.tickAt = s.clock.start+by, noTick
 		s.trouble(0)
 		s.void(open[0], farAhead+s.w.calls)
@@ -50,6 +50,7 @@ func (w *world) growOld() {
 		if !w.calm() {
 			return
 		}
+		w.announce("the cluster grows older")
 		w.leader().leap(by)
 		w.run(w.now + heartbeat)
 		standing := w.standing()

@@ -32,7 +32,7 @@ func (w *world) depose() {
 		return
 	}
 	old, d := w.leader(), w.checks.ledger.open(0)[0]
-	w.say(node(old.id), "is cut off from its peers, with commands under way")
+	w.announce("n%d is cut off from its peers, with commands under way", old.id)
 	for i := range uint64(6) {
 		for _, s := range w.servers {
 			w.exiles.cut[s.id][old.id], w.exiles.cut[old.id][s.id] = true, i > 0

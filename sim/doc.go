@@ -8,7 +8,7 @@
 // the plan holds; then all heals, and everything that was promised must come true: every command is
 // answered, every feed complete, all replicas equal. After every step the checkers look
 // (checks.go), and at the end package linearizability judges the recorded history, by positions and,
-// by search, without them.
+// by search, without them. Some worlds go on after that: epilogue.go.
 //
 // The same plan gives the same run, event by event: Result.Trace is a hash over all of it. Randomness
 // has an address (dice.go), so leaving out a fault changes only what the fault caused.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -30,6 +31,12 @@ func (w *world) epilogue() {
 	if w.aged > 0 && w.failure == nil {
 		w.growOld()
 	}
+}
+
+// announce tells cards and pages what the epilogue does next. To them it is a fault without an id.
+func (w *world) announce(format string, args ...any) {
+	w.tape.begin(w, "epilogue", -1)
+	w.tape.fault(Fault{Kind: FaultKind(fmt.Sprintf(format, args...))})
 }
 
 // canFailOver says that the cluster is whole, could go on without its leader, and has a device to give commands.

@@ -45,7 +45,7 @@ func (w *world) timeFailover(cause string, usual time.Duration, strike func(*ser
 		return
 	}
 	old, began := w.leader(), w.now
-	w.say(node(old.id), "a failover is timed: %s", cause)
+	w.announce("a failover is timed: %s of n%d", cause, old.id)
 	strike(old)
 	if !w.runUntil(time.Minute, func() bool { return w.succeeded(old) }) {
 		w.fail("liveness", "no successor a minute after the leader's %s", cause)

@@ -34,8 +34,7 @@ func restoreFaults() []family {
 // restore makes the new cluster, and lets it live: one founder comes late, and a leader dies.
 func (w *world) restore() {
 	w.shutDown()
-	w.tape.begin(w, "restore", -1)
-	w.say(Who{}, "a new cluster begins with the backup of entry %d", w.backup.Of.Mark.Index)
+	w.announce("a new cluster begins with the backup of entry %d", w.backup.Of.Mark.Index)
 	chain := w.chain
 	chain[len(chain)-1]++
 	w.checks.rewind(w.backup.Of.Mark.Index, chain)

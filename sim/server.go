@@ -81,7 +81,7 @@ func (w *world) server(id raft.ID) *server { return w.servers[id-1] }
 // start begins a life.
 func (s *server) start() {
 	w := s.w
-	if s.halted != "" || w.exiles.holds(s.id) { // who is down for good stays so
+	if s.up || s.halted != "" || w.exiles.holds(s.id) { // who is down for good stays so
 		return
 	}
 	rec, ok := s.open()

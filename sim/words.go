@@ -50,6 +50,9 @@ func (f *Fact) words() string {
 	case FactApplied:
 		return fmt.Sprintf("applies up to %d", f.N)
 	case FactReply:
+		if f.To.Kind == 0 {
+			return "answers: " + f.Text
+		}
 		return fmt.Sprintf("answers %v: %s", f.To, f.Text)
 	case FactPush:
 		return fmt.Sprintf("pushes to %v %s", f.To, f.Text)
@@ -98,6 +101,9 @@ func (f *Fact) lifeWords() string {
 			return fmt.Sprintf("is %v in term %d", k, f.N)
 		}
 	case FactFault:
+		if f.N == 0 && f.M == 0 && f.To.Kind == 0 { // see announce
+			return f.Text
+		}
 		on := ""
 		if f.To.Kind != 0 {
 			on = " of " + f.To.String()

@@ -46,6 +46,8 @@ its worlds answer less than a fifth of what clients try, or show the judge too l
 worlds or more a common mark is never reached, a kind of fault never strikes, or a checker never looks. One world beside the
 seeds is a canary, in which a disk lies: if nobody notices, the fleet is blind.
 
+Worlds end with timed failovers. The fleet fails if 8 of 24 in a row take longer than is usual.
+
 On a terminal it shows how far it is; elsewhere it writes a JSON object a line: "failure" for each new
 one, "progress" every half minute, "seed" for each world with --each, and "summary" at the end.
 Ctrl+C ends it early, with the summary of what ran.`,
