@@ -20,6 +20,7 @@ func trouble(err error) string {
 	text := cause(err)
 	for _, known := range []struct{ part, plain string }{
 		{"connection refused", "nobody listens there"},
+		{"no route to host", "there is no route to it"},
 		{"no such host", "there is no such host"},
 		{"use of closed network connection", noAnswer}, // gRPC has given up waiting for one
 		{"server preface", "something other than Parley answers there"},

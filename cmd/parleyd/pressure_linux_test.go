@@ -43,9 +43,11 @@ func BenchmarkPressure(b *testing.B) {
 	b.Run("all", func(b *testing.B) {
 		underPressure(b, func(p *pressure) {
 			p.hellos() // first, so that the rest meets a full server
+			var pressing sync.WaitGroup
 			for _, c := range cases[2:] {
-				p.running.Go(func() { c.press(p) })
+				pressing.Go(func() { c.press(p) })
 			}
+			pressing.Wait()
 		})
 	})
 }
@@ -81,7 +83,11 @@ func (p *pressure) connect(n int, say func(i int, r *realnettest.Raw)) {
 }
 
 func (p *pressure) hellos() {
-	p.connect(17000, func(_ int, r *realnettest.Raw) { r.Session(&wire.ClientFrame{}) })
+	var dialing sync.WaitGroup
+	for range 4 {
+		dialing.Go(func() { p.connect(17000/4, func(_ int, r *realnettest.Raw) { r.Session(&wire.ClientFrame{}) }) })
+	}
+	dialing.Wait()
 }
 
 func (p *pressure) pages() {
@@ -157,11 +163,14 @@ func underPressure(b *testing.B, press func(*pressure)) {
 		})
 	}
 	p.running.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer p.running.Wait()
 	defer cancel()
 	p.ctx, p.address = ctx, s.addresses[s.leader()]
-	p.running.Go(func() { press(p) })
+	p.running.Go(func() {
+		press(p)
+		time.AfterFunc(10*time.Second, cancel)
+	})
 	standBy(ctx, b, s, ada)
 }
 

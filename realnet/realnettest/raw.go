@@ -1,6 +1,7 @@
 package realnettest
 
 import (
+	"crypto/tls"
 	"encoding/binary"
 	"io"
 	"net"
@@ -24,9 +25,9 @@ const (
 	endHeaders                             = 4
 )
 
-// DialRaw connects to a server.
+// DialRaw connects to a server with TLS, whatever its key.
 func DialRaw(address string) (*Raw, error) {
-	conn, err := net.Dial("tcp", address)
+	conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}})
 	if err != nil {
 		return nil, err
 	}
