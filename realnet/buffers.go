@@ -20,7 +20,8 @@ import (
 
 // What things cost beside their bytes, about.
 const (
-	pieceCost   = 64       // a DATA frame of HTTP/2
+	pieceCost   = 64       // a DATA frame of HTTP/2 …
+	tinyPiece   = 16       // … which matters if it has fewer bytes than this
 	streamCost  = 16 << 10 // its goroutines
 	freeHeaders = 1 << 10  // so much of its headers is part of that
 )
@@ -29,7 +30,7 @@ const (
 type buffered struct {
 	mu      sync.Mutex
 	unread  int  // bytes of DATA frames that no stream has taken …
-	pieces  int  // … and at most how many frames these are
+	pieces  int  // … and at most how many tiny frames these are
 	streams int  // open ones
 	other   int  // bytes of all else
 	over    bool // the connection is closed, or another server's: nothing counts
@@ -95,7 +96,7 @@ func (c *guestConn) Read(b []byte) (int, error) {
 		<-c.closed
 	}
 	n, err := c.data.Read(b)
-	if bytes, pieces := c.frames.scan(b[:n]); bytes > 0 {
+	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
 		c.account(func(b *buffered) { b.unread, b.pieces = b.unread+bytes, b.pieces+pieces })
 	}
 	return n, err
@@ -124,9 +125,12 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 			n = copy(s.head[s.have:], b)
 			if s.have += n; s.have == len(s.head) {
 				s.have, s.left = 0, int(s.head[0])<<16|int(s.head[1])<<8|int(s.head[2])
+				if s.head[3] == dataFrame && s.left < tinyPiece {
+					pieces++
+				}
 			}
 		} else if s.left -= n; s.head[3] == dataFrame {
-			bytes, pieces = bytes+n, pieces+1
+			bytes += n
 		}
 		b = b[n:]
 	}

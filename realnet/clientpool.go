@@ -66,7 +66,7 @@ func (p *ClientPool) askForKeys(refused connKey) {
 		key := refused
 		key.address = address
 		p.running.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), 2*connectWithin)
 			defer cancel()
 			if cc, err := p.conn(key); err == nil {
 				_, _ = key.askStatus(ctx, cc) // the next refusal asks again
@@ -195,7 +195,7 @@ func dialServer(key connKey) (*grpc.ClientConn, error) {
 			Backoff: backoff.Config{
 				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
 			},
-			MinConnectTimeout: time.Second,
+			MinConnectTimeout: connectWithin,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{}),

@@ -59,7 +59,7 @@ func dialPeer(address string, dial func(context.Context, string) (net.Conn, erro
 		grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}), grpc.WithContextDialer(dial),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: minBackoff, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxBackoff},
-			MinConnectTimeout: time.Second,
+			MinConnectTimeout: connectWithin,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
 			Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true,
@@ -73,6 +73,8 @@ func dialPeer(address string, dial func(context.Context, string) (net.Conn, erro
 const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
+
+	connectWithin = 2 * time.Second // three round trips: TCP, TLS and HTTP/2
 )
 
 // watchedDialer dials so that it comes out, at once, when nobody is there any more: the connection

@@ -29,7 +29,8 @@ func (k ClusterKeys) clone() ClusterKeys {
 	return k
 }
 
-func (k ClusterKeys) has(key Key) bool {
+// Has says whether a key is that of one of the servers.
+func (k ClusterKeys) Has(key Key) bool {
 	return key.known() && slices.Contains(slices.Collect(maps.Values(k.Servers)), key)
 }
 
@@ -41,13 +42,14 @@ type Keyring struct {
 
 	mu      sync.Mutex
 	keys    ClusterKeys
+	saved   ClusterKeys
 	refused map[string]*TLSError // why the last connection to an address was not made: gRPC keeps only an error's text
 	asked   time.Time            // see whomToAsk
 }
 
 // NewKeyring begins with what is known, which may be nothing. save, if not nil, is told of each change.
 func NewKeyring(known ClusterKeys, save func(ClusterKeys)) *Keyring {
-	return &Keyring{save: save, keys: known.clone(), refused: map[string]*TLSError{}}
+	return &Keyring{save: save, keys: known.clone(), saved: known.clone(), refused: map[string]*TLSError{}}
 }
 
 // Keys is what is known now.
@@ -72,15 +74,15 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *d
 	}()
 	known := r.Keys()
 	want := known.Servers[address]
-	optional := !known.Required && !want.known()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil || isLoopback(address) && (optional || r.clearHere) {
+	mayClear := !known.Required && (insecure || isLoopback(address)) // until all have keys, one may go back to a version without
+	conn, err := dialTCP(ctx, address)
+	if err != nil || isLoopback(address) && (mayClear && !want.known() || r.clearHere) {
 		return &dialedConn{Conn: conn}, err
 	}
 	c, err := startTLS(ctx, conn, address, want, func(certs []*x509.Certificate) error { return r.accept(address, certs, insecure) })
-	if noTLS := errors.As(err, &wrong) && wrong.Problem == NoTLS || hungUp(err); noTLS && optional && insecure {
+	if noTLS := errors.As(err, &wrong) && wrong.Problem == NoTLS || hungUp(err); noTLS && mayClear {
 		wrong = nil
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err = dialTCP(ctx, address)
 		return &dialedConn{Conn: conn}, err
 	}
 	return c, err
@@ -94,7 +96,7 @@ func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure boo
 	wrong := wrongKey(address, certs[0], k.Servers[address], k.Cluster)
 	first := wrong.Problem == UnknownKey && !k.Required
 	switch {
-	case k.has(key):
+	case k.Has(key):
 	case first && insecure:
 		k.Servers[address] = key
 	case first && certified(address, certs):
@@ -153,19 +155,19 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k, before := &r.keys, r.keys.clone()
-	if shown.known() && (!k.has(shown) || shown != told.Servers[address]) || // a proxy, behind which the keys are never seen
-		!shown.known() && (k.Required || k.Cluster != "" && k.Cluster != told.Cluster) {
+	k, before := &r.keys, r.saved
+	if shown.known() && (!k.Has(shown) || shown != told.Servers[address]) || // a proxy, behind which the keys are never seen
+		!shown.known() && k.Required || k.Cluster != "" && k.Cluster != told.Cluster {
 		return
 	}
 	for address, key := range told.Servers {
-		had := k.Servers[address].known()
-		if !had || shown.known() && (key.known() || !k.Required) { // clear text adds keys, and changes none
+		if !k.Servers[address].known() || k.Required && key.known() { // as long as first keys may be taken, none is changed
 			k.Servers[address] = key
 		}
 	}
 	k.Cluster, k.Required = told.Cluster, k.Required || told.Required
 	if r.save != nil && (k.Cluster != before.Cluster || k.Required != before.Required || !maps.Equal(k.Servers, before.Servers)) {
+		r.saved = k.clone()
 		r.save(k.clone())
 	}
 }

@@ -279,6 +279,7 @@ func TestClientChecksKeys(t *testing.T) {
 		{far(old), ClusterKeys{}, false, "without TLS"},
 		{far(old), ClusterKeys{}, true, "clear text"},
 		{far(old), knows(right, false), true, "without TLS"},
+		{far(old), ClusterKeys{Servers: map[string]Key{far(old): {1}}}, true, "clear text"},
 		{old, knows(old, false), true, "though it has had a key"},
 	} {
 		got := "clear text"
@@ -307,6 +308,18 @@ func TestClientLearnsKeys(t *testing.T) {
 	ring.learn(n1, Key{}, ClusterKeys{Cluster: saved.Cluster, Servers: map[string]Key{n1: {1}, "elsewhere": {2}}})
 	if !saved.Required || len(saved.Servers) != 2 || saved.Servers[n2] != keyOf(p.n2.Leaf) {
 		t.Errorf("it has saved %+v", saved)
+	}
+}
+
+// A key that is taken without asking is saved. Its server cannot change the keys that were known before.
+func TestFirstKeyIsSaved(t *testing.T) {
+	cert := certificate(Birth{}, 2).Leaf
+	var saved ClusterKeys
+	ring := NewKeyring(ClusterKeys{Servers: map[string]Key{"n1": {1}, "n2": {}}}, func(k ClusterKeys) { saved = k })
+	err := ring.accept("n2", []*x509.Certificate{cert}, true)
+	ring.learn("n2", keyOf(cert), ClusterKeys{Servers: map[string]Key{"n1": {9}, "n2": keyOf(cert)}})
+	if err != nil || saved.Servers["n1"] != (Key{1}) || saved.Servers["n2"] != keyOf(cert) {
+		t.Errorf("it has saved %+v, %v", saved, err)
 	}
 }
 

@@ -58,11 +58,7 @@ func (a *app) enter(ctx context.Context, c contact, pw *passwords) error {
 		_, _, err := s.unfinished(ctx, c)
 		return err
 	}
-	joinFlags := " --name " + c.name
-	if !c.signup {
-		joinFlags += " --login"
-	}
-	if err := a.confirmKey(ctx, joinFlags+pw.flag()); err != nil {
+	if err := s.confirmKey(ctx, c, pw.flag()); err != nil {
 		return err
 	}
 	if c.password, err = pw.ifNeeded(ctx, s, "Password: ", c.signup); err != nil {

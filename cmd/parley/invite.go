@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,6 +69,9 @@ type jsonInvite struct {
 
 // invitation says where the cluster is, as a server tells it.
 func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, err error) {
+	if err := s.allKnowBlocks(ctx); err != nil { // who does not has no TLS either, and an invite demands it
+		return in, err
+	}
 	server, err := s.firstOf(ctx, s.link)
 	keys := realnet.ClusterKeys{Servers: map[string]realnet.Key{}}
 	for _, m := range server.Members {
@@ -134,8 +138,14 @@ func (a *app) joinCluster(ctx context.Context, in realnet.Invitation, c contact,
 	d := s.profile.device
 	loggedIn := d.known() && !d.Over
 	switch {
-	case loggedIn && (in.Code != nil || c.name != "" && !sameName(c.name, d.Account)):
+	case loggedIn && (in.Code != nil || c.name != ""):
 		return alreadyLoggedIn(d)
+	case loggedIn && a.typedAt() && !slices.ContainsFunc(in.Keys, a.keyring.Keys().Has):
+		fmt.Fprintf(a.stderr, "This profile is logged in as %q, and knows none of these servers. They will be shown that login.\n"+
+			"For another cluster, use another --profile. ", d.Account)
+		if err := a.confirm(ctx, "Has your cluster moved there?"); err != nil {
+			return err
+		}
 	case !loggedIn && c.name == "" && !a.typedAt():
 		return &problem{exit: exitUsage, text: "a name is needed, and nobody is there to type it", hint: "parley join --name NAME"}
 	}

@@ -115,8 +115,13 @@ func TestChangedKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := r.invitation()
-	r.says(exitProtocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "2s")
+	r.says(exitProtocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "1s")
 	r.says(exitProtocol, "its key has changed", "ada", before.String(), "join")
+	r.says(exitRefused, "already logged in", "ada", after.String(), "join", "--name", "ada")
+	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join", after.String())
+	ada.see("Has your cluster moved there?")
+	ada.press("n\r")
+	r.ends(ada, exitNo)
 	r.says(0, "ada now uses cluster test", "ada", after.String(), "join")
 	r.says(0, "", "ada", "", "send", "ada", "hello")
 }

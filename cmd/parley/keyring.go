@@ -65,30 +65,41 @@ func (a *app) trust(keys realnet.ClusterKeys) {
 }
 
 // confirmKey shows the key of a server on another machine that the profile has never spoken to, and asks whether it is right.
-// If nobody is there to ask, the hint names parley join with the given flags.
-func (a *app) confirmKey(ctx context.Context, joinFlags string) error {
-	if a.settings.insecure || !slices.ContainsFunc(a.settings.servers, a.keyring.Unknown) {
+// If nobody is there to ask, the hint names the parley join that does what c was to do.
+func (s *seat) confirmKey(ctx context.Context, c contact, passwordFlag string) error {
+	if s.settings.insecure || !slices.ContainsFunc(s.settings.servers, s.keyring.Unknown) {
 		return nil
 	}
 	var p *problem
-	if _, err := a.anyServer(ctx); !errors.As(err, &p) || p.tls == nil || p.tls.Problem != realnet.UnknownKey {
+	if _, err := s.anyServer(ctx); !errors.As(err, &p) || p.tls == nil || p.tls.Problem != realnet.UnknownKey {
 		return nil // whatever else is wrong is told by what follows
 	}
-	if !a.typedAt() {
-		p.hint += joinFlags
+	if !s.typedAt() {
+		switch d := s.profile.device; {
+		case d.known() && !d.Over: // the login stays
+		case c.signup:
+			p.hint += " --name " + c.name + passwordFlag
+		default:
+			p.hint += " --login --name " + c.name + passwordFlag
+		}
 		return p
 	}
-	fmt.Fprintf(a.stderr, "This is the first contact with %s. Its key is\n\n  %v\n\n"+
+	fmt.Fprintf(s.stderr, "This is the first contact with %s. Its key is\n\n  %v\n\n"+
 		"Whoever runs it sees the key in parleyd status. ", safe(p.tls.Server), p.tls.Got)
-	answer, err := a.prompt(ctx, "Is it the same? (y/n) ")
-	if err != nil {
+	if err := s.confirm(ctx, "Is it the same?"); err != nil {
 		return err
 	}
-	if answer = strings.ToLower(answer); answer != "y" && answer != "yes" {
-		return &problem{exit: exitNo, text: "the key was not confirmed, and nothing was sent"}
+	s.trust(invitationTo(p.tls).ClusterKeys())
+	_, err := s.anyServer(ctx) // it tells the keys of the others
+	return err
+}
+
+// confirm is an error unless the person says yes.
+func (a *app) confirm(ctx context.Context, question string) error {
+	answer, err := a.prompt(ctx, question+" (y/n) ")
+	if answer = strings.ToLower(answer); err == nil && answer != "y" && answer != "yes" {
+		return &problem{exit: exitNo, text: "not confirmed: nothing was sent"}
 	}
-	a.trust(invitationTo(p.tls).ClusterKeys())
-	_, err = a.anyServer(ctx) // it tells the keys of the others
 	return err
 }
 
@@ -114,7 +125,7 @@ func obstacle(err error) *problem {
 	accept := fmt.Sprintf("parley join '%v'", invitationTo(p.tls))
 	switch p.tls.Problem {
 	case realnet.NoTLS:
-		p.hint = "it runs an older version, or is not Parley. On a network that you trust, --insecure allows clear text"
+		p.hint = "it is not Parley, or an older version: upgrade it. Without an invite, on a network that you trust, --insecure allows clear text"
 		if p.tls.Want != (realnet.Key{}) {
 			p.hint = "an older version was put back there, or somebody poses as the server. Ask whoever runs it"
 		}

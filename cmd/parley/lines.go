@@ -56,7 +56,7 @@ func (a *app) lineMode(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := a.confirmKey(ctx, " --name NAME"); err != nil {
+	if err := s.confirmKey(ctx, contact{signup: true, name: "NAME"}, ""); err != nil {
 		return err
 	}
 	m := &lineMode{seat: s, ctx: ctx, mail: newMailbox(), nodes: map[string]string{}}

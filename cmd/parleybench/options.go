@@ -115,7 +115,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.StringVar(&t.passwordFile, "password-file", "", "password of the accounts made here (default: one is drawn if the cluster wants any)")
 	f.StringVar(&o.prefix, "prefix", "", "how names of the accounts begin (default: drawn)")
 	f.BoolVar(&o.insecure, "insecure", false, "servers beyond this machine: take their first keys, or speak clear text")
-	f.BoolVar(&o.tls, "tls", false, "clients speak TLS on loopback, too; servers always do among themselves")
+	f.BoolVar(&o.tls, "tls", false, "with --start or --insecure: clients speak TLS on loopback, too, and take any key")
 	f.IntVar(&o.share, "share", 64, "accounts that share a stream and its TCP connection")
 	f.IntVar(&o.owners, "owners", max(1, runtime.NumCPU()/2), "goroutines that own connections")
 
@@ -185,11 +185,11 @@ func (o *options) check() error {
 	return nil
 }
 
-// anyKey takes whatever key a server shows: the accounts of a benchmark have nothing to hide.
+// anyKey takes whatever key a server shows.
 var anyKey = &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
 
 func (o *options) tlsConfig() *tls.Config {
-	if o.tls {
+	if o.tls && (o.start > 0 || o.insecure) {
 		return anyKey
 	}
 	return nil

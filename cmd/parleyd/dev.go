@@ -52,6 +52,12 @@ func (f *devFlags) run(cmd *cobra.Command, io stdio) error {
 	if err := f.prepare(cmd, members); err != nil {
 		return err
 	}
+	if home, err := realnet.LoadHome(f.dir(members[0])); err == nil && home.Settings.InviteOnly {
+		dir := f.dir(members[0])
+		if err := errors.Join(realnet.MakeKey(dir), tellFirstInvite(io, dir, &home.Birth)); err != nil {
+			return refuse(dir, err)
+		}
+	}
 	d := &dev{log: &lineWriter{w: io.out}, ended: make(chan *child)}
 	for _, m := range members {
 		if err := d.startChild(f.dir(m), realnet.NodeName(m.ID)); err != nil {

@@ -52,6 +52,9 @@ func (f *inviteFlags) run(ctx context.Context, io stdio) error {
 	if len(in.Keys) == 0 {
 		return config(errors.New("this server has no key yet"), "start it with this version: parleyd serve --data "+f.data)
 	}
+	if !keys.Required {
+		fmt.Fprintln(io.err, "parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
+	}
 	if !f.noCode {
 		code, create := realnet.NewInvite(f.uses, time.Duration(f.life), f.admin)
 		if err := operate(ctx, f.data, create); err != nil {
@@ -69,10 +72,15 @@ func tellFirstInvite(io stdio, dir string, birth *realnet.Birth) error {
 	if err != nil {
 		return err
 	}
-	code, terms := birth.FirstInvite(), ""
-	if code != nil {
-		terms = fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator", chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
+	code, what := birth.FirstInvite(), "people run  parley join  and paste this invite"
+	switch {
+	case code != nil:
+		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator", chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
+	case birth.Backup != "":
+		what = "people who have an account run  parley join --login  and paste this"
+	case birth.Settings.ClosedRegistration:
+		return nil
 	}
-	fmt.Fprintf(io.err, "people run  parley join  and paste this invite%s:\n  %v\n", terms, keys.Invitation(code))
+	fmt.Fprintf(io.err, "%s:\n  %v\n", what, keys.Invitation(code))
 	return nil
 }

@@ -173,7 +173,7 @@ func lookWith(ctx context.Context, addresses []string, keys realnet.ClusterKeys)
 }
 
 func askAll(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]*wire.StatusReply, []error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 1500*time.Millisecond) // four round trips
 	defer cancel()
 	replies, errs := make([]*wire.StatusReply, len(addresses)), make([]error, len(addresses))
 	var wait sync.WaitGroup

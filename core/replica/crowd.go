@@ -119,26 +119,35 @@ type Holder[T any] struct {
 }
 
 // Shed says which holders have to go, so that the others hold at most so many bytes. It begins with the address that holds most,
-// and there with the largest. Strangers count apart from those who have logged in at their address. It reorders all.
-func Shed[T any](all []Holder[T], keep int) []Holder[T] {
+// and there with the largest. Strangers go first as long as they hold more than a quarter. It reorders all.
+func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	type group struct {
 		origin string
 		known  bool
 	}
-	total, sums := 0, map[group]int{}
+	total, strangers, sums := 0, 0, map[group]int{}
 	all = slices.DeleteFunc(all, func(h Holder[T]) bool { return h.Bytes <= 0 })
 	for _, h := range all {
-		total += h.Bytes
+		if total += h.Bytes; !h.Known {
+			strangers += h.Bytes
+		}
 		sums[group{h.Origin, h.Known}] += h.Bytes
 	}
 	slices.SortFunc(all, func(a, b Holder[T]) int {
 		return cmp.Or(sums[group{b.Origin, b.Known}]-sums[group{a.Origin, a.Known}], b.Bytes-a.Bytes)
 	})
-	n := 0
-	for ; total > keep; n++ {
-		total -= all[n].Bytes
+	var rest []Holder[T]
+	for _, h := range all {
+		if h.Known || total <= keep || strangers <= keep/4 {
+			rest = append(rest, h)
+			continue
+		}
+		goes, total, strangers = append(goes, h), total-h.Bytes, strangers-h.Bytes
 	}
-	return all[:n]
+	for ; total > keep; rest = rest[1:] {
+		goes, total = append(goes, rest[0]), total-rest[0].Bytes
+	}
+	return goes
 }
 
 // Pace lets so many calls pass at once, and then one in each Every.

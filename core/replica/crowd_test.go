@@ -98,7 +98,7 @@ func TestPace(t *testing.T) {
 func TestShedBeginsWithWhoHoldsMost(t *testing.T) {
 	all := []Holder[string]{{"ada", "office", true, 50}, {"bob", "home", false, 40}, {"idle", "office", false, 0},
 		{"s1", "office", false, 20}, {"s2", "office", false, 30}, {"s3", "office", false, 10}}
-	for keep, want := range map[int][]string{150: nil, 100: {"s2", "s1"}, 89: {"s2", "s1", "s3", "ada"}} {
+	for keep, want := range map[int][]string{150: nil, 100: {"s2", "s1"}, 89: {"s2", "s1", "s3", "bob"}, 49: {"s2", "s1", "s3", "bob", "ada"}} {
 		var got []string
 		for _, h := range Shed(slices.Clone(all), keep) {
 			got = append(got, h.Of)

@@ -295,7 +295,7 @@ type Closing struct {
 	Conn Conn
 	Sub  uint64
 	Why  Why
-	By   string // TakenOver: the label of the device that took over
+	By   string // TakenOver: the label of the device that took over. Resume: the limit that was met, if any
 	Pos  Pos
 }
 
