@@ -86,6 +86,8 @@ func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.
 			return r, nil
 		case r.Code == string(replica.OlderServer):
 			return r, status.Error(codes.FailedPrecondition, r.Why)
+		case r.Code == string(replica.Differ):
+			return r, status.Error(codes.FailedPrecondition, "the servers hold different data, and none is known to be right: parleyd condemn --help")
 		}
 		select {
 		case <-again.C:

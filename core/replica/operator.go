@@ -43,6 +43,8 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 		m.rejectQuery(c, chat.Code(session.Misuse), out)
 	case len(chat.EncodeCommand(numbered)) > chat.MaxCommand:
 		m.rejectQuery(c, chat.TooLarge, out)
+	case m.comparing.split:
+		m.refuseFor(c, Differ, time.Second, out)
 	default:
 		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + operateWithin})
 	}
@@ -54,7 +56,7 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 		return
 	}
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
-		over := now >= o.until || m.resigning || m.unfit() || o.command.Seq <= m.chat.OperatorSeq()
+		over := now >= o.until || m.resigning || m.unfit() || m.comparing.split || o.command.Seq <= m.chat.OperatorSeq()
 		if over {
 			m.deliver(Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
 		}
