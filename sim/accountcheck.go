@@ -61,6 +61,11 @@ func (k *checks) authorized(d *deviceRecord, req *replica.Request, at raft.Index
 	if !k.w.plan.Password || !needsSecret(req.Command) || l.outcome.Result.Code != chat.OK {
 		return
 	}
+	if _, reset := req.Command.(chat.ResetPassword); reset {
+		uid := l.outcome.Result.UID
+		l.passwords[uid] = append(l.passwords[uid], password{newPassword(d.id, req.DSeq), at})
+		return
+	}
 	k.looked(ofAccounts)
 	if list := l.passwords[d.uid]; len(list) > 0 {
 		if right := list[len(list)-1]; !slices.Contains(k.attempts[commandOf(req)].passwords, right.text) {

@@ -66,6 +66,9 @@ func (k *checks) called(s *server, in replica.Input) {
 		for i := range in.List {
 			c := &openCall{Call: in.List[i], committed: raft.Index(len(k.ghost)), since: k.w.now}
 			s.calls = append(s.calls, c)
+			if q, ok := c.Query.(replica.Operate); ok {
+				k.operatorGave(q.Command, 1)
+			}
 			if c.Command == nil {
 				continue
 			}
@@ -85,6 +88,7 @@ func (k *checks) truthful(s *server, c *openCall, r *replica.Reply) {
 	k.looked(ofAnswers)
 	d := k.ledger.devices[c.Device]
 	k.entitled(s, c, r, d)
+	k.operatorAnswered(s, c, r)
 	if r.Class == session.NotApplied && c.Command != nil {
 		k.traceless(s, c, r, d.decided(c.DSeq))
 	}

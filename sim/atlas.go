@@ -25,7 +25,7 @@ func (a atlas) allows(s *server) bool {
 	}
 	lost := 0
 	for _, o := range a.w.servers {
-		if o == s || a.damaged(o) {
+		if d := o.disk.durable(); o == s || a.damaged(o) || d.useless || len(d.scars) > 0 { // a power cut may undo a repair
 			lost++
 		}
 	}

@@ -324,7 +324,7 @@ func (c *client) send(s *session.ClientSend) {
 			c.w.fail("client", "c%d sends what cannot be read: %v", c.n, err)
 			return
 		}
-		in.Command = cmd
+		in.Command, in.Invite = cmd, c.inviteFor(cmd)
 	} else {
 		in.Query = c.queries[binary.BigEndian.Uint64(s.Query)]
 	}

@@ -89,7 +89,7 @@ func (c *client) submitWithin(limit time.Duration, cmd chat.Command, ahead bool,
 
 func needsSecret(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount:
+	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount, chat.ResetPassword:
 		return true
 	}
 	return false
@@ -136,6 +136,19 @@ func (c *client) record(cmd chat.Command) *operation {
 		e.Op, e.Name = lin.OpBlock, v.Name
 	case chat.Unblock:
 		e.Op, e.Name = lin.OpUnblock, v.Name
+	case chat.CreateInvite:
+		e.Op, e.Kind = lin.OpAdmin, lin.AdminInvite
+	case chat.SetRole:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminDemote, v.Name
+		if v.Admin {
+			e.Kind = lin.AdminPromote
+		}
+	case chat.Suspend:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSuspend, v.Name
+	case chat.Resume:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminResume, v.Name
+	case chat.ResetPassword:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminReset, v.Name
 	}
 	return c.w.history.begin(c.proc(), e)
 }

@@ -20,6 +20,7 @@ type ledger struct {
 	passwords map[chat.UID][]password
 	threads   map[chat.ConversationID][]uint64 // the entries that made the messages
 	bodies    map[uint64]string                // of messages, by entry
+	rights    rights
 }
 
 // What docs/chat.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
@@ -49,7 +50,7 @@ type decision struct {
 
 func newLedger(settings chat.Settings) ledger {
 	return ledger{chat: chat.New(settings), devices: map[session.DeviceID]*deviceRecord{}, passwords: map[chat.UID][]password{},
-		threads: map[chat.ConversationID][]uint64{}, bodies: map[uint64]string{}}
+		threads: map[chat.ConversationID][]uint64{}, bodies: map[uint64]string{}, rights: rights{admins: map[chat.UID]bool{}}}
 }
 
 // decided gives what became of a number, or nil. The device may be nil, too.
@@ -99,12 +100,14 @@ func (k *checks) decide(e *raft.Entry) {
 	if !req.Numbered {
 		l.chat.ApplyInternal(at, req.Command, &l.outcome)
 		k.reported(e, req.Command)
+		k.operatorEntry(e, req.Command)
 	} else if d := l.executes(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
 		l.chat.Apply(at, chat.DeviceID(d.id), req.Command, evidence, &l.outcome)
 		l.record(d, &req, e.Index)
 		k.executed(e, &req)
 		k.authorized(d, &req, e.Index)
+		k.permitted(e, d, &req, evidence.Invite)
 	}
 	for _, id := range l.outcome.Closed {
 		d := l.devices[session.DeviceID(id)]

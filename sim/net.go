@@ -272,6 +272,9 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 	case msg.Refill != nil:
 		r := *msg.Refill
 		c.Refill = &r
+	case msg.Operator != nil:
+		o := *msg.Operator
+		c.Operator = &o
 	case msg.Missing != nil:
 		q := *msg.Missing
 		c.Missing = &q

@@ -28,6 +28,7 @@ type persona struct {
 	convs    [][2]chat.UID // conversations it has met
 	settled  []settledCall
 	repeats  uint64
+	invite   chat.InviteHash // with which it signs up as a guest
 
 	mistypes     bool // its password, until a server has said so
 	overconfirms bool // its next command claims that its own answer has come
@@ -129,6 +130,12 @@ func (c *client) do(op Op) {
 		} else {
 			c.submit(chat.Unblock{Name: name(op.To)}, false, c.answeredOp)
 		}
+	case DoOperate:
+		c.operate(r, op)
+	case DoAdminister:
+		c.administer(r, op)
+	case DoJoin:
+		c.join(r)
 	case DoRepeat:
 		c.repeat(r)
 	case DoDouble:
@@ -284,6 +291,8 @@ func (c *client) entered(code string) {
 		c.takeover = c.roll("takeover", uint64(c.entrance)).upTo(3) > 0
 		c.pause(200 * time.Millisecond)
 		return
+	case string(chat.Suspended), string(chat.NoSuchInvite):
+		c.shutOut()
 	case string(chat.TooManyDevices):
 		c.finished, c.account = c.account == c.n, c.n
 	case string(replica.Guesses):
@@ -311,6 +320,8 @@ func (c *client) concluded(cmd chat.Command) {
 	switch cmd.(type) {
 	case chat.Passwd:
 		c.w.mark(PasswordChanged, c.name)
+	case chat.ResetPassword:
+		c.w.mark(PasswordReset, c.name)
 	case chat.Logout:
 		c.member, c.relogin = false, false
 	case chat.DeleteAccount:

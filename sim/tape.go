@@ -124,6 +124,8 @@ func sayingOf(m *replica.PeerMessage) Saying {
 		s.Kind, s.Index = "digests", m.Digests.Index
 	case m.Refill != nil:
 		s.Kind, s.Index = "refill", m.Refill.At
+	case m.Operator != nil:
+		s.Kind = "operator"
 	case m.Missing != nil:
 		s.Kind, s.Index = "missing", m.Missing.From
 	case m.Entries != nil:

@@ -250,6 +250,21 @@ func commandText(c chat.Command) string {
 		return fmt.Sprintf("%d devices have been silent for too long", len(c.Leases))
 	case chat.CloseIdle:
 		return fmt.Sprintf("%d devices are forgotten", len(c.Devices))
+	case chat.CreateInvite:
+		return fmt.Sprintf("make invite %x for %d", c.Hash[:2], c.Uses)
+	case chat.SetRole:
+		if c.Admin {
+			return fmt.Sprintf("make %q an administrator", c.Name)
+		}
+		return fmt.Sprintf("make %q a member", c.Name)
+	case chat.Suspend:
+		return fmt.Sprintf("suspend %q", c.Name)
+	case chat.Resume:
+		return fmt.Sprintf("resume %q", c.Name)
+	case chat.ResetPassword:
+		return fmt.Sprintf("reset the password of %q", c.Name)
+	case chat.ByOperator:
+		return fmt.Sprintf("no. %d of operators: %s", c.Seq, commandText(c.Command))
 	case chat.Raise:
 		return fmt.Sprintf("put feature level %d in force", c.Level)
 	}
@@ -269,6 +284,8 @@ func queryText(q replica.Query) string {
 		return "know who it is"
 	case replica.Barrier:
 		return "know how far the log is"
+	case replica.Operate:
+		return "an operator: " + commandText(q.Command)
 	case replica.Require:
 		return fmt.Sprintf("have feature level %d in force", q.Level)
 	}

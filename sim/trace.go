@@ -82,6 +82,9 @@ func (t *trace) message(p *replica.PeerMessage) {
 	if e := p.Entries; e != nil {
 		t.add(uint64(e.From), uint64(len(e.List)), bit(e.Gone))
 	}
+	if o := p.Operator; o != nil {
+		t.add(o.Seq)
+	}
 	if r := p.Refill; r != nil {
 		t.add(uint64(r.At), bit(r.Done))
 	}

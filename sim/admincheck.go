@@ -1,0 +1,141 @@
+package sim
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// More of the checker "accounts", for what the judge cannot see. Exactly the administrators administer. An invite is taken
+// exactly while it has uses, time and its administrator. An operator's command takes effect at most once each time it is given,
+// and its answer is that of an entry made for it.
+
+// rights is who may do what by the committed log. It follows docs/chat.md, and takes only results from core.
+type rights struct {
+	admins   map[chat.UID]bool
+	invites  []inviteRecord // all that were made
+	operated []operatedRecord
+}
+
+type inviteRecord struct {
+	chat.CreateInvite // Uses counts down
+	by                chat.UID
+	made              raft.ClusterTime
+}
+
+// operatedRecord is a command of an operator that has run.
+type operatedRecord struct {
+	at      raft.Index
+	command chat.Command
+	code    chat.Code
+}
+
+// change follows a command of an account, or of an operator (0), that has succeeded.
+func (g *rights) change(e *raft.Entry, by chat.UID, cmd chat.Command, named chat.UID) {
+	withdraw := func(of chat.UID) {
+		for i := range g.invites {
+			if g.invites[i].by == of {
+				g.invites[i].Uses = 0
+			}
+		}
+	}
+	switch c := cmd.(type) {
+	case chat.CreateInvite:
+		g.invites = append(g.invites, inviteRecord{c, by, e.Time})
+	case chat.SetRole:
+		if g.admins[named] = c.Admin; !c.Admin {
+			withdraw(named)
+		}
+	case chat.Suspend:
+		withdraw(named)
+	case chat.DeleteAccount:
+		withdraw(by)
+	}
+}
+
+// permitted looks at a command of a device that has just run.
+func (k *checks) permitted(e *raft.Entry, d *deviceRecord, req *replica.Request, invite chat.InviteHash) {
+	g, result := &k.ledger.rights, &k.ledger.outcome.Result
+	k.w.markIf(result.Code == chat.Suspended, LoginSuspended, k.w.servers[0].name)
+	switch req.Command.(type) {
+	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword:
+		k.looked(ofAccounts)
+		if result.Code != chat.Fenced && g.admins[d.uid] == (result.Code == chat.NotAdmin) {
+			k.fail(ofAccounts, "entry %d, %s, comes to %q; its caller is an administrator: %t", e.Index, commandText(req.Command), result.Code, g.admins[d.uid])
+		}
+	}
+	if invite != (chat.InviteHash{}) {
+		k.invited(e, req, invite)
+	}
+	if result.Code == chat.OK {
+		g.change(e, d.uid, req.Command, result.UID)
+	}
+}
+
+// invited looks at a signup with a code.
+func (k *checks) invited(e *raft.Entry, req *replica.Request, invite chat.InviteHash) {
+	k.looked(ofAccounts)
+	g, result := &k.ledger.rights, &k.ledger.outcome.Result
+	i := slices.IndexFunc(g.invites, func(v inviteRecord) bool { return v.Hash == invite && v.Uses > 0 && int64(e.Time-v.made) < v.LifeNs })
+	switch {
+	case req.Level < chat.Administrators:
+		k.fail(ofLevels, "entry %d has an invite, which a version of its feature level %d cannot read", e.Index, req.Level)
+	case (i < 0) != (result.Code == chat.NoSuchInvite):
+		k.fail(ofAccounts, "entry %d, a signup, comes to %q; its invite is good: %t", e.Index, result.Code, i >= 0)
+	case i < 0:
+		k.w.mark(InviteRefused, k.w.servers[0].name)
+	case result.Code == chat.OK:
+		k.w.mark(InviteUsed, k.w.servers[0].name)
+		g.invites[i].Uses--
+		g.admins[result.UID] = g.invites[i].Admin
+	}
+}
+
+// operatorEntry looks at an entry of the leader's that has just been applied.
+func (k *checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
+	g, result := &k.ledger.rights, &k.ledger.outcome.Result
+	switch c, ok := cmd.(chat.ByOperator); {
+	case !ok:
+	case result.Code == chat.Retry:
+		k.w.mark(OperatorCopyLate, k.w.servers[0].name)
+	default:
+		g.operated = append(g.operated, operatedRecord{e.Index, c.Command, result.Code})
+		k.operatorGave(c.Command, 0)
+		if result.Code == chat.OK {
+			g.change(e, 0, c.Command, result.UID)
+		}
+	}
+}
+
+// operatorGave counts more calls with a command, or fewer, and demands that it has not run more often.
+func (k *checks) operatorGave(cmd chat.Command, more int) {
+	k.looked(ofAccounts)
+	id := commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(cmd))}
+	a, ran := k.attempts[id], 0
+	a.standing[0] += more
+	k.attempts[id] = a
+	for _, o := range k.ledger.rights.operated {
+		ran += int(bit(o.command == cmd))
+	}
+	if ran > a.standing[0] {
+		k.fail(ofAccounts, "an operator's command has run %d times, and %d calls may have caused that: %s", ran, a.standing[0], commandText(cmd))
+	}
+}
+
+// operatorAnswered looks at what a server tells an operator.
+func (k *checks) operatorAnswered(s *server, c *openCall, r *replica.Reply) {
+	switch q, ok := c.Query.(replica.Operate); {
+	case !ok:
+	case r.Class == session.NotApplied:
+		k.operatorGave(q.Command, -1)
+	case r.Class == session.Unknown:
+		k.w.mark(OperatorInDoubt, s.name)
+	case r.Pos.Index <= c.committed || !slices.Contains(k.ledger.rights.operated, operatedRecord{r.Pos.Index, q.Command, r.Result.Code}):
+		k.fail(ofAccounts, "n%d answers an operator with entry %d, which has not decided that call: %s", s.id, r.Pos.Index, commandText(q.Command))
+	default:
+		k.w.markIf(s.status.Raft.Role.Kind != raft.Leader, OperatedOnFollower, s.name)
+	}
+}
