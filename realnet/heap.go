@@ -18,8 +18,8 @@ const heapPad = 16 << 20
 // live in a young server it would begin anew several times a second. It counts the pad as live, which takes no
 // memory, as nobody writes to it. Once as much lives without it, it goes.
 //
-// A server that is not busy needs no heap twice as large as what lives in it: see thrift. Whoever sets GOGC
-// decides that alone.
+// A server that is not busy needs no heap twice as large as what lives in it: see thrift. Nor does a very large heap
+// double: see mostPercent. Whoever sets GOGC decides that alone.
 func paceHeap(ctx context.Context) {
 	debug.FreeOSMemory() // what it took to read everything at the start may have been several times what is left of it
 	pad := make([]byte, heapPad)
@@ -31,7 +31,7 @@ func paceHeap(ctx context.Context) {
 	}
 	again := time.NewTicker(time.Second)
 	defer again.Stop()
-	for {
+	for set := thrift.percent; ; {
 		select {
 		case <-again.C:
 		case <-ctx.Done():
@@ -42,11 +42,15 @@ func paceHeap(ctx context.Context) {
 		if heap[0].Value.Uint64() >= 2*heapPad {
 			pad = nil
 		}
-		if before := thrift.percent; thrift.second(heap[1].Value.Uint64()) != before && !fixed {
-			debug.SetGCPercent(thrift.percent)
+		if percent := min(thrift.second(heap[1].Value.Uint64()), mostPercent(heap[0].Value.Uint64())); percent != set && !fixed {
+			set = percent
+			debug.SetGCPercent(percent)
 		}
 	}
 }
+
+// mostPercent lets a heap in which so many bytes live grow by 256 MiB, or by a quarter if that is more.
+func mostPercent(live uint64) int { return int(min(max(100*(256<<20)/(live+1), 25), 100)) }
 
 // thrift sets by how many percent of what lives the heap may grow: 100 while collecting is frequent, and down to
 // 25 when it is not. There it costs next to nothing to do it four times as often.

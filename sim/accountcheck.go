@@ -69,7 +69,7 @@ func (k *checks) authorized(d *deviceRecord, req *replica.Request, at raft.Index
 	k.looked(ofAccounts)
 	if list := l.passwords[d.uid]; len(list) > 0 {
 		if right := list[len(list)-1]; !slices.Contains(k.attempts[commandOf(req)].passwords, right.text) {
-			k.fail(ofAccounts, "entry %d, a %T of device %s, succeeds without the password that entry %d has set", at, req.Command, device(d.id), right.since)
+			k.fail(ofAccounts, "entry %d, %s of device %s, succeeds without the password that entry %d has set", at, commandText(req.Command), device(d.id), right.since)
 		}
 	}
 	switch req.Command.(type) {

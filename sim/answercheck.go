@@ -151,6 +151,12 @@ func (k *checks) result(s *server, c *openCall, r *replica.Reply, d *deviceRecor
 	case was.at != r.Pos.Index || was.code != r.Result.Code:
 		k.fail(ofAnswers, "n%d answers number %d of device %s with %q at entry %d; the log has decided %q at entry %d", s.id, c.DSeq,
 			device(d.id), cmp.Or(r.Result.Code, "done"), r.Pos.Index, cmp.Or(was.code, "done"), was.at)
+	case was.fingerprint == c.command.fingerprint && r.Code != string(was.code):
+		k.fail(ofAnswers, "n%d answers number %d of device %s with %q, though it is the command that entry %d has decided with %q", s.id, c.DSeq,
+			device(d.id), cmp.Or(r.Code, "done"), was.at, cmp.Or(was.code, "done"))
+	case was.fingerprint != c.command.fingerprint && r.Code != string(session.SeqReused):
+		k.fail(ofAnswers, "n%d answers number %d of device %s with %q, though entry %d has another command under that number", s.id, c.DSeq,
+			device(d.id), cmp.Or(r.Code, "done"), was.at)
 	case k.expired(d, min(c.committed, s.status.Applied)):
 		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed", s.id, device(d.id),
 			k.between(d.closed, s.status.Applied).Round(time.Second))

@@ -155,7 +155,7 @@ func demand(f *Failure) string {
 	case "answers":
 		return "every answer agrees with the committed log, also \"left no trace\" and \"forgotten\""
 	case "accounts":
-		return "only the password in force opens an account; devices are limited, evicted and closed as promised"
+		return "only the password in force opens an account; devices are limited, evicted and closed as promised; invites and roles count as they were given"
 	case "claims":
 		return "no server believes a client that claims to have what it has not"
 	case "latency":

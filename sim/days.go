@@ -72,6 +72,8 @@ func (w *world) growOld() {
 	s := w.standing()[0]
 	if w.runUntil(time.Minute, func() bool { return s.status.Durable == s.status.Applied }) {
 		k.reloaded(s)
+	} else if s.up {
+		k.fail(ofDigest, "n%d has not written the rows of entry %d in a quiet minute", s.id, s.status.Applied)
 	}
 	if w.calm() {
 		k.equal()

@@ -47,5 +47,7 @@ func (w *world) depose() {
 		w.runUntil(5*time.Second, func() bool { return lead.status.Raft.Compact.Index > end })
 	}
 	w.pardon()
-	w.runUntil(time.Minute, func() bool { return len(old.calls) == 0 })
+	if !w.runUntil(time.Minute, func() bool { return len(old.calls) == 0 || !old.up }) && len(old.calls) > 0 {
+		w.checks.fail(ofAnswers, "n%d has been back with its peers for a minute, and has not answered %v", old.id, old.calls[0])
+	}
 }

@@ -58,7 +58,11 @@ func (k *checks) states(s *server) {
 // reloaded: a replica that has written all it has applied would begin with the state that it has.
 func (k *checks) reloaded(s *server) {
 	k.looked(ofDigest)
-	if m, err := k.revived(s, s.disk); err == nil && !k.w.atlas.damaged(s) && stateOf(m) != stateOf(s.machine) {
+	switch m, err := k.revived(s, s.disk); {
+	case k.w.atlas.damaged(s):
+	case err != nil:
+		k.fail(ofDigest, "n%d could not start again with the rows that it has written: %v", s.id, err)
+	case stateOf(m) != stateOf(s.machine):
 		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory, chat: %t, sessions: %t", s.id,
 			stateOf(m).chat != stateOf(s.machine).chat, stateOf(m).sessions != stateOf(s.machine).sessions)
 	}

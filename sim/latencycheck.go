@@ -66,9 +66,9 @@ func (k *checks) punctual() {
 
 func (c *openCall) String() string {
 	if c.Command == nil {
-		return fmt.Sprintf("a %T of device %s", c.Query, device(c.Device))
+		return fmt.Sprintf("%s of device %s", queryText(c.Query), device(c.Device))
 	}
-	return fmt.Sprintf("number %d of device %s, a %T", c.DSeq, device(c.Device), c.Command)
+	return fmt.Sprintf("number %d of device %s (%s)", c.DSeq, device(c.Device), commandText(c.Command))
 }
 
 // healthy gives the leader, and by id with whom nothing has been wrong since a time: nobody, unless they are a majority with

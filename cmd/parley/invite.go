@@ -69,7 +69,7 @@ type jsonInvite struct {
 
 // invitation says where the cluster is, as a server tells it.
 func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, err error) {
-	if err := s.allKnowBlocks(ctx); err != nil { // who does not has no TLS either, and an invite demands it
+	if err := s.allKnowBlocks(ctx); err != nil { // a server without blocks has no TLS either, and an invite demands it
 		return in, err
 	}
 	server, err := s.firstOf(ctx, s.link)
@@ -140,8 +140,8 @@ func (a *app) joinCluster(ctx context.Context, in realnet.Invitation, c contact,
 	switch {
 	case loggedIn && (in.Code != nil || c.name != ""):
 		return alreadyLoggedIn(d)
-	case loggedIn && a.typedAt() && !slices.ContainsFunc(in.Keys, a.keyring.Keys().Has):
-		fmt.Fprintf(a.stderr, "This profile is logged in as %q, and knows none of these servers. They will be shown that login.\n"+
+	case loggedIn && a.typedAt() && slices.ContainsFunc(in.Keys, func(k realnet.Key) bool { return !a.keyring.Keys().Has(k) }):
+		fmt.Fprintf(a.stderr, "This profile is logged in as %q, and does not know all of these servers. They will be shown that login.\n"+
 			"For another cluster, use another --profile. ", d.Account)
 		if err := a.confirm(ctx, "Has your cluster moved there?"); err != nil {
 			return err

@@ -151,6 +151,9 @@ func (o *options) define(f *flag.FlagSet) *typed {
 }
 
 func (o *options) check() error {
+	if o.tls && o.start == 0 && !o.insecure {
+		return errors.New("--tls takes any key, so it needs --start or --insecure")
+	}
 	several := 0
 	for _, s := range o.steps {
 		if len(s.values) > 1 {
@@ -189,7 +192,7 @@ func (o *options) check() error {
 var anyKey = &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
 
 func (o *options) tlsConfig() *tls.Config {
-	if o.tls && (o.start > 0 || o.insecure) {
+	if o.tls {
 		return anyKey
 	}
 	return nil

@@ -25,7 +25,7 @@ func newCrashes(io stdio) *cobra.Command {
 		Use: "crashes --seed=SEED|--plan=FILE", Short: "Let replicas and clients die at every moment of a short world",
 		Long: "crashes runs a short world of the seed, or that of a plan, and then again for each moment at which\n" +
 			"a replica or its disk had just done something: one replica dies there, or all do, and the save in\n" +
-			"flight is found gone, whole, half written, or written and not synced. Then each client dies behind\n" +
+			"flight is found gone, whole, half written, or written and not synced. Then each client dies after\n" +
 			"each step of its own or of its outbox. It ends with the first death that something is found after.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
