@@ -2,6 +2,7 @@ package released
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -79,12 +80,20 @@ func script(t *testing.T, parley, parleyd binaries) (answers []answer) {
 	who := func(name string) person {
 		return person{t: t, version: parley, home: filepath.Join(dir, name), servers: s.addresses}
 	}
+	first := 0.0 // a uid is a position in the log, so it is compared by its distance from the first one
 	do := func(line string) {
 		name, args, _ := strings.Cut(line, " ")
 		cmd := who(name).command(append(strings.Fields(args), "--json")...)
 		cmd.Env = append(cmd.Env, "PARLEY_PASSWORD_FILE="+password)
 		r := finish(t, cmd)
-		answers = append(answers, answer{line, r.code, objectsOf(t, r.out)})
+		objects := objectsOf(t, r.out)
+		for _, object := range objects {
+			if uid, ok := object["uid"].(float64); ok {
+				first = cmp.Or(first, uid)
+				object["uid"] = uid - first
+			}
+		}
+		answers = append(answers, answer{line, r.code, objects})
 	}
 	for _, line := range []string{
 		"ada signup ada --label desk", "bob signup bob --label desk", "cleo signup ada", "cleo whoami", "cleo login nobody",
