@@ -27,7 +27,7 @@ func TestCatchUp(t *testing.T) {
 			settings := realnettest.Settings()
 			settings.OpenAuth, settings.MaxQueue = true, 1_000_000
 			tuning := realnettest.Patient
-			tuning.KeepEntries = way.keep
+			tuning.KeepEntries, tuning.Share = way.keep, 100
 			c := realnettest.Start(t, realnettest.Options{Settings: &settings, Tuning: tuning})
 			leader := c.Leader()
 			late := (leader + 1) % 3
@@ -60,7 +60,7 @@ func TestMemoryDoesNotGrowWithHistory(t *testing.T) {
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, 1_000_000
 	tuning := realnettest.Patient
-	tuning.KeepLog = 1 << 20
+	tuning.KeepLog, tuning.Share = 1<<20, 100
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, Tuning: tuning})
 	ada, bob := signedUp(t, c, "ada", 1), signedUp(t, c, "bob", 2)
 	var heap [2]uint64

@@ -101,7 +101,7 @@ func (s *servers) startAll() {
 // start does not wait.
 func (s *servers) start(i int) {
 	s.t.Helper()
-	s.launch(i, parleyd("serve", "--data", s.dirs[i]))
+	s.launch(i, parleyd("serve", "--data", s.dirs[i], "--share", "100")) // few accounts stand for many
 }
 
 // launch starts a server with a command of its own.
