@@ -21,9 +21,11 @@ const (
 	InboxIsKept uint8 = 3
 	// Administrators: invites, roles, suspensions, and commands of operators.
 	Administrators uint8 = 4
+	// Members: servers, their addresses and the settings can change, and operators manage accounts.
+	Members uint8 = 5
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Administrators
+	NewestLevel = Members
 )
 
 // LevelOf is the level that a command needs: no entry of a lower one may hold it. A new kind of command, and an old one
