@@ -161,7 +161,11 @@ func (s *seat) deleteAccount(ctx context.Context, password string) (reply replic
 		case err == nil:
 			s.left()
 			return reply, false, nil
-		case errors.As(err, &p) && (p.code == "E_NO_SESSION" || p.code == "E_NO_SUCH_USER"):
+		case errors.As(err, &p) && p.code == "E_NO_SESSION": // the account may well exist
+			p.text = "nothing was deleted: " + p.text
+			p.hint = "parley login " + s.profile.device.Account + " first; it says if the account is suspended or gone"
+			return reply, false, p
+		case errors.As(err, &p) && p.code == "E_NO_SUCH_USER":
 			s.left()
 			return reply, true, nil
 		case !errors.As(err, &p) || p.code != "E_RETRY":
