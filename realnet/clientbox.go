@@ -23,10 +23,11 @@ type outboxState struct {
 	answers map[uint64][]byte       // of the last few settled
 	keys    map[string]keyed
 	loaders []uint64 // who has loaded, since this was last emptied
+	awaited awaited  // by this process; it outlives the file
 }
 
 func newOutboxState() outboxState {
-	return outboxState{next: 1, lines: map[uint64]session.Line{}, answers: map[uint64][]byte{}, keys: map[string]keyed{}}
+	return outboxState{next: 1, lines: map[uint64]session.Line{}, answers: map[uint64][]byte{}, keys: map[string]keyed{}, awaited: awaited{}}
 }
 
 // recovered is the state as a client wants it.
@@ -45,14 +46,14 @@ func (b *outboxState) claims(s *session.Save, answers map[uint64][]byte, seen ui
 	for _, n := range s.Settle {
 		line, open := b.lines[n]
 		_, answered := answers[n]
-		_, elsewhere := b.answers[n]
+		_, elsewhere := b.answer(n)
 		if open && (n >= s.Next || !answered && !line.Void) || !open && !answered && elsewhere {
 			return true
 		}
 	}
 	for _, line := range s.Add {
 		have, open := b.lines[line.DSeq]
-		if line.DSeq > seen && moved || open && line.Void && !have.Void {
+		if line.DSeq > seen && moved || open && line.Void && !have.Void || b.awaited[line.DSeq] != nil {
 			return true
 		}
 	}
@@ -102,6 +103,9 @@ func appendAnswer(p []byte, n uint64, answer []byte) []byte {
 func (b *outboxState) settle(n uint64, answer []byte) {
 	delete(b.lines, n)
 	b.answers[n] = answer
+	if _, ok := b.awaited[n]; ok {
+		b.awaited[n] = answer
+	}
 	delete(b.answers, n-outboxAnswers)
 }
 

@@ -298,11 +298,15 @@ func (c *Client) reload() error {
 	}
 	old := c.ops
 	c.ops = map[uint64]*op{}
+	var fresh []*op // they come last, as each may cause another reload
 	for _, id := range slices.Sorted(maps.Keys(old)) {
 		o := old[id]
 		n := max(o.kept, o.request.Void, o.request.Retry)
 		switch {
-		case n != 0 && !open[n]:
+		case n == 0:
+			fresh = append(fresh, o)
+			continue
+		case !open[n]:
 			out := Outcome{DSeq: n, Err: &UnknownError{n, string(session.Window), nil}}
 			c.fromOutbox(&out)
 			c.observeDone(o, &out)
@@ -311,6 +315,9 @@ func (c *Client) reload() error {
 		case o.kept != 0:
 			o.request.Retry, o.request.Command = n, nil
 		}
+		c.start(o)
+	}
+	for _, o := range fresh {
 		c.start(o)
 	}
 	return nil

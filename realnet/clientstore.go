@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	mathrand "math/rand/v2"
 	"os"
 	"path/filepath"
@@ -59,6 +60,10 @@ type OutboxFile struct {
 
 	seen    uint64 // the highest number drawn, as far as this process's machine knows
 	adopted bool   // another process has loaded lines since this one did
+
+	// See clientshare.go.
+	shared  uint64   // the last line that another process may know; 0: none
+	fetched []uint64 // awaited numbers that had their answers at the last Load
 
 	names map[uint64]string // the keys of lines that the next Save adds
 }
@@ -123,6 +128,7 @@ func (s *OutboxFile) Load() (session.ClientRecovered, error) {
 		}
 		rec = s.box.recovered()
 		s.seen, s.adopted = s.box.next-1, false
+		s.await(rec.Lines)
 		if len(rec.Lines) == 0 {
 			return nil
 		}
@@ -135,7 +141,7 @@ func (s *OutboxFile) Load() (session.ClientRecovered, error) {
 func (s *OutboxFile) Answer(dseq uint64) (answer []byte, ok bool, err error) {
 	err = s.locked(func() error {
 		err := s.refresh()
-		answer, ok = s.box.answers[dseq]
+		answer, ok = s.box.answer(dseq)
 		return err
 	})
 	return answer, ok, err
@@ -161,6 +167,10 @@ func (s *OutboxFile) Save(save *session.Save, answers map[uint64][]byte) error {
 			return err
 		}
 		s.seen = save.Next - 1
+		for _, n := range save.Settle {
+			delete(s.box.awaited, n)
+		}
+		s.box.awaited.add(save.Add)
 		return nil
 	})
 }
@@ -178,7 +188,7 @@ func (s *OutboxFile) locked(do func() error) error {
 
 // append adds a frame, or writes the file anew when it has become long.
 func (s *OutboxFile) append(payload []byte, sync bool) error {
-	if s.size > outboxCompact && s.size > 2*s.box.bytes() {
+	if (s.size > outboxCompact && s.shared == 0 || s.size > outboxLargest) && s.size > 2*s.box.bytes() {
 		return s.compact()
 	}
 	frame := appendFrame(nil, payload)
@@ -190,6 +200,7 @@ func (s *OutboxFile) append(payload []byte, sync bool) error {
 		return errors.Join(fmt.Errorf("write outbox: %w", err), s.file.Truncate(s.size))
 	}
 	s.size += int64(len(frame))
+	s.shared = s.box.lastLine(s.shared)
 	return nil
 }
 
@@ -227,6 +238,7 @@ func (s *OutboxFile) refresh() (err error) {
 	}
 	s.box.loaders = s.box.loaders[:0]
 	s.size += int64(good)
+	s.shared = s.box.lastLine(s.box.next)
 	if s.size < info.Size() {
 		if err := s.file.Truncate(s.size); err != nil {
 			return fmt.Errorf("cut the torn end of the outbox: %w", err)
@@ -244,6 +256,7 @@ func (s *OutboxFile) reopen() error {
 		}
 	}
 	s.adopted = s.adopted || s.file != nil
+	s.drain()
 	s.forget()
 	if errors.Is(err, fs.ErrNotExist) {
 		if err := s.replace(nil); err != nil {
@@ -279,18 +292,20 @@ func (s *OutboxFile) forget() {
 	if s.file != nil {
 		_ = s.file.Close()
 	}
-	s.file, s.size, s.box = nil, 0, newOutboxState()
+	box := newOutboxState()
+	maps.Copy(box.awaited, s.box.awaited)
+	s.file, s.size, s.box = nil, 0, box
 }
 
 // compact writes what counts into a new file, and opens that. Who has loaded is not in it: to the
 // others, a new file means that somebody has.
 func (s *OutboxFile) compact() error {
-	adopted := s.adopted
+	adopted, shared := s.adopted, s.shared
 	if err := s.replace(s.box.payload()); err != nil {
 		return err
 	}
 	err := s.refresh()
-	s.adopted = adopted
+	s.adopted, s.shared = adopted, shared
 	return err
 }
 
