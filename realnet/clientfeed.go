@@ -21,6 +21,11 @@ const attachPatience = 2 * time.Second
 type WatchFrom struct {
 	Cursor bool   // where the cluster believes this device stands; else
 	After  uint64 // behind this event
+
+	// Rooms says that the reader knows the events of rooms and edits. Without it they come as messages that say to upgrade.
+	Rooms bool
+	// Reads asks for pushes with Read, which are no events. One with ID 0 follows each change of server: others may have been missed.
+	Reads bool
 }
 
 // GapError says that a feed left out an event: the one thing a feed never does. (Exit code 70.)

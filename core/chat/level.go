@@ -23,6 +23,8 @@ const (
 	Administrators uint8 = 4
 	// Members: servers, their addresses and the settings can change, and operators manage accounts.
 	Members uint8 = 5
+	// Rooms: rooms, read marks and edits.
+	Rooms uint8 = 6
 
 	// NewestLevel is the highest level that this program knows.
 	NewestLevel = Members

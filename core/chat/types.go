@@ -116,6 +116,8 @@ type Evidence struct {
 	Version uint64
 	// Invite is the hash of the code that came with a Signup, if one did.
 	Invite InviteHash
+	// Message is the one that an Edit or Unsend names, without Body and Edited: the rest never changes. Zero: there was none.
+	Message Message
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -208,7 +210,13 @@ type Message struct {
 	Body         string
 	ReplyTo      uint64
 	Chain        Chain
+
+	Notice bool   // the room's own words about what Author did: "archived the room"
+	Edited uint64 // position of its last Edit, or of its Unsend; 0: it is as it was said. Chain covers the first text
 }
+
+// Unsent says that the message was taken back.
+func (m *Message) Unsent() bool { return m.Body == "" }
 
 // Ending is a feed that ends with this entry.
 type Ending struct {

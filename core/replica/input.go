@@ -85,6 +85,9 @@ type (
 		After      uint64 // deliver from After+1 on; with FromCursor where the device's cursor stands
 		FromCursor bool
 		Pos        Pos // serve only once applied this far: what the client has seen elsewhere
+
+		Rooms bool // the device knows the events of rooms and edits; else they come as messages that say to upgrade
+		Reads bool // it wants Push.Read
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.
@@ -189,6 +192,8 @@ type (
 		Before  uint64
 		Latest  bool
 		Limit   int
+
+		Conversation chat.ConversationID // instead of With, which may also be "#room"
 	}
 	// Whoami asks who the device is.
 	Whoami struct{}
@@ -250,6 +255,8 @@ type Reply struct {
 	Name string // the account that a Send or Login named, if it is spelled otherwise
 
 	Long bool // the shell says with Taken when it has gone out
+
+	Listing *Listing // ListConversations, ListRooms, ListMembers
 }
 
 // Page is a page of names in key order.
@@ -265,6 +272,11 @@ type Thread struct {
 	Names        [2]string // as they are shown: "alice (deleted)"
 	Messages     []chat.Message
 	Last         uint64 // the conversation's last number
+
+	// A room has these instead of Members and Names.
+	Room    string
+	First   uint64   // the first number that the account may read
+	Authors []string // of each message, as they are shown
 }
 
 // Push is one event of a feed, made whole: it goes to a subscription in order.
@@ -278,6 +290,11 @@ type Push struct {
 	Names     [2]string
 	Message   *chat.Message // message events
 	Recreated int64         // a message event that is the first with a re-created account: see chat.Result
+
+	Room, Author string // a room's event has these instead of Members and Names; Author is that of Message
+
+	// Read is the present state of a conversation. A Push with it is no event: Event is zero. See Attach.Reads.
+	Read *chat.Summary
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.

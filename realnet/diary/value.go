@@ -40,8 +40,13 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Call]():        {13, 14},
 	reflect.TypeFor[replica.PeerMessage](): {10, 10},
 	reflect.TypeFor[chat.Identity]():       {6, 6},
-	reflect.TypeFor[replica.Reply]():       {13},
+	reflect.TypeFor[replica.Reply]():       {13, 16},
 	reflect.TypeFor[replica.Config]():      {12, 16},
+	reflect.TypeFor[replica.Attach]():      {7, 7},
+	reflect.TypeFor[replica.History]():     {6, 6},
+	reflect.TypeFor[replica.Thread]():      {5, 5},
+	reflect.TypeFor[replica.Push]():        {8, 8},
+	reflect.TypeFor[chat.Message]():        {9, 9},
 	reflect.TypeFor[replica.Output]():      {18},
 }
 

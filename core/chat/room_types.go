@@ -1,0 +1,134 @@
+package chat
+
+// The commands of feature level Rooms, and what can be read of rooms. docs/rooms.md has the rules.
+
+// Where names a conversation: by ID if that is not 0, else by Name, which is "#room" or the name of an account.
+// Archived rooms and conversations with deleted accounts have only their ID.
+type Where struct {
+	Name string
+	ID   ConversationID
+}
+
+type (
+	// ChangeRoom changes a room or its members. Fields that Op does not use are ignored.
+	ChangeRoom struct {
+		Op      RoomOp
+		Room    Where
+		User    string // InviteMember, RemoveMember, SetMemberRole
+		Topic   string // CreateRoom, SetTopic; may be empty
+		Private bool   // CreateRoom
+		Owner   bool   // SetMemberRole: an owner, or else a plain member
+	}
+	// Edit gives one's own message another text.
+	Edit struct {
+		In   Where
+		Seq  uint64
+		Body string
+	}
+	// Unsend takes one's own message back.
+	Unsend struct {
+		In  Where
+		Seq uint64
+	}
+	// MarkRead moves the account's read mark forward to Seq. With Back it moves it back to Seq: "mark as unread".
+	MarkRead struct {
+		In   Where
+		Seq  uint64
+		Back bool
+	}
+)
+
+func (ChangeRoom) isCommand() {}
+func (Edit) isCommand()       {}
+func (Unsend) isCommand()     {}
+func (MarkRead) isCommand()   {}
+
+// RoomOp is what a ChangeRoom does.
+type RoomOp uint8
+
+// The first three leave a notice in the room. The others change its members.
+const (
+	CreateRoom RoomOp = iota + 1
+	SetTopic
+	ArchiveRoom
+	JoinRoom
+	LeaveRoom
+	InviteMember
+	RemoveMember
+	SetMemberRole
+)
+
+// General is the room that new accounts join.
+const General = "#general"
+
+// The limits of rooms, edits and read marks.
+const (
+	MaxMembers     = 1000      // of a room
+	MaxMemberships = 1_000_000 // in a cluster
+	MaxRooms       = 100_000   // in a cluster, without archived ones
+	MaxRoomsEach   = 1000      // memberships of an account
+	MaxTopic       = 512       // bytes
+	RoomQueue      = 256       // rooms write into a feed while fewer events wait there
+	KeptNumbers    = 32        // of own messages, and of mentions, for each read mark
+
+	EditWindowNs int64 = 24 * 3600 * second
+)
+
+// The refusals of rooms and edits.
+const (
+	NoSuchRoom   Code = "E_NO_SUCH_ROOM"
+	NotAllowed   Code = "E_NOT_ALLOWED"
+	RoomFull     Code = "E_ROOM_FULL"
+	TooManyRooms Code = "E_TOO_MANY_ROOMS"
+	TooLate      Code = "E_TOO_LATE" // to edit or unsend
+	Unsent       Code = "E_UNSENT"   // the message was taken back
+)
+
+// The events of rooms and edits. In the last five, From and To are the room's last number.
+const (
+	EditEvent    EventKind = iota + CatchUpEvent + 1 // message From was edited or taken back
+	JoinedEvent                                      // the account became a member; its feed has the messages after From
+	LeftEvent                                        // it left
+	RemovedEvent                                     // somebody else removed it
+	OwnerEvent                                       // it became an owner
+	MemberEvent                                      // it is an owner no longer
+)
+
+// IsRoom says whether a name is written as that of a room.
+func IsRoom(name string) bool { return name != "" && name[0] == '#' }
+
+// Summary is a conversation as one account sees it.
+type Summary struct {
+	ID        ConversationID
+	Name      string // "#room", or the partner: "alice", "alice (deleted)"
+	Partner   UID    // 0: it is a room
+	First     uint64 // the first number that the account may read
+	Last      uint64
+	LastIndex uint64 // position of the last message, to sort by; 0: there is none to read
+
+	// These are zero unless the account is a member.
+	Member   bool
+	Owner    bool
+	Read     uint64 // the read mark
+	Unread   uint64
+	Mentions uint64 // among the unread; KeptNumbers means that many or more
+
+	// These are for rooms.
+	Topic    string
+	Members  int
+	Private  bool
+	Archived bool
+}
+
+// RoomMember is a line in the list of a room's members.
+type RoomMember struct {
+	UID   UID
+	Name  string
+	Owner bool
+}
+
+// Span says that an account may read a conversation from message First on.
+type Span struct {
+	Conversation ConversationID
+	First        uint64
+}
