@@ -106,8 +106,9 @@ func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, 
 
 // follow has a replica that hears from nobody apply what is committed in its log, and says what its rows come to.
 func follow(ctx context.Context, h *Home, s replica.Store, rec replica.Recovered) (row.Digest, error) {
-	// Two others that never answer: alone it would lead, and write entries of its own.
-	cfg := replica.Config{Epoch: h.Epoch, Raft: raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}, Chain: h.Chain()}}
+	// It is no member of any configuration: one that is alone would lead, and write entries of its own.
+	const nobody = 1 << 40
+	cfg := replica.Config{Epoch: h.Epoch, Raft: raft.Config{ID: nobody, Voters: []raft.ID{1, 2, nobody}, Chain: h.Chain()}}
 	m, err := replica.New(cfg, rec, 0)
 	if err != nil {
 		return row.Digest{}, err

@@ -10,8 +10,9 @@ type seen struct {
 	termLeader ID
 	applied    Index
 	last       Mark
-	match      [7]Index
-	checked    Index // entries ≤ checked have been looked at and not been cut since
+	members    *Members
+	match      [MaxServers]Index // by place among their peers
+	checked    Index             // entries ≤ checked have been looked at and not been cut since
 }
 
 // Check says what is wrong with this Machine, by itself and against what the last Check saw. It
@@ -27,6 +28,7 @@ func (m *Machine) Check() error {
 	s := &m.seen
 	s.any, s.hard, s.role, s.termLeader = true, m.hard, m.role, m.termLeader
 	s.applied, s.last, s.checked = m.applied, m.log.last, m.log.last.Index
+	s.members = m.Members()
 	for i := range m.leading.peers {
 		s.match[i] = m.leading.peers[i].match
 	}
@@ -71,6 +73,8 @@ func (m *Machine) checkTerm() error {
 		return fmt.Errorf("term %d is on disk", d.hard.Term)
 	case m.role == Leader && (m.hard.Vote != m.cfg.ID || !m.voteSaved()):
 		return fmt.Errorf("leads with vote %v, and %v saved in term %d", m.hard.Vote, d.hard.Vote, d.hard.Term)
+	case m.role != Follower && !m.Members().Votes(m.cfg.ID):
+		return fmt.Errorf("is a %v among %v", m.role, m.Members())
 	case m.role == Candidate && m.hard.Vote != m.cfg.ID:
 		return fmt.Errorf("stands, but voted for %v", m.hard.Vote)
 	case m.role == Leader && (m.leader != m.cfg.ID || m.termLeader != m.cfg.ID):
@@ -96,7 +100,7 @@ func (m *Machine) checkTerm() error {
 
 // checkTime: something will happen by itself, sooner or later.
 func (m *Machine) checkTime() error {
-	if m.fatal == "" && m.quorum > 1 && m.Deadline() > m.now+1000*m.cfg.Base {
+	if m.fatal == "" && !m.alone() && m.Deadline() > m.now+1000*m.cfg.Base {
 		return fmt.Errorf("deadline %v at %v is never", m.Deadline(), m.now)
 	}
 	return nil
@@ -116,7 +120,7 @@ func (m *Machine) checkPeers() error {
 			return fmt.Errorf("%v is next sent %d, but matches up to %d", p.id, p.next, p.match)
 		case p.next > m.log.last.Index+1:
 			return fmt.Errorf("%v is next sent %d, but the last entry is %d", p.id, p.next, m.log.last.Index)
-		case m.seen.role == Leader && m.seen.hard.Term == m.hard.Term && p.match < m.seen.match[i]:
+		case m.seen.role == Leader && m.seen.hard.Term == m.hard.Term && m.seen.members == m.Members() && p.match < m.seen.match[i]:
 			return fmt.Errorf("match of %v went back from %d to %d", p.id, m.seen.match[i], p.match)
 		case p.echo > m.leading.round:
 			return fmt.Errorf("%v echoed round %d, but the last was %d", p.id, p.echo, m.leading.round)

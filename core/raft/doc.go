@@ -2,7 +2,7 @@
 // sessions, no disk, no socket.
 //
 // It is Raft as in Ongaro's dissertation (https://github.com/ongardie/dissertation), with pre-vote,
-// check-quorum, leader stickiness, transfer, read indexes and snapshots. A [Machine] is one server's
+// check-quorum, leader stickiness, transfer, read indexes, snapshots and joint consensus. A [Machine] is one server's
 // part. It has one door:
 //
 //	m.Step(now, input, &output)
@@ -19,7 +19,7 @@
 //     comes. If it cannot be made durable, end the process.
 //  2. Send Sends. They may leave at once, in any order, beside the Save, or be lost.
 //  3. Apply Committed in order. A quorum has saved them. If this server has not, what comes of them must not be
-//     durable here before they are.
+//     durable here before they are. Store MembersAt(index) with it: that is Recovered.Members, and goes with a snapshot.
 //  4. Serve the reads granted in Reads once their index is applied. Every Read gets one Grant.
 //  5. Bring a snapshot to the peers in Snapshots, some other way, and keep its entries: compact no
 //     further than its index before it is there. Its arrival is SnapshotReceived at the peer. The
@@ -36,7 +36,7 @@
 //
 // # The files
 //
-// election.go, replication.go (leader) and follow.go (follower), read.go, transfer.go, snapshot.go
+// election.go, replication.go (leader) and follow.go (follower), read.go, transfer.go, snapshot.go, change.go
 // show one protocol each, from all sides. save.go is about durability, log.go about the log in
 // memory. check.go has what is always true of one server. machine.go ties them together.
 //

@@ -13,7 +13,7 @@ import (
 // than its patience (patience.go) helps nobody to depose it, unless that leader wished so. No safety
 // rests on that: servers may well differ in how long they wait.
 //
-// The lowest id is preferred by deadlines alone: rank delays asking, and never refuses a vote.
+// The lowest id is preferred by deadlines, and by preference.go: rank delays asking, and never refuses a vote.
 
 // election is what a server knows of the leader it hears, and of its own campaign.
 type election struct {
@@ -22,10 +22,10 @@ type election struct {
 	heard   time.Duration // when; counts only with contact
 	hinted  time.Duration // until then a refused pre-vote is asked again after one stagger
 
-	votes    uint8 // by position among the voters, of the pre-vote or vote being held
-	transfer bool  // the campaign is the old leader's wish
-	voteOwed bool  // hard.Vote is to be told to its candidate once saved
-	yielded  bool  // without room or unfit, it has let others stand first
+	votes    uint16 // of the pre-vote or vote being held, by place among the members, who do not change meanwhile
+	transfer bool   // the campaign is the old leader's wish
+	voteOwed bool   // hard.Vote is to be told to its candidate once saved
+	yielded  bool   // without room or unfit, it has let others stand first
 }
 
 // firstRound is how long to wait for the leader lost before campaigning.
@@ -33,8 +33,8 @@ func (m *Machine) firstRound(lost ID) time.Duration { return m.patience(&m.silen
 
 // turn staggers servers by their position among the voters without the leader lost.
 func (m *Machine) turn(lost ID) time.Duration {
-	rank := m.self
-	if lost != 0 && lost < m.cfg.ID {
+	rank, _ := slices.BinarySearch(m.Members().Voters, m.cfg.ID)
+	if lost < m.cfg.ID && slices.Contains(m.Members().Voters, lost) {
 		rank--
 	}
 	return time.Duration(rank)*m.cfg.Stagger + m.random.below(m.cfg.Stagger)
@@ -64,7 +64,7 @@ func (m *Machine) heed(leader ID, out *Output) bool {
 	if m.termLeader == leader {
 		m.noteSilence(m.now - m.election.heard)
 	}
-	m.termLeader = leader
+	m.termLeader, m.preference.last = leader, leader
 	m.election.contact, m.election.heard, m.election.hinted, m.election.yielded = true, m.now, 0, false
 	m.election.at = m.now + m.firstRound(leader)
 	return true
@@ -103,13 +103,18 @@ func (m *Machine) tickElection(out *Output) {
 	if m.now < m.election.at {
 		return
 	}
+	if !m.Members().Votes(m.cfg.ID) {
+		m.leader, m.election.contact = 0, false
+		m.election.at = m.now + m.laterRound()
+		return
+	}
 	// Without a working disk no campaign can be won, and while a snapshot is on its way to the disk
 	// the log is not what it will be.
 	if m.disk.installing() || m.diskHung() {
 		m.election.at = m.now + m.laterRound()
 		return
 	}
-	if (m.full || m.unfit) && !m.election.yielded && m.quorum > 1 {
+	if (m.full || m.unfit) && !m.election.yielded && !m.alone() {
 		m.election.yielded = true
 		m.election.at = m.now + fullPatience*m.cfg.Base
 		return
@@ -126,7 +131,7 @@ func (m *Machine) preCampaign(out *Output) {
 	}
 	m.role, m.leader = PreCandidate, 0
 	m.election.contact = false
-	m.election.votes = 1 << m.self
+	m.election.votes = m.bit(m.cfg.ID)
 	m.election.at = m.now + m.laterRound()
 	if m.won() {
 		m.campaign(false)
@@ -153,7 +158,7 @@ func (m *Machine) askVotes(out *Output) {
 	if !m.voteSaved() || m.election.votes != 0 {
 		return
 	}
-	m.election.votes = 1 << m.self
+	m.election.votes = m.bit(m.cfg.ID)
 	if m.won() {
 		m.lead()
 		return
@@ -165,17 +170,16 @@ func (m *Machine) askVotes(out *Output) {
 
 // count notes from's vote, however often it comes, and says whether it made a quorum.
 func (m *Machine) count(from ID) bool {
-	m.election.votes |= 1 << slices.Index(m.cfg.Voters, from)
+	m.election.votes |= m.bit(from)
 	return m.won()
 }
 
-func (m *Machine) won() bool {
-	n := 0
-	for v := m.election.votes; v != 0; v &= v - 1 {
-		n++
-	}
-	return n >= m.quorum
-}
+func (m *Machine) won() bool { return m.Members().Quorum(m.votedBy) }
+
+func (m *Machine) votedBy(id ID) bool { return m.election.votes&m.bit(id) != 0 }
+
+// bit stands for a member in a set; others have none.
+func (m *Machine) bit(id ID) uint16 { return 1 << (m.Members().Place(id) + 1) >> 1 }
 
 // upToDate says that a candidate's log ends no earlier than ours: with a later term, or with the
 // same term and at least as many entries. It never says that two different entries are the same.

@@ -136,7 +136,7 @@ func (m *Machine) extend(from Index, entries []Entry, leader ID, out *Output) bo
 		if follows(l.last, &entries[i]) != nil {
 			return false // spoilt on its way: what came before it is good
 		}
-		l.append(entries[i])
+		m.appendEntry(&entries[i])
 		from = entries[i].Index
 	}
 	f.verified = max(f.verified, from)

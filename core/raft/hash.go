@@ -80,6 +80,14 @@ func (m *Machine) Hash() uint64 {
 		h.add(r.id, r.number)
 		h.times(r.until)
 	}
+	if c := m.Members(); c.Index != 0 {
+		h.text(string(c.Encode()))
+		h.times(m.leading.leaveAt)
+	}
+	if m.cfg.Prefer {
+		h.add(uint64(m.preference.last))
+		h.times(m.preference.until, m.preference.again)
+	}
 	m.leading.hash(&h)
 	return uint64(h)
 }

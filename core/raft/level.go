@@ -17,6 +17,7 @@ func (m *Machine) Level() {
 	m.levelDisk()
 	m.levelLeading()
 	m.silence, m.commits, m.disk.pace, m.leading.timing = pace{}, pace{}, pace{}, timing{}
+	m.preference = preference{}
 	m.now, m.random = Noon, newRandom(0, m.cfg.ID)
 }
 
@@ -63,7 +64,7 @@ func (m *Machine) levelLeading() {
 		return
 	}
 	l := &m.leading
-	l.clock, l.clockAt = m.log.last.Time, Noon
+	l.clock, l.clockAt, l.leaveAt = m.log.last.Time, Noon, 0
 	if l.transfer.to != 0 {
 		l.transfer.until = Noon + m.cfg.Base
 	}

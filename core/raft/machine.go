@@ -11,8 +11,6 @@ import (
 // Machine is one server's part in the consensus. Step is the only way in.
 type Machine struct {
 	cfg    Config
-	self   int // position of cfg.ID in cfg.Voters
-	quorum int
 	random random
 	now    time.Duration // of the last Step; never goes back
 	fatal  string        // why this Machine does nothing more
@@ -24,14 +22,18 @@ type Machine struct {
 	log     suffix
 	disk    disk
 	unfit   bool // see unfit.go
+	// configs are the configuration that this life began with, and those since, by index. Clones share the list.
+	configs []*Members
 
 	role   RoleKind
 	leader ID // believed to lead now
 	// termLeader has shown that it won hard.Term. Unlike leader it is not forgotten in that term.
 	termLeader ID
-	// heirs are those told to stand since another last led, a bit for each voter: who was and did not come
+	// heirs are those told to stand since another last led, a bit for each member: who was and did not come
 	// to lead is not the first to be told again.
-	heirs uint8
+	heirs uint16
+
+	preference preference
 
 	silence   pace // of the leader, or of a quorum of those who follow
 	commits   pace // of what this server saved as a leader
@@ -72,8 +74,6 @@ func New(cfg Config, rec Recovered, now time.Duration) (*Machine, error) {
 	rec.Hard.Commit = max(rec.Hard.Commit, rec.Applied, rec.Compact.Index)
 	m := &Machine{
 		cfg:     cfg,
-		self:    slices.Index(cfg.Voters, cfg.ID),
-		quorum:  len(cfg.Voters)/2 + 1,
 		random:  newRandom(cfg.Seed, cfg.ID),
 		now:     now,
 		hard:    rec.Hard,
@@ -87,14 +87,8 @@ func New(cfg Config, rec Recovered, now time.Duration) (*Machine, error) {
 		end: m.log.last.Index, compact: rec.Compact.Index}
 	m.asking.number = m.random.next() >> 2
 	m.election.at = now + m.firstRound(0)
-	if m.quorum == 1 {
+	if m.alone() {
 		m.election.at = now
-	}
-	m.leading.peers = make([]peer, 0, len(cfg.Voters)-1)
-	for _, id := range cfg.Voters {
-		if id != cfg.ID {
-			m.leading.peers = append(m.leading.peers, peer{id: id})
-		}
 	}
 	return m, nil
 }
@@ -107,7 +101,7 @@ func (c *Config) check() error {
 		return fmt.Errorf("voters %v are not sorted and distinct", c.Voters)
 	case c.Voters[0] == 0:
 		return errors.New("0 is no server's id")
-	case !slices.Contains(c.Voters, c.ID):
+	case !slices.Contains(c.Voters, c.ID) && !c.Joined:
 		return fmt.Errorf("not among the voters %v", c.Voters)
 	case c.Heartbeat < 0 || c.Stagger < 0 || c.Base <= c.Heartbeat:
 		return fmt.Errorf("base %v must be longer than heartbeat %v", c.Base, c.Heartbeat)
@@ -122,13 +116,17 @@ func (m *Machine) load(rec Recovered) error {
 	if rec.Compact.Index == 0 && rec.Compact.Chain != m.cfg.Chain {
 		return fmt.Errorf("its chain begins with %v, want %v: another cluster", rec.Compact.Chain, m.cfg.Chain)
 	}
+	if c := rec.Members; c != nil && c.Index > rec.Applied {
+		return fmt.Errorf("its configuration is of entry %d, but %d is applied", c.Index, rec.Applied)
+	}
 	m.log.reset(rec.Compact)
+	m.setConfigs([]*Members{cmp.Or(rec.Members, Founders(m.cfg.Voters))})
 	for i := range rec.Entries {
 		e := &rec.Entries[i]
 		if err := follows(m.log.last, e); err != nil {
 			return err
 		}
-		m.log.append(*e)
+		m.appendEntry(e)
 	}
 	last := m.log.last
 	switch {
@@ -155,6 +153,9 @@ func follows(prev Mark, e *Entry) error {
 		return fmt.Errorf("cluster time goes back from %d to %d at entry %d", prev.Time, e.Time, e.Index)
 	case e.Chain != ChainNext(prev.Chain, e):
 		return fmt.Errorf("entry %d of term %d does not continue the chain %v", e.Index, e.Term, prev.Chain)
+	case e.Kind == Configuration:
+		_, err := MembersOf(e)
+		return err
 	}
 	return nil
 }
@@ -167,6 +168,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	if m.fatal == "" {
 		m.take(in, out)
 	} else if _, ok := in.(Propose); ok {
+		out.Proposed = Placed{Refused: NotLeader}
+	} else if _, ok := in.(Change); ok {
 		out.Proposed = Placed{Refused: NotLeader}
 	} else if read, ok := in.(Read); ok {
 		out.Reads = append(out.Reads, Grant{ID: read.ID})
@@ -194,6 +197,8 @@ func (m *Machine) take(in Input, out *Output) {
 		m.peerDown(in.Peer)
 	case Propose:
 		out.Proposed = m.propose(in.Data)
+	case Change:
+		out.Proposed = m.change(in.To)
 	case Read:
 		m.read(in.ID)
 	case Transfer:
@@ -229,7 +234,7 @@ func (m *Machine) tick(out *Output) {
 // receive takes a message from a peer. Whatever it says, it cannot make us panic: what no honest
 // peer sends is dropped here or reported as damage where it is found.
 func (m *Machine) receive(msg *Message, out *Output) {
-	if msg == nil || msg.To != m.cfg.ID || msg.From == m.cfg.ID || !slices.Contains(m.cfg.Voters, msg.From) {
+	if msg == nil || msg.To != m.cfg.ID || msg.From == m.cfg.ID || m.CommittedMembers().Removed(msg.From) {
 		return
 	}
 	if msg.Term >= limit || msg.LogTerm > msg.Term || msg.Index >= limit || msg.Commit >= limit || msg.Round >= limit {
@@ -264,6 +269,8 @@ func (m *Machine) receive(msg *Message, out *Output) {
 func (m *Machine) settle(out *Output) {
 	if m.role == Leader {
 		m.advanceCommit()
+		m.leaveJoint(out)
+		m.prefer(out)
 		m.advanceTransfer(out)
 		m.startRound()
 		m.replicate(out)
@@ -305,11 +312,12 @@ func (m *Machine) send(out *Output, msg Message) {
 	out.Sends = append(out.Sends, msg)
 }
 
-// sendAll sends msg to every peer.
+// sendAll sends msg to every other voter.
 func (m *Machine) sendAll(out *Output, msg Message) {
 	for i := range m.leading.peers {
-		msg.To = m.leading.peers[i].id
-		m.send(out, msg)
+		if msg.To = m.leading.peers[i].id; m.Members().Votes(msg.To) {
+			m.send(out, msg)
+		}
 	}
 }
 

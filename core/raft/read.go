@@ -80,12 +80,7 @@ func (m *Machine) startRound() {
 
 // echoed is the last round that a quorum has echoed.
 func (m *Machine) echoed() uint64 {
-	var values [7]uint64
-	values[0] = m.leading.round
-	for i := range m.leading.peers {
-		values[i+1] = m.leading.peers[i].echo
-	}
-	return m.quorumOf(&values)
+	return m.quorumOf(m.leading.round, func(p *peer) uint64 { return p.echo })
 }
 
 // grant lets reads go whose round is echoed, once an entry of this term is committed.

@@ -16,7 +16,7 @@ import (
 
 // leading is what a leader knows. It counts only while role is Leader.
 type leading struct {
-	peers    []peer // all voters but this one, by id
+	peers    []peer // all members but this one, by id
 	first    Index  // the no-op that opened the term
 	clock    ClusterTime
 	clockAt  time.Duration // when cluster time was clock
@@ -24,7 +24,8 @@ type leading struct {
 	reads    []read        // by round
 	transfer transfer
 	timing   timing
-	gray     bool // the disk hangs, and leadership was offered away
+	gray     bool          // the disk hangs, and leadership was offered away
+	leaveAt  time.Duration // a leader that is to go does not try again to hand over before
 }
 
 type peerState uint8
@@ -35,7 +36,7 @@ const (
 	snapshot
 )
 
-// peer is what a leader believes of another voter. Invariant: match < next, match ≤ last.
+// peer is what a leader believes of another member. Invariant: match < next, match ≤ last.
 type peer struct {
 	id    ID
 	state peerState
@@ -67,6 +68,7 @@ func (m *Machine) lead() {
 	}
 	m.put(Noop, nil) // without it nothing older could be committed (Raft dissertation §3.6.2)
 	m.takeOverReads()
+	m.beginPreference()
 }
 
 // abdicate ends a leadership: whoever waited for it hears so.
@@ -85,7 +87,7 @@ func (m *Machine) put(kind Kind, data []byte) {
 	stamp := l.clock + ClusterTime(m.now-l.clockAt)
 	e := Entry{Index: last.Index + 1, Term: m.hard.Term, Kind: kind, Time: max(last.Time, stamp), Data: data}
 	e.Chain = ChainNext(last.Chain, &e)
-	m.log.append(e)
+	m.appendEntry(&e)
 }
 
 // propose appends commands, or says why not.
@@ -183,6 +185,10 @@ func (m *Machine) pick(p *peer) []Entry {
 	if p.next > m.log.last.Index {
 		return nil
 	}
+	// A rival may have made this learner a voter. With a newer log it would refuse that one its vote, and never stand itself.
+	if m.hard.Commit < m.leading.first && !m.Members().Votes(p.id) {
+		return nil
+	}
 	return p.takes(m.log.slice(p.next, m.cfg.MaxAppendBytes))
 }
 
@@ -208,6 +214,9 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 		return
 	}
 	p := m.peer(msg.From)
+	if p == nil {
+		return
+	}
 	m.noteSilence(m.now - m.quorumHeard())
 	p.heard = m.now
 	p.echo = max(p.echo, msg.Round)
@@ -262,19 +271,22 @@ func (m *Machine) rejected(p *peer, msg *Message) {
 	p.asked, p.probed = !known, hint // who claims more than we have is asked by heartbeat only
 }
 
-// peer finds a voter other than this server.
+// peer finds a member other than this server, or gives nil.
 func (m *Machine) peer(id ID) *peer {
-	i := slices.IndexFunc(m.leading.peers, func(p peer) bool { return p.id == id })
-	return &m.leading.peers[i]
+	for i := range m.leading.peers {
+		if p := &m.leading.peers[i]; p.id == id {
+			return p
+		}
+	}
+	return nil
 }
 
 // peerLost takes the hint that what is on its way to a peer will not arrive.
 func (m *Machine) peerLost(id ID) {
-	i := slices.IndexFunc(m.leading.peers, func(p peer) bool { return p.id == id })
-	if i < 0 {
+	p := m.peer(id)
+	if p == nil {
 		return
 	}
-	p := &m.leading.peers[i]
 	if p.state == stream {
 		p.state, p.next, p.asked, p.probed = probe, p.match+1, true, p.match
 	}
@@ -295,29 +307,35 @@ func (m *Machine) advanceCommit() {
 
 // quorumMatch is the last entry that a quorum would have saved if this server had saved those up to own.
 func (m *Machine) quorumMatch(own Index) Index {
-	var values [7]uint64
-	values[0] = uint64(own)
-	for i := range m.leading.peers {
-		values[i+1] = uint64(m.leading.peers[i].match)
-	}
-	return Index(m.quorumOf(&values))
+	return Index(m.quorumOf(uint64(own), func(p *peer) uint64 { return uint64(p.match) }))
 }
 
-// quorumOf is the highest value that a quorum of the voters has reached.
-func (m *Machine) quorumOf(values *[7]uint64) uint64 {
-	v := values[:len(m.cfg.Voters)]
-	slices.Sort(v)
-	return v[len(v)-m.quorum]
+// quorumOf is the highest value that a majority of each half has reached.
+func (m *Machine) quorumOf(own uint64, of func(*peer) uint64) uint64 {
+	c := m.Members()
+	reached := m.majorityOf(c.Voters, own, of)
+	if c.Joint() {
+		reached = min(reached, m.majorityOf(c.Old, own, of))
+	}
+	return reached
+}
+
+func (m *Machine) majorityOf(half []ID, own uint64, of func(*peer) uint64) uint64 {
+	values := make([]uint64, 0, MaxServers)
+	for _, id := range half {
+		if id == m.cfg.ID {
+			values = append(values, own)
+		} else {
+			values = append(values, of(m.peer(id)))
+		}
+	}
+	slices.Sort(values)
+	return values[(len(values)-1)/2]
 }
 
 // quorumHeard is when a quorum was last heard from, this server counting as now.
 func (m *Machine) quorumHeard() time.Duration {
-	var values [7]uint64
-	values[0] = uint64(m.now)
-	for i := range m.leading.peers {
-		values[i+1] = uint64(m.leading.peers[i].heard)
-	}
-	return time.Duration(m.quorumOf(&values))
+	return time.Duration(m.quorumOf(uint64(m.now), func(p *peer) uint64 { return uint64(p.heard) }))
 }
 
 // leaderDeadline is when tickLeader has something to do.

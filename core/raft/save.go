@@ -25,8 +25,9 @@ type disk struct {
 	end     Index         // where the log in the store ends after the last Save. Invariant: written ≤ end
 	compact Index         // where the log in the store begins after the last Save
 
-	install   Mark // a snapshot to install; zero Index: none. Until it is saved the log stands still
-	installed bool // the Save that is out carries it
+	install   Mark     // a snapshot to install; zero Index: none. Until it is saved the log stands still
+	installed bool     // the Save that is out carries it
+	members   *Members // as of install
 }
 
 // Stored says up to where the log is durable here, and up to where it will be once the Save that is out has come back. What is
@@ -138,6 +139,7 @@ func (m *Machine) cut(from Index, out *Output) {
 		broken("cut at %d, but %d is committed", from, m.hard.Commit)
 	}
 	m.log.cut(from)
+	m.cutConfigs(from)
 	m.disk.written = min(m.disk.written, from-1)
 	m.disk.saved = min(m.disk.saved, from-1)
 	reportCut(from, out)

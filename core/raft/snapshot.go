@@ -24,7 +24,8 @@ func (m *Machine) compact(to Index) {
 func (m *Machine) snapshotReceived(in SnapshotReceived, out *Output) {
 	mark := in.Mark
 	if m.role == Leader || m.disk.installing() || !m.useful(mark.Index) ||
-		mark.Index >= limit || mark.Term >= limit || in.Term >= limit || mark.Time < m.log.compact.Time {
+		mark.Index >= limit || mark.Term >= limit || in.Term >= limit || mark.Time < m.log.compact.Time ||
+		in.Members != nil && in.Members.Index > mark.Index {
 		return
 	}
 	// The leaders of that term and after have all that the snapshot holds. An older leader may not; were
@@ -44,7 +45,7 @@ func (m *Machine) snapshotReceived(in SnapshotReceived, out *Output) {
 	if m.role != Follower {
 		m.follow(m.hard.Term, 0, out)
 	}
-	m.disk.install = mark
+	m.disk.install, m.disk.members = mark, in.Members
 }
 
 // continues says that the log goes on behind mark.
@@ -84,8 +85,10 @@ func (m *Machine) finishInstall(out *Output) {
 			reportCut(m.hard.Commit+1, out)
 		}
 		m.log.reset(mark)
+		m.cutConfigs(m.hard.Commit + 1)
 		f.verified, f.told = 0, 0
 	}
+	m.installConfig(d.members)
 	d.written, d.end, d.compact = m.log.last.Index, m.log.last.Index, mark.Index
 	d.install, d.installed = Mark{}, false
 	m.hard.Commit = max(m.hard.Commit, mark.Index)

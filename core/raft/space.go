@@ -43,16 +43,14 @@ func (p *peer) takes(entries []Entry) []Entry {
 // roomy says whether a quorum could save a new entry. It is only about room: who is silent, and not
 // known to be full, counts as long as nobody is.
 func (m *Machine) roomy() bool {
-	room, full := 1, false
+	full := false
 	for i := range m.leading.peers {
-		switch p := &m.leading.peers[i]; {
-		case p.full:
-			full = true
-		case m.alive(p):
-			room++
-		}
+		full = full || m.leading.peers[i].full
 	}
-	return !m.full && (!full || room >= m.quorum)
+	return !m.full && (!full || m.Members().Quorum(func(id ID) bool {
+		p := m.peer(id)
+		return id == m.cfg.ID || !p.full && m.alive(p)
+	}))
 }
 
 // Starved says that this server has no room for what its leader has committed: what is known here

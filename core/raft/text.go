@@ -38,9 +38,9 @@ func name(names []string, i int) string {
 }
 
 var (
-	kindNames    = []string{"noop", "command"}
+	kindNames    = []string{"noop", "command", "configuration"}
 	roleNames    = []string{"follower", "pre-candidate", "candidate", "leader"}
-	refusalNames = []string{"taken", "not leader", "busy", "transferring", "no room"}
+	refusalNames = []string{"taken", "not leader", "busy", "transferring", "no room", "no majority", "bad change"}
 	messageNames = []string{"?0", "pre-vote", "pre-vote-reply", "vote", "vote-reply", "append", "append-reply",
 		"timeout-now", "successors", "read-index", "read-index-reply"}
 )
@@ -54,7 +54,13 @@ func (k MessageKind) String() string { return name(messageNames, int(k)) }
 func (m Mark) String() string { return fmt.Sprintf("%d/%d", m.Index, m.Term) }
 
 // String shows an entry as index/term and what it is for.
-func (e Entry) String() string { return fmt.Sprintf("%d/%d %v %q", e.Index, e.Term, e.Kind, e.Data) }
+func (e Entry) String() string {
+	if e.Kind == Configuration {
+		c, _ := MembersOf(&e)
+		return fmt.Sprintf("%d/%d %v", e.Index, e.Term, c)
+	}
+	return fmt.Sprintf("%d/%d %v %q", e.Index, e.Term, e.Kind, e.Data)
+}
 
 // String shows the part a server plays, for logs.
 func (r Role) String() string {

@@ -19,29 +19,29 @@ type transfer struct {
 }
 
 func (m *Machine) transfer(to ID, out *Output) {
-	if m.role != Leader || to == m.cfg.ID || len(m.leading.peers) == 0 {
+	m.preference.until = 0 // a wish goes before it
+	if m.role != Leader || to == m.cfg.ID || m.alone() {
 		return
 	}
 	if to == 0 {
-		to = m.heir()
+		to = m.heir(m.Members().IDs())
 	}
-	place := slices.Index(m.cfg.Voters, to)
-	if place < 0 || to == m.leading.transfer.to {
+	if !m.Members().Votes(to) || to == m.leading.transfer.to {
 		return
 	}
-	m.heirs |= 1 << place
+	m.heirs |= m.bit(to)
 	m.leading.transfer = transfer{to: to, until: m.now + m.cfg.Base}
 }
 
-// heir is the lowest live peer that has all that is committed, or failing that the lowest live one. Who was
+// heir is the lowest live voter among these that has all that is committed, or failing that the lowest live one. Who was
 // told before and could not win comes last: others may not hear it.
-func (m *Machine) heir() ID {
+func (m *Machine) heir(among []ID) ID {
 	first := ID(0)
 	for _, id := range m.succession(0) {
-		if p := m.peer(id); !m.alive(p) || p.full && m.full {
+		if p := m.peer(id); !m.alive(p) || p.full && m.full || !slices.Contains(among, id) {
 			continue
 		}
-		if m.heirs>>slices.Index(m.cfg.Voters, id)&1 == 0 {
+		if m.heirs&m.bit(id) == 0 {
 			return id
 		}
 		if first == 0 {
@@ -52,7 +52,7 @@ func (m *Machine) heir() ID {
 	return first
 }
 
-// succession orders the peers: first, then the caught-up and live ones by id, the live, the rest.
+// succession orders the other voters: first, then the caught-up and live ones by id, the live, the rest.
 func (m *Machine) succession(first ID) []ID {
 	class := func(p *peer) int {
 		switch {
@@ -68,7 +68,7 @@ func (m *Machine) succession(first ID) []ID {
 	order := make([]ID, 0, len(m.leading.peers))
 	for c := range 4 {
 		for i := range m.leading.peers {
-			if p := &m.leading.peers[i]; class(p) == c {
+			if p := &m.leading.peers[i]; class(p) == c && m.Members().Votes(p.id) {
 				order = append(order, p.id)
 			}
 		}
@@ -108,7 +108,7 @@ func (m *Machine) tickTransfer(out *Output) {
 	if (m.full || m.unfit) && l.transfer.to == 0 {
 		m.transfer(0, out) // to one who has room, or is fit, if there is one
 	}
-	if !m.diskHung() || m.disk.saved == m.log.last.Index || len(l.peers) == 0 {
+	if !m.diskHung() || m.disk.saved == m.log.last.Index || m.alone() {
 		l.gray = false
 		return
 	}
@@ -130,7 +130,7 @@ func (m *Machine) transferDeadline() time.Duration {
 	switch {
 	case l.transfer.to != 0:
 		return l.transfer.until
-	case m.disk.out && m.disk.saved < m.log.last.Index:
+	case m.disk.out && m.disk.saved < m.log.last.Index && !m.alone():
 		return m.disk.since + m.diskPatience()
 	}
 	return never
@@ -141,7 +141,7 @@ func (m *Machine) timeoutNow(msg *Message, out *Output) {
 	if msg.Term != m.hard.Term || msg.From != m.termLeader || m.role != Follower && m.role != PreCandidate {
 		return
 	}
-	if m.unfit || m.disk.installing() || m.diskHung() {
+	if m.unfit || m.disk.installing() || m.diskHung() || !m.Members().Votes(m.cfg.ID) {
 		return
 	}
 	m.follow(m.hard.Term, 0, out)
@@ -150,7 +150,7 @@ func (m *Machine) timeoutNow(msg *Message, out *Output) {
 
 // successors is the leader's word that it is leaving, and who is next.
 func (m *Machine) successors(msg *Message) {
-	if msg.Term != m.hard.Term || msg.From != m.termLeader || m.role != Follower || len(msg.Order) > len(m.cfg.Voters) {
+	if msg.Term != m.hard.Term || msg.From != m.termLeader || m.role != Follower || len(msg.Order) > len(m.Members().Servers) {
 		return
 	}
 	turn := slices.Index(msg.Order, m.cfg.ID)

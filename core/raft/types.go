@@ -26,6 +26,8 @@ const (
 	Noop Kind = iota
 	// Command carries bytes for the state machine.
 	Command
+	// Configuration carries Members: see change.go.
+	Configuration
 )
 
 // Entry is one place in the log.
@@ -60,12 +62,14 @@ type Recovered struct {
 	Entries []Entry // from Compact.Index+1, contiguous
 	Applied Index   // effects up to here are in the rows; Compact.Index ≤ Applied ≤ last
 	Unfit   bool    // the rows are of no use: as if Unfit came in first
+
+	Members *Members // as of Applied; nil: the founders
 }
 
 // Config is fixed for the life of a Machine.
 type Config struct {
 	ID     ID
-	Voters []ID   // 1 to 7, sorted, ID among them
+	Voters []ID   // the founders: 1 to 7, sorted, ID among them unless Joined
 	Seed   uint64 // of this life's generator, derived from (seed, node, life); never equal on two nodes
 	Chain  Chain  // the chain's seed: cluster id and epoch
 
@@ -76,6 +80,9 @@ type Config struct {
 	MaxAppendBytes int // entries per message, 0: 256 KiB
 	MaxInflight    int // bytes sent to a peer and not acknowledged, 0: 4 MiB
 	MaxUncommitted int // bytes of entries not committed, then proposals are refused; 0: 16 MiB
+
+	Joined bool // this server is no founder
+	Prefer bool // the winner of an election hands over to a lower voter: see preference.go
 }
 
 // Input is one thing that happens to a Machine; the set is closed.
@@ -117,7 +124,13 @@ type (
 		From ID
 		Mark Mark
 		Term Term
+
+		Members *Members // as of Mark; nil: the founders
 	}
+
+	// Change asks the leader to go over to another configuration, whose Index and Old do not count. A voter that loses its vote
+	// is removed. Output.Proposed answers within the same Step.
+	Change struct{ To *Members }
 
 	// SnapshotFailed says that the snapshot for Peer could not be brought over: try again later.
 	SnapshotFailed struct{ Peer ID }
@@ -143,6 +156,7 @@ func (Transfer) isInput()         {}
 func (Compact) isInput()          {}
 func (SnapshotReceived) isInput() {}
 func (SnapshotFailed) isInput()   {}
+func (Change) isInput()           {}
 func (Room) isInput()             {}
 func (Unfit) isInput()            {}
 func (Punctuate) isInput()        {}
@@ -174,9 +188,11 @@ type Refusal uint8
 const (
 	NotRefused   Refusal = iota
 	NotLeader            // this server does not lead
-	Busy                 // too much is uncommitted
+	Busy                 // too much is uncommitted, or a Change has to wait for what is
 	Transferring         // leadership is being handed over: park it and ask again
 	NoRoom               // the disk is full, here or at so many that no quorum could save it
+	NoMajority           // of the voters that a Change leads to, too few have just answered
+	BadChange            // that is no configuration, or it uses an id again
 )
 
 // Placed answers a Propose: entries First… of Term hold the data, if Refused is zero.

@@ -24,6 +24,8 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.sessions.Purge(int64(e.Time))
 	if e.Kind == raft.Command {
 		m.applyCommand(e, out)
+	} else if e.Kind == raft.Configuration {
+		m.applyMembers(e)
 	}
 	m.door.passed(m, e.Term, out)
 	m.keep(now, e, m.outcome.Effects)

@@ -10,6 +10,7 @@ import (
 // arriving is a snapshot that comes from another replica, and is put together in the store's stage.
 type arriving struct {
 	snap    Snapshot
+	members *raft.Members
 	from    raft.ID
 	next    uint64        // staged without a gap
 	told    bool          // by the store, which may have more than came in this life
@@ -55,7 +56,7 @@ func (c *courier) expects(now time.Duration, from raft.ID, ch *Chunk) bool {
 	if c.moving(now) && (a.from != from || a.snap.Mark.Index > ch.Mark.Index) {
 		return false
 	}
-	c.arriving = &arriving{snap: ch.Snapshot}
+	c.arriving = &arriving{snap: ch.Snapshot, members: ch.Members}
 	return true
 }
 
@@ -76,7 +77,7 @@ func (m *Machine) tellArriving(now time.Duration, to raft.ID, s Snapshot, a Chun
 }
 
 func (m *Machine) tellOthers(s Snapshot, a ChunkAck, out *Output) {
-	for _, id := range m.cfg.Raft.Voters {
+	for _, id := range m.servers() {
 		if id != m.cfg.Raft.ID && id != a.By {
 			m.answerChunk(id, s, a, out)
 		}
@@ -135,12 +136,12 @@ func (m *Machine) staged(now time.Duration, in Staged, out *Output) {
 		a.next, a.told = in.Next, true
 		m.answerChunk(a.from, a.snap, ChunkAck{Next: a.next, By: a.from}, out)
 	default:
-		c.arriving, c.complete, c.from = nil, &a.snap, a.from
+		c.arriving, c.complete, c.from, c.members = nil, &a.snap, a.from, a.members
 		m.answerChunk(a.from, a.snap, ChunkAck{Next: in.Next, By: a.from}, out)
 		if m.mending != nil {
 			m.beginBehind(now, c.complete, out)
 		} else {
-			m.stepRaft(now, raft.SnapshotReceived{From: a.from, Mark: a.snap.Mark, Term: c.term}, out)
+			m.stepRaft(now, raft.SnapshotReceived{From: a.from, Mark: a.snap.Mark, Term: c.term, Members: a.members}, out)
 		}
 	}
 	c.stage(out)

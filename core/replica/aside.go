@@ -34,7 +34,7 @@ func (m *Machine) release(now time.Duration, out *Output) {
 		return
 	}
 	for i := range m.comparing.list {
-		if d := &m.comparing.list[i]; d.Index >= m.aside.upTo && d.shared(m.cfg.Raft.ID, len(m.cfg.Raft.Voters)) {
+		if d := &m.comparing.list[i]; d.Index >= m.aside.upTo && m.shared(d) {
 			m.aside, m.store.release = aside{}, true
 			return
 		}
@@ -57,10 +57,11 @@ func (m *Machine) releaseDeadline() time.Duration {
 	return m.aside.askAt
 }
 
-// shared says that a majority of n voters hold what self holds, and that it is known to be right.
-func (d *Digests) shared(self raft.ID, n int) bool {
+// shared says that a majority of the voters hold what this replica holds, and that it is known to be right.
+func (m *Machine) shared(all *Digests) bool {
+	d, n := m.ofVoters(all)
 	a := d.agree(n)
-	return a.known && a.proven && d.holds(self, a.right) && 2*d.holders(a.right) > n
+	return a.known && a.proven && all.holds(m.cfg.Raft.ID, a.right) && 2*d.holders(a.right) > n
 }
 
 func (d *Digests) holders(digest row.Digest) (n int) {

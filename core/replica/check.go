@@ -92,6 +92,9 @@ func (m *Machine) Hash() uint64 {
 		binary.BigEndian.PutUint64(b[:], v)
 		f.Write(b[:])
 	}
+	if ch := &m.changes; ch.count > 0 || ch.announceAt > 0 || len(ch.ready) > 0 {
+		fmt.Fprint(f, *ch)
+	}
 	for _, o := range m.operations {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
 	}

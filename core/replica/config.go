@@ -30,6 +30,9 @@ type Config struct {
 	Feeds   int   // that one account may have here, 0: 1,024; 64 times as many in all
 	Guesses int   // wrong passwords that one address may try at one name at once, 0: 10
 	Level   uint8 // the feature level that is put in force unasked, once all members know it; 0: the first
+
+	Self  raft.Server // Address and Key, which this replica announces
+	Moved bool        // it is a founder, and its address is not the one that the cluster began with
 }
 
 func (c Config) withDefaults() Config {

@@ -83,6 +83,10 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 		m.demand(p.Presence.Level)
 	case p.Operator != nil:
 		m.proposeOperation(now, *p.Operator, out)
+	case p.Change != nil:
+		m.changeAsked(p.From, p.Change, out)
+	case p.Changed != nil:
+		m.changeAnswered(p.Changed, out)
 	case p.Chunk != nil:
 		m.chunk(now, p.From, p.Chunk, out)
 	case p.ChunkAck != nil:

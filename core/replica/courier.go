@@ -32,6 +32,7 @@ type courier struct {
 	staging  bool          // a Stage is out
 	complete *Snapshot     // staged whole, read and found good; raft decides
 	from     raft.ID       // who sent it …
+	members  *raft.Members // … with which configuration …
 	term     raft.Term     // … in which term, at most
 	tellAt   time.Duration // when others than the sender hear of it again
 }
@@ -290,7 +291,8 @@ func (m *Machine) pause(now time.Duration, n int) time.Duration {
 
 func (m *Machine) sendChunk(t *transfer, offset uint64, data []byte, out *Output) {
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: t.peer,
-		Chunk: &Chunk{Snapshot: t.snap, Offset: offset, Data: data, Term: max(m.role.Term, m.store.hard.Term)}})
+		Chunk: &Chunk{Snapshot: t.snap, Offset: offset, Data: data, Term: max(m.role.Term, m.store.hard.Term),
+			Members: m.changedMembers(t.snap.Mark.Index)}})
 }
 
 // loaded sends a piece on its way.

@@ -70,7 +70,7 @@ func (m *Machine) comparable(e *raft.Entry) bool {
 
 // compared notes what the rows here came to where all compare. It is told at once.
 func (m *Machine) compared(now time.Duration, at raft.Index, digest row.Digest, out *Output) {
-	if m.unfit() || len(m.cfg.Raft.Voters) == 1 {
+	if m.unfit() || len(m.raft.MembersAt(at).Servers) == 1 {
 		return
 	}
 	c := &m.comparing
@@ -135,7 +135,7 @@ func (c *comparing) learn(at raft.Index, v VoterDigest, from raft.ID) {
 }
 
 func (m *Machine) tellDigests(d *Digests, out *Output) {
-	for _, id := range m.cfg.Raft.Voters {
+	for _, id := range m.servers() {
 		if id != m.cfg.Raft.ID {
 			told := *d
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: id, Digests: &told})
@@ -145,12 +145,12 @@ func (m *Machine) tellDigests(d *Digests, out *Output) {
 
 // digestsTold takes what another replica knows, and tells it what it does not.
 func (m *Machine) digestsTold(now time.Duration, from raft.ID, d *Digests, out *Output) {
-	if len(d.Of) > len(m.cfg.Raft.Voters) {
+	if len(d.Of) > raft.MaxServers {
 		return
 	}
 	c := &m.comparing
 	for _, v := range d.Of {
-		if v.Voter != m.cfg.Raft.ID && slices.Contains(m.cfg.Raft.Voters, v.Voter) {
+		if v.Voter != m.cfg.Raft.ID && m.raft.MembersAt(d.Index).Has(v.Voter) {
 			c.learn(d.Index, v, from)
 		}
 	}
@@ -160,6 +160,13 @@ func (m *Machine) digestsTold(now time.Duration, from raft.ID, d *Digests, out *
 		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Digests: &more})
 	}
 	m.compare(now, out)
+}
+
+// ofVoters gives the digests of those who voted at that index, and how many they were. Learners are judged, and have no voice.
+func (m *Machine) ofVoters(all *Digests) (*Digests, int) {
+	c := m.raft.MembersAt(all.Index)
+	of := slices.DeleteFunc(slices.Clone(all.Of), func(v VoterDigest) bool { return !c.Votes(v.Voter) })
+	return &Digests{Index: all.Index, Of: of}, len(slices.DeleteFunc(c.IDs(), func(id raft.ID) bool { return !c.Votes(id) }))
 }
 
 // agreement is what digests at one index come to.
@@ -207,10 +214,10 @@ func (d *Digests) heard(all []VoterDigest) bool {
 
 // compare draws the conclusions of what is known.
 func (m *Machine) compare(now time.Duration, out *Output) {
-	c, n := &m.comparing, len(m.cfg.Raft.Voters)
+	c := &m.comparing
 	var split *Digests // where those who had told last differed, and nobody was known to be right
 	for i := range c.list {
-		d := &c.list[i]
+		d, n := m.ofVoters(&c.list[i])
 		a := d.agree(n)
 		if !a.known {
 			switch {
@@ -222,7 +229,7 @@ func (m *Machine) compare(now time.Duration, out *Output) {
 			continue
 		}
 		split = nil
-		for _, v := range d.Of {
+		for _, v := range c.list[i].Of {
 			switch {
 			case v.Voter != m.cfg.Raft.ID || m.unfit():
 			case v.Digest != a.right:
@@ -261,7 +268,7 @@ func (m *Machine) copied(at raft.Index, out *Output) {
 func (m *Machine) incomplete() bool {
 	c := &m.comparing
 	d := c.at(c.mine)
-	return d != nil && c.repeats < maxRepeats && len(d.Of) < len(m.cfg.Raft.Voters)
+	return d != nil && c.repeats < maxRepeats && len(d.Of) < len(m.raft.MembersAt(d.Index).Servers)
 }
 
 // repeatDigests tells once more what may have been lost on its way.

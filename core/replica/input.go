@@ -342,6 +342,8 @@ type PeerMessage struct {
 	Missing  *Missing
 	Entries  *Entries
 	Operator *chat.ByOperator // to the leader: see operator.go
+	Change   *ChangeRequest   // to the leader, and …
+	Changed  *ChangeAnswer    // … back: see members.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
@@ -365,6 +367,8 @@ type Chunk struct {
 	Offset uint64
 	Data   []byte    // immutable
 	Term   raft.Term // the sender's
+
+	Members *raft.Members // as of the snapshot; nil: as the cluster began
 }
 
 // ChunkAck says how much of the snapshot at Mark has arrived without gaps.

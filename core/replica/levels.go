@@ -20,9 +20,19 @@ import (
 
 // levels is what a replica has heard of what the members know.
 type levels struct {
-	known []uint8       // by place among the voters: what each said last; 0: nothing. Clones share it: it is never written to
+	known []Knows       // what each said last. Clones share it: it is never written to
 	asked uint8         // somebody needs this level; 0: nobody does
 	askAt time.Duration // the leader proposes it again then, the others tell the leader again
+}
+
+// of is the level that a member knows; 0: it has not said.
+func (l *levels) of(id raft.ID) uint8 {
+	for _, k := range l.known {
+		if k.Member == id {
+			return k.Level
+		}
+	}
+	return 0
 }
 
 const raiseEvery = time.Second
@@ -53,7 +63,7 @@ func (m *Machine) modern() bool { return m.levels.known != nil }
 func (m *Machine) mayOpen(rec *Recovered) error {
 	level := chat.StoredLevel(rec.Hot)
 	for i := range rec.Raft.Entries {
-		if e := &rec.Raft.Entries[i]; e.Kind == raft.Command && len(e.Data) > 0 {
+		if e := &rec.Raft.Entries[i]; e.Kind != raft.Noop && len(e.Data) > 0 {
 			level = max(level, e.Data[0])
 		}
 	}
@@ -65,14 +75,8 @@ func (m *Machine) mayOpen(rec *Recovered) error {
 
 // learn takes note of what a member knows. The newest word counts: a server may have gone back to an older version.
 func (m *Machine) learn(in Knows) {
-	l, place := &m.levels, slices.Index(m.cfg.Raft.Voters, in.Member)
-	if place < 0 {
-		return
-	}
-	known := make([]uint8, len(m.cfg.Raft.Voters))
-	copy(known, l.known)
-	known[place] = in.Level
-	l.known = known
+	l := &m.levels
+	l.known = append(slices.DeleteFunc(slices.Clone(l.known), func(k Knows) bool { return k.Member == in.Member }), in)
 	if in.Level < l.asked {
 		l.asked = 0
 	}
@@ -88,9 +92,9 @@ func (m *Machine) demand(level uint8) {
 
 // behind gives the members that are not known to know a level.
 func (m *Machine) behind(level uint8) (list []raft.ID) {
-	for i, id := range m.cfg.Raft.Voters {
-		if i >= len(m.levels.known) || m.levels.known[i] < level {
-			list = append(list, id)
+	for _, s := range m.raft.Members().Servers {
+		if m.levels.of(s.ID) < level {
+			list = append(list, s.ID)
 		}
 	}
 	return list
@@ -134,10 +138,13 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 }
 
 // whoIsBehind says what keeps a level from getting into force; nothing: "".
-func (m *Machine) whoIsBehind(level uint8) string {
+func (m *Machine) whoIsBehind(level uint8) string { return m.whoOf(m.behind(level)) }
+
+// whoOf says what to do about members that are behind.
+func (m *Machine) whoOf(behind []raft.ID) string {
 	var older, silent []string
-	for _, id := range m.behind(level) {
-		if place := slices.Index(m.cfg.Raft.Voters, id); place < len(m.levels.known) && m.levels.known[place] != 0 {
+	for _, id := range behind {
+		if m.levels.of(id) != 0 {
 			older = append(older, id.String())
 		} else {
 			silent = append(silent, id.String())

@@ -53,6 +53,7 @@ type Machine struct {
 	mending     *mending // not nil: the log has holes, and there is no raft yet
 
 	operations []operation
+	changes    changes
 
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again
@@ -107,9 +108,11 @@ func (m *Machine) obey(rec Recovered, now time.Duration) error {
 	switch {
 	case rec.Verdict == LostTail:
 		return fmt.Errorf("%v: %s", rec.Verdict, rec.Why)
+	case m.cfg.Raft.Joined && rec.Raft.Applied == 0:
+		rec.Why = Joining
 	case !rec.Condemned:
 		return m.load(rec.Hot)
-	case len(m.cfg.Raft.Voters) == 1:
+	case m.storedAlone(&rec):
 		return fmt.Errorf("%s; there is no other replica to take the rows from", rec.Why)
 	}
 	m.sessions, m.chat = session.NewTable(), chat.New(chat.Settings{})
@@ -216,6 +219,7 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.propose(now, out)
 	m.takeTurns(now, out)
 	m.forwardOperations(now, out)
+	m.tickChanges(out)
 	m.compact(now, out)
 	m.dropRotten(now, out)
 	m.dropUnwanted(out)
@@ -236,7 +240,7 @@ func (m *Machine) Deadline() time.Duration {
 		m.saveDeadline(), m.readDeadline(), m.door.deadline(), m.feeds.deadline(m),
 		m.leadDeadline(), m.handOverDeadline(), m.presenceDeadline(), m.courierDeadline(),
 		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(), m.operationDeadline(),
-		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(),
+		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(), m.changeDeadline(),
 	} {
 		d = min(d, t)
 	}

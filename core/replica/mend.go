@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -26,14 +27,15 @@ import (
 // committed, so one that reaches as far as the log did makes it whole, too: what this replica had acknowledged
 // is in it, or will never be committed. Its vote stays.
 type mending struct {
-	rec   Recovered
-	log   []raft.Entry // as far as it chains
-	first raft.Index   // of the entries that are to be saved again
-	askAt time.Duration
-	other bool // what others have does not go on from here: behind the commit this log may be another one
-	turn  int  // whom to ask
-	gave  int  // who gave the last entry, by place …
-	vain  int  // … and how many were asked since
+	rec     Recovered
+	members *raft.Members // the newest that can be read and is committed
+	log     []raft.Entry  // as far as it chains
+	first   raft.Index    // of the entries that are to be saved again
+	askAt   time.Duration
+	other   bool // what others have does not go on from here: behind the commit this log may be another one
+	turn    int  // whom to ask
+	gave    int  // who gave the last entry, by place …
+	vain    int  // … and how many were asked since
 
 	drop   raft.Index    // the log begins behind this entry, and those up to it are to go; 0: as in the store
 	snap   *Snapshot     // staged and good: the log begins behind it
@@ -85,13 +87,13 @@ func (r *Recovered) shortened() raft.Index {
 
 // mend makes rec whole, if that needs nobody else. If it does, it begins to ask.
 func (m *Machine) mend(rec *Recovered, now time.Duration) error {
-	d := &mending{rec: *rec, askAt: now}
+	d := &mending{rec: *rec, askAt: now, members: m.storedMembers(rec, rec.Raft.Hard.Commit)}
 	d.begin()
 	switch {
 	case d.last() == rec.End:
 	case !rec.Condemned && rec.shortened() != 0:
 		m.store.drop = rec.Raft.Compact.Index
-	case len(m.cfg.Raft.Voters) == 1:
+	case len(d.members.Servers) == 1 && m.storedAlone(rec):
 		return fmt.Errorf("%s; there is no other replica to take it from", rec.Why)
 	default:
 		m.applied, m.mending = rec.Raft.Applied, d
@@ -182,7 +184,7 @@ func (m *Machine) askMissing(now time.Duration, out *Output) {
 	if m.store.out || now < d.askAt || m.fatal != "" {
 		return
 	}
-	voters := m.cfg.Raft.Voters
+	voters := m.servers()
 	if d.vain++; d.vain >= len(voters) && (d.first != 0 || d.other) {
 		// Nobody goes on from here. What was given may be of a log that came to nothing, or what is here was left out
 		// for one: begin again, with whoever is next.
@@ -223,7 +225,7 @@ func (m *Machine) entriesGiven(now time.Duration, from raft.ID, in *Entries, out
 			d.first = in.From
 		}
 		d.log, d.askAt, d.vain = append(d.log, in.List[i]), now, 0
-		d.gave = max(0, slices.Index(m.cfg.Raft.Voters, from))
+		d.gave = max(0, slices.Index(m.servers(), from))
 		d.turn = d.gave - 1 // the rest comes from the same log
 		d.extend()
 		if d.whole() {
@@ -322,6 +324,7 @@ func (m *Machine) saveMended(out *Output) {
 		term = max(term, m.courier.term)
 		save.Install, save.CutFrom, save.Append = d.snap, d.snap.Mark.Index+1, d.log
 		r.Hard.Commit = d.snap.Mark.Index
+		save.Members, r.Members = m.courier.members, cmp.Or(m.courier.members, r.Members)
 	}
 	if term > r.Hard.Term {
 		r.Hard = raft.Hard{Term: term, Commit: r.Hard.Commit}

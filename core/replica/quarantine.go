@@ -20,6 +20,9 @@ type quarantine struct {
 	laden bool // the log is as long as it may get
 }
 
+// Joining is the quarantine of a new member until its first snapshot.
+const Joining = "it is new, and fetches the data of the others"
+
 // askSnapshotEvery is how often a leader is asked that has not sent anything.
 const askSnapshotEvery = time.Second
 
@@ -28,7 +31,7 @@ func (m *Machine) unfit() bool { return m.quarantined.why != "" }
 
 // quarantine begins when rows are found to be wrong, as of an index.
 func (m *Machine) quarantine(now time.Duration, at raft.Index, why string, out *Output) {
-	if len(m.cfg.Raft.Voters) == 1 {
+	if m.alone() {
 		m.stop("damaged state at entry %d: %s; there is no other replica to take it from", at, why)
 		return
 	}
@@ -86,13 +89,18 @@ func (m *Machine) refill(now time.Duration, out *Output) {
 	}
 	q.askAt = now + askSnapshotEvery
 	if m.courier.complete == nil && !m.room.full {
-		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Refill: &Refill{At: m.applied}})
+		refill := &Refill{At: m.applied}
+		if q.why == Joining {
+			refill.At = 1
+		}
+		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Refill: refill})
 	}
 }
 
 // refilled ends the quarantine.
 func (m *Machine) refilled(now time.Duration, at raft.Index, out *Output) {
-	if !m.unfit() {
+	if !m.unfit() || m.quarantined.why == Joining {
+		m.quarantined = quarantine{}
 		return
 	}
 	_, written := m.raft.Stored()

@@ -34,6 +34,10 @@ type pendingRead struct {
 const askAgain = 20 * time.Millisecond
 
 func (m *Machine) query(now time.Duration, c *Call, out *Output) {
+	if change, ok := c.Query.(Change); ok {
+		m.askChange(c, change, out)
+		return
+	}
 	if m.unfit() {
 		m.redirect(c, out)
 		return

@@ -32,7 +32,7 @@ func (m *Machine) handOver(now time.Duration, out *Output) {
 }
 
 func (m *Machine) handOverDeadline() time.Duration {
-	if !m.resigning || !m.leads() || len(m.cfg.Raft.Voters) == 1 {
+	if !m.resigning || !m.leads() || m.alone() {
 		return never
 	}
 	return m.handOverAt
@@ -40,7 +40,6 @@ func (m *Machine) handOverDeadline() time.Duration {
 
 // idle tells whether a resigning replica owes nothing any more.
 func (m *Machine) idle() bool {
-	alone := len(m.cfg.Raft.Voters) == 1
-	return m.resigning && (alone || !m.leads()) && !m.door.owes() && len(m.reads.pending) == 0 && len(m.turns.ring) == 0 &&
+	return m.resigning && (m.alone() || !m.leads()) && !m.door.owes() && len(m.reads.pending) == 0 && len(m.turns.ring) == 0 &&
 		len(m.fetches.out) == 0 && !m.store.out && m.store.raft.Seq == 0
 }

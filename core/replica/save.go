@@ -114,8 +114,8 @@ func (m *Machine) seal(now time.Duration) {
 		return
 	}
 	effects := m.sessions.Flush(m.chat.Flush(s.cold))
-	voters := m.cfg.Raft.Voters
-	place := slices.Index(voters, m.cfg.Raft.ID)
+	voters := m.raft.Members().Voters
+	place := max(0, slices.Index(voters, m.cfg.Raft.ID)) // nobody waits for a learner
 	s.sealed = append(s.sealed, batch{
 		applied: m.applied, effects: effects, bytes: s.bytes,
 		turn:  now + m.cfg.EffectDelay*time.Duration(place)/time.Duration(len(voters)),
@@ -144,7 +144,7 @@ func (m *Machine) save(now time.Duration, out *Output) {
 		saved = written
 		save.Hard, save.CutFrom, save.Append, save.Compact = r.Hard, r.CutFrom, r.Append, r.Compact
 		if r.Install != nil {
-			save.Install = m.courier.toInstall(*r.Install)
+			save.Install, save.Members = m.courier.toInstall(*r.Install), m.courier.members
 			save.Append = behind(r.Append, r.Install.Index)
 		}
 		s.carried, s.raft = r.Seq, raft.Save{}
@@ -180,6 +180,9 @@ func (m *Machine) addBatch(save *Save) {
 	s.sealed = append([]batch(nil), s.sealed[1:]...)
 	s.queued -= b.bytes
 	save.Applied, save.Effects, s.applied, s.compare = b.applied, b.effects, b.applied, b.compare
+	if c := m.raft.MembersAt(b.applied); c.Index > s.durable {
+		save.Members = c
+	}
 }
 
 // addHard keeps the stored commit index at or above what is applied (rule D8).

@@ -70,7 +70,7 @@ func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry
 			gone = append(gone, next)
 			list = append(list, raft.Entry{Index: next, Term: before.Term, Time: before.Time, Kind: raft.Noop})
 		}
-		if ent, err := decodeEntry(e.Data, chat.NewestLevel); err == nil && e.Kind != raft.Noop && ent.numbered {
+		if ent, err := decodeEntry(e.Data, chat.NewestLevel); err == nil && e.Kind == raft.Command && ent.numbered {
 			dev := ent.request.Device
 			for n := last[dev] + 1; n < ent.request.DSeq && open < len(gone); n++ {
 				void := ent

@@ -70,7 +70,7 @@ func (m *Machine) tellRoom(now time.Duration, out *Output) {
 func (m *Machine) yield(now time.Duration, out *Output) {
 	r := &m.room
 	switch {
-	case !r.short || r.full || !m.leads() || !m.ready || m.resigning || len(m.cfg.Raft.Voters) == 1:
+	case !r.short || r.full || !m.leads() || !m.ready || m.resigning || len(m.raft.Members().Voters) == 1:
 		r.yieldAt = 0
 		if !r.short {
 			r.yields = 0
@@ -78,7 +78,7 @@ func (m *Machine) yield(now time.Duration, out *Output) {
 	case r.yieldAt == 0:
 		r.yieldAt = now + yieldAfter<<min(r.yields, mostYields)
 	case now >= r.yieldAt:
-		voters := m.cfg.Raft.Voters
+		voters := m.raft.Members().Voters
 		next := slices.Index(voters, m.cfg.Raft.ID) + 1 + r.yields%(len(voters)-1) // in turn, or two would send it to and fro
 		r.yieldAt, r.yields = 0, r.yields+1
 		m.stepRaft(now, raft.Transfer{To: voters[next%len(voters)]}, out)

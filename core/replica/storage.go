@@ -19,6 +19,8 @@ type Save struct {
 	Effects []row.Effect // … of (old Applied, Applied], to be carried out in this order
 	Compact raft.Index   // 0: none. Drop entries ≤ Compact; never above Applied
 	Release bool         // a majority is known to hold all that was set aside before a repair: it may go
+
+	Members *raft.Members // nil: unchanged. The configuration as of Applied or Install, which Recover gives from now on
 }
 
 // Saved is the only proof of durability there is.

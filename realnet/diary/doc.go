@@ -57,7 +57,7 @@ var closed = []any{
 	chat.Heard{}, chat.Expire{}, chat.CloseIdle{},
 
 	replica.Knows{}, replica.Require{}, chat.Raise{}, replica.ListBlocked{}, chat.Block{}, chat.Unblock{}, replica.Taken{},
-	replica.Operate{}, chat.ByOperator{}, chat.CreateInvite{}, chat.SetRole{}, chat.Suspend{}, chat.Resume{}, chat.ResetPassword{},
+	replica.Operate{}, replica.Change{}, chat.ByOperator{}, chat.CreateInvite{}, chat.SetRole{}, chat.Suspend{}, chat.Resume{}, chat.ResetPassword{},
 }
 
 // tables are compared by pointer, so a diary holds their names.

@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
 )
@@ -33,7 +34,10 @@ const newest format = 3
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
-	reflect.TypeFor[replica.Save]():        {11},
+	reflect.TypeFor[replica.Save]():        {11, 12},
+	reflect.TypeFor[replica.Chunk]():       {4, 4},
+	reflect.TypeFor[raft.Config]():         {10, 10},
+	reflect.TypeFor[raft.Recovered]():      {5, 5},
 	reflect.TypeFor[replica.Recovered]():   {10},
 	reflect.TypeFor[replica.Presence]():    {1},
 	reflect.TypeFor[replica.Ack]():         {4},

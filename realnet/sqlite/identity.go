@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -15,7 +16,7 @@ type Identity struct {
 	Node    raft.ID
 	Store   [16]byte   // a member of the cluster is (Node, Store): an empty disk is another member
 	Chain   raft.Chain // the seed of the log's chain: cluster and epoch
-	Config  []byte     // what the founders agreed on; this package does not look inside
+	Config  []byte     // the maker's own bytes, until a Save with Members takes their place: the one part that changes
 }
 
 // FounderStore is the Store of a founding member, the same whoever works it out. Later members draw
@@ -66,4 +67,19 @@ func identityOf(r row.Row) (id Identity, boot uint64, err error) {
 	}
 	id.Node, id.Config = raft.ID(v[2].Int), []byte(v[5].Str)
 	return id, uint64(v[6].Int), id.complete()
+}
+
+const membersTitle = "parley members\n"
+
+// WithMembers is id with a configuration, which Recover gives.
+func (id Identity) WithMembers(c *raft.Members) Identity {
+	id.Config = append([]byte(membersTitle), c.Encode()...)
+	return id
+}
+
+func (id Identity) members() (*raft.Members, error) {
+	if b, ok := bytes.CutPrefix(id.Config, []byte(membersTitle)); ok {
+		return raft.DecodeMembers(b)
+	}
+	return nil, nil
 }

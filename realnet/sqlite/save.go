@@ -37,6 +37,9 @@ func (s *Store) save(v replica.Save) (replica.Saved, error) {
 	if err == nil {
 		err = s.w.update(s.w.summed(h.row()))
 	}
+	if err == nil && v.Members != nil {
+		err = s.w.update(s.w.summed(s.id.WithMembers(v.Members).row(s.boot)))
+	}
 	saved := h.saved()
 	if err == nil && v.Install != nil {
 		saved.Hot, err = s.w.hot(s.tables)

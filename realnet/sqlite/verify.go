@@ -18,6 +18,10 @@ func (s *Store) verify() error {
 		Raft: raft.Recovered{Hard: h.hard, Compact: h.compact, Applied: h.applied},
 		Seq:  h.seq, Boot: s.boot, Digest: h.digest, Copy: h.copied,
 	}
+	var err error
+	if rec.Raft.Members, err = s.id.members(); err != nil {
+		return err
+	}
 	roots, err := s.w.roots()
 	if err != nil {
 		return judged(StateDamaged, err)

@@ -456,10 +456,11 @@ type PeerHello struct {
 	Nonce         []byte                 `protobuf:"bytes,6,opt,name=nonce,proto3" json:"nonce,omitempty"` // 32 random bytes of the dialer's own
 	Proof         []byte                 `protobuf:"bytes,7,opt,name=proof,proto3" json:"proof,omitempty"` // HMAC-SHA256 under the cluster secret, see Prove
 	Bulk          bool                   `protobuf:"varint,8,opt,name=bulk,proto3" json:"bulk,omitempty"`
-	Life          []byte                 `protobuf:"bytes,9,opt,name=life,proto3" json:"life,omitempty"`     // 16 bytes drawn when the dialer's store was opened
-	Seen          *PeerSeen              `protobuf:"bytes,10,opt,name=seen,proto3" json:"seen,omitempty"`    // of the acceptor's store
-	Level         uint32                 `protobuf:"varint,11,opt,name=level,proto3" json:"level,omitempty"` // as in the challenge, of the dialer. It is told to those who tell theirs
-	Key           *PeerKey               `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`      // none: the dialer is of a version without TLS
+	Life          []byte                 `protobuf:"bytes,9,opt,name=life,proto3" json:"life,omitempty"`      // 16 bytes drawn when the dialer's store was opened
+	Seen          *PeerSeen              `protobuf:"bytes,10,opt,name=seen,proto3" json:"seen,omitempty"`     // of the acceptor's store
+	Level         uint32                 `protobuf:"varint,11,opt,name=level,proto3" json:"level,omitempty"`  // as in the challenge, of the dialer. It is told to those who tell theirs
+	Key           *PeerKey               `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`       // none: the dialer is of a version without TLS
+	Roster        *Roster                `protobuf:"bytes,80,opt,name=roster,proto3" json:"roster,omitempty"` // counts only over TLS
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -578,6 +579,387 @@ func (x *PeerHello) GetKey() *PeerKey {
 	return nil
 }
 
+func (x *PeerHello) GetRoster() *Roster {
+	if x != nil {
+		return x.Roster
+	}
+	return nil
+}
+
+// Roster is what a server knows of the members.
+type Roster struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Members       []byte                 `protobuf:"bytes,1,opt,name=members,proto3" json:"members,omitempty"` // the newest committed configuration, with its own present address: core/raft/members_encoding.go
+	Voucher       []byte                 `protobuf:"bytes,2,opt,name=voucher,proto3" json:"voucher,omitempty"` // for its key: realnet/voucher.go
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Roster) Reset() {
+	*x = Roster{}
+	mi := &file_parley_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Roster) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Roster) ProtoMessage() {}
+
+func (x *Roster) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Roster.ProtoReflect.Descriptor instead.
+func (*Roster) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Roster) GetMembers() []byte {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Roster) GetVoucher() []byte {
+	if x != nil {
+		return x.Voucher
+	}
+	return nil
+}
+
+type JoinRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          []byte                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Level         uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // the newest feature level that the caller knows
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JoinRequest) Reset() {
+	*x = JoinRequest{}
+	mi := &file_parley_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JoinRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JoinRequest) ProtoMessage() {}
+
+func (x *JoinRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
+func (*JoinRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *JoinRequest) GetCode() []byte {
+	if x != nil {
+		return x.Code
+	}
+	return nil
+}
+
+func (x *JoinRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *JoinRequest) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+type JoinReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Birth         string                 `protobuf:"bytes,1,opt,name=birth,proto3" json:"birth,omitempty"`   // the founders' token, with the cluster's secret
+	Roster        *Roster                `protobuf:"bytes,2,opt,name=roster,proto3" json:"roster,omitempty"` // with the caller, and its voucher
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JoinReply) Reset() {
+	*x = JoinReply{}
+	mi := &file_parley_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JoinReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JoinReply) ProtoMessage() {}
+
+func (x *JoinReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
+func (*JoinReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *JoinReply) GetBirth() string {
+	if x != nil {
+		return x.Birth
+	}
+	return ""
+}
+
+func (x *JoinReply) GetRoster() *Roster {
+	if x != nil {
+		return x.Roster
+	}
+	return nil
+}
+
+// ChangeRequest is replica.ChangeRequest, field by field.
+type ChangeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Nonce         uint64                 `protobuf:"varint,1,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	DateMs        int64                  `protobuf:"varint,2,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`
+	Kind          uint32                 `protobuf:"varint,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	Ids           []uint64               `protobuf:"varint,4,rep,packed,name=ids,proto3" json:"ids,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,5,opt,name=hash,proto3" json:"hash,omitempty"`
+	UntilMs       int64                  `protobuf:"varint,6,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	InsteadOf     uint64                 `protobuf:"varint,7,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"`
+	Uses          uint32                 `protobuf:"varint,8,opt,name=uses,proto3" json:"uses,omitempty"`
+	Address       string                 `protobuf:"bytes,9,opt,name=address,proto3" json:"address,omitempty"`
+	Key           []byte                 `protobuf:"bytes,10,opt,name=key,proto3" json:"key,omitempty"`
+	Level         uint32                 `protobuf:"varint,11,opt,name=level,proto3" json:"level,omitempty"`
+	Ready         bool                   `protobuf:"varint,12,opt,name=ready,proto3" json:"ready,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeRequest) Reset() {
+	*x = ChangeRequest{}
+	mi := &file_parley_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeRequest) ProtoMessage() {}
+
+func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
+func (*ChangeRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ChangeRequest) GetNonce() uint64 {
+	if x != nil {
+		return x.Nonce
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetDateMs() int64 {
+	if x != nil {
+		return x.DateMs
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetIds() []uint64 {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *ChangeRequest) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *ChangeRequest) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetInsteadOf() uint64 {
+	if x != nil {
+		return x.InsteadOf
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetUses() uint32 {
+	if x != nil {
+		return x.Uses
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *ChangeRequest) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ChangeRequest) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *ChangeRequest) GetReady() bool {
+	if x != nil {
+		return x.Ready
+	}
+	return false
+}
+
+type ChangeAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Nonce         uint64                 `protobuf:"varint,1,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	Class         Class                  `protobuf:"varint,2,opt,name=class,proto3,enum=parley.v1.Class" json:"class,omitempty"`
+	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`
+	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeAnswer) Reset() {
+	*x = ChangeAnswer{}
+	mi := &file_parley_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeAnswer) ProtoMessage() {}
+
+func (x *ChangeAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeAnswer.ProtoReflect.Descriptor instead.
+func (*ChangeAnswer) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ChangeAnswer) GetNonce() uint64 {
+	if x != nil {
+		return x.Nonce
+	}
+	return 0
+}
+
+func (x *ChangeAnswer) GetClass() Class {
+	if x != nil {
+		return x.Class
+	}
+	return Class_CLASS_UNKNOWN
+}
+
+func (x *ChangeAnswer) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ChangeAnswer) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *ChangeAnswer) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 // PeerKey names the key of the server that sends it.
 type PeerKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -589,7 +971,7 @@ type PeerKey struct {
 
 func (x *PeerKey) Reset() {
 	*x = PeerKey{}
-	mi := &file_parley_proto_msgTypes[3]
+	mi := &file_parley_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -601,7 +983,7 @@ func (x *PeerKey) String() string {
 func (*PeerKey) ProtoMessage() {}
 
 func (x *PeerKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[3]
+	mi := &file_parley_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -614,7 +996,7 @@ func (x *PeerKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerKey.ProtoReflect.Descriptor instead.
 func (*PeerKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{3}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PeerKey) GetKey() []byte {
@@ -646,7 +1028,7 @@ type PeerSeen struct {
 
 func (x *PeerSeen) Reset() {
 	*x = PeerSeen{}
-	mi := &file_parley_proto_msgTypes[4]
+	mi := &file_parley_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -658,7 +1040,7 @@ func (x *PeerSeen) String() string {
 func (*PeerSeen) ProtoMessage() {}
 
 func (x *PeerSeen) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[4]
+	mi := &file_parley_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -671,7 +1053,7 @@ func (x *PeerSeen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSeen.ProtoReflect.Descriptor instead.
 func (*PeerSeen) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{4}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PeerSeen) GetBoot() uint64 {
@@ -722,16 +1104,17 @@ type PeerWelcome struct {
 	Boot          uint64                 `protobuf:"varint,1,opt,name=boot,proto3" json:"boot,omitempty"`
 	Proof         []byte                 `protobuf:"bytes,2,opt,name=proof,proto3" json:"proof,omitempty"`
 	Life          []byte                 `protobuf:"bytes,3,opt,name=life,proto3" json:"life,omitempty"`
-	Seen          *PeerSeen              `protobuf:"bytes,4,opt,name=seen,proto3" json:"seen,omitempty"`    // of the dialer's store
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // as in the challenge, now with a proof
-	Key           *PeerKey               `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`      // as in the hello
+	Seen          *PeerSeen              `protobuf:"bytes,4,opt,name=seen,proto3" json:"seen,omitempty"`      // of the dialer's store
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`   // as in the challenge, now with a proof
+	Key           *PeerKey               `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`        // as in the hello
+	Roster        *Roster                `protobuf:"bytes,80,opt,name=roster,proto3" json:"roster,omitempty"` // the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerWelcome) Reset() {
 	*x = PeerWelcome{}
-	mi := &file_parley_proto_msgTypes[5]
+	mi := &file_parley_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +1126,7 @@ func (x *PeerWelcome) String() string {
 func (*PeerWelcome) ProtoMessage() {}
 
 func (x *PeerWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[5]
+	mi := &file_parley_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +1139,7 @@ func (x *PeerWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerWelcome.ProtoReflect.Descriptor instead.
 func (*PeerWelcome) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{5}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PeerWelcome) GetBoot() uint64 {
@@ -801,6 +1184,13 @@ func (x *PeerWelcome) GetKey() *PeerKey {
 	return nil
 }
 
+func (x *PeerWelcome) GetRoster() *Roster {
+	if x != nil {
+		return x.Roster
+	}
+	return nil
+}
+
 // PeerMessage is a message between replicas.
 type PeerMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -817,6 +1207,8 @@ type PeerMessage struct {
 	//	*PeerMessage_Missing
 	//	*PeerMessage_Entries
 	//	*PeerMessage_Operator
+	//	*PeerMessage_Change
+	//	*PeerMessage_Changed
 	Part          isPeerMessage_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -824,7 +1216,7 @@ type PeerMessage struct {
 
 func (x *PeerMessage) Reset() {
 	*x = PeerMessage{}
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -836,7 +1228,7 @@ func (x *PeerMessage) String() string {
 func (*PeerMessage) ProtoMessage() {}
 
 func (x *PeerMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -849,7 +1241,7 @@ func (x *PeerMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMessage.ProtoReflect.Descriptor instead.
 func (*PeerMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PeerMessage) GetFrom() uint64 {
@@ -954,6 +1346,24 @@ func (x *PeerMessage) GetOperator() *OperatorCommand {
 	return nil
 }
 
+func (x *PeerMessage) GetChange() *ChangeRequest {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Change); ok {
+			return x.Change
+		}
+	}
+	return nil
+}
+
+func (x *PeerMessage) GetChanged() *ChangeAnswer {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Changed); ok {
+			return x.Changed
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Part interface {
 	isPeerMessage_Part()
 }
@@ -994,6 +1404,14 @@ type PeerMessage_Operator struct {
 	Operator *OperatorCommand `protobuf:"bytes,11,opt,name=operator,proto3,oneof"` // to the leader, with its number; from feature level 4 on
 }
 
+type PeerMessage_Change struct {
+	Change *ChangeRequest `protobuf:"bytes,80,opt,name=change,proto3,oneof"` // to a leader that knows feature level 5
+}
+
+type PeerMessage_Changed struct {
+	Changed *ChangeAnswer `protobuf:"bytes,81,opt,name=changed,proto3,oneof"`
+}
+
 func (*PeerMessage_Raft) isPeerMessage_Part() {}
 
 func (*PeerMessage_Presence) isPeerMessage_Part() {}
@@ -1012,6 +1430,10 @@ func (*PeerMessage_Entries) isPeerMessage_Part() {}
 
 func (*PeerMessage_Operator) isPeerMessage_Part() {}
 
+func (*PeerMessage_Change) isPeerMessage_Part() {}
+
+func (*PeerMessage_Changed) isPeerMessage_Part() {}
+
 // OperatorCommand is a command of whoever runs a server.
 type OperatorCommand struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1022,7 +1444,7 @@ type OperatorCommand struct {
 
 func (x *OperatorCommand) Reset() {
 	*x = OperatorCommand{}
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1034,7 +1456,7 @@ func (x *OperatorCommand) String() string {
 func (*OperatorCommand) ProtoMessage() {}
 
 func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1047,7 +1469,7 @@ func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorCommand.ProtoReflect.Descriptor instead.
 func (*OperatorCommand) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OperatorCommand) GetCommand() []byte {
@@ -1067,7 +1489,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1501,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1514,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Missing) GetFrom() uint64 {
@@ -1114,7 +1536,7 @@ type Entries struct {
 
 func (x *Entries) Reset() {
 	*x = Entries{}
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1548,7 @@ func (x *Entries) String() string {
 func (*Entries) ProtoMessage() {}
 
 func (x *Entries) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1561,7 @@ func (x *Entries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entries.ProtoReflect.Descriptor instead.
 func (*Entries) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Entries) GetFrom() uint64 {
@@ -1175,7 +1597,7 @@ type Digests struct {
 
 func (x *Digests) Reset() {
 	*x = Digests{}
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1187,7 +1609,7 @@ func (x *Digests) String() string {
 func (*Digests) ProtoMessage() {}
 
 func (x *Digests) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1200,7 +1622,7 @@ func (x *Digests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digests.ProtoReflect.Descriptor instead.
 func (*Digests) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Digests) GetIndex() uint64 {
@@ -1235,7 +1657,7 @@ type VoterDigest struct {
 
 func (x *VoterDigest) Reset() {
 	*x = VoterDigest{}
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1247,7 +1669,7 @@ func (x *VoterDigest) String() string {
 func (*VoterDigest) ProtoMessage() {}
 
 func (x *VoterDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1260,7 +1682,7 @@ func (x *VoterDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoterDigest.ProtoReflect.Descriptor instead.
 func (*VoterDigest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *VoterDigest) GetVoter() uint64 {
@@ -1295,7 +1717,7 @@ type Refill struct {
 
 func (x *Refill) Reset() {
 	*x = Refill{}
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1729,7 @@ func (x *Refill) String() string {
 func (*Refill) ProtoMessage() {}
 
 func (x *Refill) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1742,7 @@ func (x *Refill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refill.ProtoReflect.Descriptor instead.
 func (*Refill) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Refill) GetAt() uint64 {
@@ -1362,7 +1784,7 @@ type RaftMessage struct {
 
 func (x *RaftMessage) Reset() {
 	*x = RaftMessage{}
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1374,7 +1796,7 @@ func (x *RaftMessage) String() string {
 func (*RaftMessage) ProtoMessage() {}
 
 func (x *RaftMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1387,7 +1809,7 @@ func (x *RaftMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMessage.ProtoReflect.Descriptor instead.
 func (*RaftMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{13}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RaftMessage) GetKind() RaftKind {
@@ -1494,7 +1916,7 @@ type RaftMark struct {
 
 func (x *RaftMark) Reset() {
 	*x = RaftMark{}
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +1928,7 @@ func (x *RaftMark) String() string {
 func (*RaftMark) ProtoMessage() {}
 
 func (x *RaftMark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +1941,7 @@ func (x *RaftMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMark.ProtoReflect.Descriptor instead.
 func (*RaftMark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{14}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RaftMark) GetIndex() uint64 {
@@ -1562,7 +1984,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +1996,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +2009,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{15}
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Presence) GetItems() []*HeardItem {
@@ -1623,7 +2045,7 @@ type HeardItem struct {
 
 func (x *HeardItem) Reset() {
 	*x = HeardItem{}
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1635,7 +2057,7 @@ func (x *HeardItem) String() string {
 func (*HeardItem) ProtoMessage() {}
 
 func (x *HeardItem) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1648,7 +2070,7 @@ func (x *HeardItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardItem.ProtoReflect.Descriptor instead.
 func (*HeardItem) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HeardItem) GetDevice() []byte {
@@ -1690,7 +2112,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +2124,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1715,7 +2137,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Mark) GetConversation() uint64 {
@@ -1741,14 +2163,15 @@ type Chunk struct {
 	Size          uint64                 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
 	Offset        uint64                 `protobuf:"varint,5,opt,name=offset,proto3" json:"offset,omitempty"`
 	Data          []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`
-	Term          uint64                 `protobuf:"varint,7,opt,name=term,proto3" json:"term,omitempty"` // the sender's
+	Term          uint64                 `protobuf:"varint,7,opt,name=term,proto3" json:"term,omitempty"`       // the sender's
+	Members       []byte                 `protobuf:"bytes,80,opt,name=members,proto3" json:"members,omitempty"` // the configuration as of the mark; none: as the cluster began
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1760,7 +2183,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1773,7 +2196,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Chunk) GetMark() *RaftMark {
@@ -1825,6 +2248,13 @@ func (x *Chunk) GetTerm() uint64 {
 	return 0
 }
 
+func (x *Chunk) GetMembers() []byte {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
 type ChunkAck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Mark          *RaftMark              `protobuf:"bytes,1,opt,name=mark,proto3" json:"mark,omitempty"`
@@ -1839,7 +2269,7 @@ type ChunkAck struct {
 
 func (x *ChunkAck) Reset() {
 	*x = ChunkAck{}
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +2281,7 @@ func (x *ChunkAck) String() string {
 func (*ChunkAck) ProtoMessage() {}
 
 func (x *ChunkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +2294,7 @@ func (x *ChunkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkAck.ProtoReflect.Descriptor instead.
 func (*ChunkAck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{19}
+	return file_parley_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ChunkAck) GetMark() *RaftMark {
@@ -1924,7 +2354,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1936,7 +2366,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1949,7 +2379,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{20}
+	return file_parley_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ClientFrame) GetHello() *ClientHello {
@@ -1999,7 +2429,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2441,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2454,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{21}
+	return file_parley_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -2088,7 +2518,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2530,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2543,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{22}
+	return file_parley_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2478,7 +2908,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2490,7 +2920,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2503,7 +2933,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{23}
+	return file_parley_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Signup) GetName() string {
@@ -2538,7 +2968,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2980,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2993,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{24}
+	return file_parley_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Login) GetName() string {
@@ -2595,7 +3025,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2607,7 +3037,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2620,7 +3050,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{25}
+	return file_parley_proto_rawDescGZIP(), []int{30}
 }
 
 type Passwd struct {
@@ -2632,7 +3062,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2644,7 +3074,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2657,7 +3087,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{26}
+	return file_parley_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -2675,7 +3105,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2687,7 +3117,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2700,7 +3130,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{27}
+	return file_parley_proto_rawDescGZIP(), []int{32}
 }
 
 type Send struct {
@@ -2715,7 +3145,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2727,7 +3157,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2740,7 +3170,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{28}
+	return file_parley_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Send) GetTo() string {
@@ -2779,7 +3209,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +3221,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +3234,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{29}
+	return file_parley_proto_rawDescGZIP(), []int{34}
 }
 
 type List struct {
@@ -2818,7 +3248,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2830,7 +3260,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2843,7 +3273,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{30}
+	return file_parley_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *List) GetPrefix() string {
@@ -2882,7 +3312,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3324,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3337,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{31}
+	return file_parley_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *History) GetWith() string {
@@ -2967,7 +3397,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2979,7 +3409,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2992,7 +3422,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{32}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 // Block and what belongs to it came with feature level 3. A server whose status tells no level reads none of these.
@@ -3005,7 +3435,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3017,7 +3447,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3030,7 +3460,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{33}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Block) GetName() string {
@@ -3049,7 +3479,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3061,7 +3491,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3074,7 +3504,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{34}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Unblock) GetName() string {
@@ -3092,7 +3522,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3104,7 +3534,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3117,7 +3547,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -3133,7 +3563,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3145,7 +3575,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3158,7 +3588,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -3199,7 +3629,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3211,7 +3641,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3224,7 +3654,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetRole) GetName() string {
@@ -3250,7 +3680,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3262,7 +3692,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3275,7 +3705,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Suspend) GetName() string {
@@ -3294,7 +3724,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3306,7 +3736,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3319,7 +3749,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Resume) GetName() string {
@@ -3338,7 +3768,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3350,7 +3780,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3363,7 +3793,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -3389,7 +3819,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3401,7 +3831,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3414,7 +3844,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -3479,7 +3909,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +3921,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +3934,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -3544,7 +3974,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3556,7 +3986,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3569,7 +3999,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -3593,7 +4023,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3605,7 +4035,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3618,7 +4048,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -3674,7 +4104,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3686,7 +4116,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3699,7 +4129,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -3770,7 +4200,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3782,7 +4212,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3795,7 +4225,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Member) GetId() uint64 {
@@ -3834,7 +4264,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3846,7 +4276,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3859,7 +4289,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -3929,7 +4359,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3941,7 +4371,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3954,7 +4384,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -4094,7 +4524,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4106,7 +4536,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4119,7 +4549,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Result) GetCode() string {
@@ -4245,7 +4675,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4687,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4270,7 +4700,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Page) GetNames() []string {
@@ -4303,7 +4733,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4315,7 +4745,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4328,7 +4758,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -4395,7 +4825,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4407,7 +4837,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4420,7 +4850,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -4490,7 +4920,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4932,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4945,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -4597,7 +5027,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4609,7 +5039,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4622,7 +5052,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -4689,7 +5119,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4701,7 +5131,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4714,7 +5144,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -4778,7 +5208,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +5220,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +5233,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -4890,7 +5320,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4902,7 +5332,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4915,7 +5345,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -4961,7 +5391,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4973,7 +5403,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4986,7 +5416,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 // StatusReply describes one replica, for operators.
@@ -5028,13 +5458,14 @@ type StatusReply struct {
 	Behind        []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                            // members that are not known to know the newest level that this server knows
 	Aside         bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                     // it keeps its database as it was before damage in it was repaired
 	ClearClients  []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`    // other machines that have a session in clear text; 20 at most
+	MembersIndex  uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`   // of the configuration that members are taken from
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5046,7 +5477,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5059,7 +5490,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -5314,24 +5745,35 @@ func (x *StatusReply) GetClearClients() []string {
 	return nil
 }
 
+func (x *StatusReply) GetMembersIndex() uint64 {
+	if x != nil {
+		return x.MembersIndex
+	}
+	return 0
+}
+
 // MemberStatus is what the replica that answers knows of a member.
 type MemberStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	Linked        bool                   `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"`                    // it has a link to us
-	Match         uint64                 `protobuf:"varint,4,opt,name=match,proto3" json:"match,omitempty"`                      // leader: what it is known to have saved
-	Snapshot      bool                   `protobuf:"varint,5,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                // leader: it is being sent a snapshot
-	HeardMs       int64                  `protobuf:"varint,6,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`   // since it was last heard, -1: never
-	Key           []byte                 `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`                           // as in Member
-	TlsError      string                 `protobuf:"bytes,8,opt,name=tls_error,json=tlsError,proto3" json:"tls_error,omitempty"` // why it is not spoken to, though it can be reached
+	Linked        bool                   `protobuf:"varint,3,opt,name=linked,proto3" json:"linked,omitempty"`                         // it has a link to us
+	Match         uint64                 `protobuf:"varint,4,opt,name=match,proto3" json:"match,omitempty"`                           // leader: what it is known to have saved
+	Snapshot      bool                   `protobuf:"varint,5,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                     // leader: it is being sent a snapshot
+	HeardMs       int64                  `protobuf:"varint,6,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`        // since it was last heard, -1: never
+	Key           []byte                 `protobuf:"bytes,7,opt,name=key,proto3" json:"key,omitempty"`                                // as in Member
+	TlsError      string                 `protobuf:"bytes,8,opt,name=tls_error,json=tlsError,proto3" json:"tls_error,omitempty"`      // why it is not spoken to, though it can be reached
+	Learner       bool                   `protobuf:"varint,80,opt,name=learner,proto3" json:"learner,omitempty"`                      // it does not vote
+	Leaving       bool                   `protobuf:"varint,81,opt,name=leaving,proto3" json:"leaving,omitempty"`                      // it votes until the change that is under way has ended
+	InsteadOf     uint64                 `protobuf:"varint,82,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"` // a learner takes the place of this voter
+	LinkError     string                 `protobuf:"bytes,83,opt,name=link_error,json=linkError,proto3" json:"link_error,omitempty"`  // why there is no link to it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5343,7 +5785,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5356,7 +5798,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -5415,6 +5857,34 @@ func (x *MemberStatus) GetTlsError() string {
 	return ""
 }
 
+func (x *MemberStatus) GetLearner() bool {
+	if x != nil {
+		return x.Learner
+	}
+	return false
+}
+
+func (x *MemberStatus) GetLeaving() bool {
+	if x != nil {
+		return x.Leaving
+	}
+	return false
+}
+
+func (x *MemberStatus) GetInsteadOf() uint64 {
+	if x != nil {
+		return x.InsteadOf
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetLinkError() string {
+	if x != nil {
+		return x.LinkError
+	}
+	return ""
+}
+
 type BackupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5423,7 +5893,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5435,7 +5905,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5448,7 +5918,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 type UpgradeRequest struct {
@@ -5459,7 +5929,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5471,7 +5941,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5484,7 +5954,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 type UpgradeReply struct {
@@ -5496,7 +5966,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5508,7 +5978,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5521,7 +5991,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -5542,7 +6012,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5554,7 +6024,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5567,7 +6037,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -5597,7 +6067,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5609,7 +6079,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5622,7 +6092,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -5665,7 +6135,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bmessages\x18\x04 \x03(\v2\x16.parley.v1.PeerMessageR\bmessages\";\n" +
 	"\rPeerChallenge\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\x12\x14\n" +
-	"\x05level\x18\x02 \x01(\rR\x05level\"\xb2\x02\n" +
+	"\x05level\x18\x02 \x01(\rR\x05level\"\xdd\x02\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x12\n" +
@@ -5679,7 +6149,39 @@ const file_parley_proto_rawDesc = "" +
 	"\x04seen\x18\n" +
 	" \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
 	"\x05level\x18\v \x01(\rR\x05level\x12$\n" +
-	"\x03key\x18\f \x01(\v2\x12.parley.v1.PeerKeyR\x03key\"1\n" +
+	"\x03key\x18\f \x01(\v2\x12.parley.v1.PeerKeyR\x03key\x12)\n" +
+	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"<\n" +
+	"\x06Roster\x12\x18\n" +
+	"\amembers\x18\x01 \x01(\fR\amembers\x12\x18\n" +
+	"\avoucher\x18\x02 \x01(\fR\avoucher\"Q\n" +
+	"\vJoinRequest\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\fR\x04code\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05level\x18\x03 \x01(\rR\x05level\"L\n" +
+	"\tJoinReply\x12\x14\n" +
+	"\x05birth\x18\x01 \x01(\tR\x05birth\x12)\n" +
+	"\x06roster\x18\x02 \x01(\v2\x11.parley.v1.RosterR\x06roster\"\x9e\x02\n" +
+	"\rChangeRequest\x12\x14\n" +
+	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x17\n" +
+	"\adate_ms\x18\x02 \x01(\x03R\x06dateMs\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\rR\x04kind\x12\x10\n" +
+	"\x03ids\x18\x04 \x03(\x04R\x03ids\x12\x12\n" +
+	"\x04hash\x18\x05 \x01(\fR\x04hash\x12\x19\n" +
+	"\buntil_ms\x18\x06 \x01(\x03R\auntilMs\x12\x1d\n" +
+	"\n" +
+	"instead_of\x18\a \x01(\x04R\tinsteadOf\x12\x12\n" +
+	"\x04uses\x18\b \x01(\rR\x04uses\x12\x18\n" +
+	"\aaddress\x18\t \x01(\tR\aaddress\x12\x10\n" +
+	"\x03key\x18\n" +
+	" \x01(\fR\x03key\x12\x14\n" +
+	"\x05level\x18\v \x01(\rR\x05level\x12\x14\n" +
+	"\x05ready\x18\f \x01(\bR\x05ready\"\x88\x01\n" +
+	"\fChangeAnswer\x12\x14\n" +
+	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12&\n" +
+	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\x12\x14\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\"1\n" +
 	"\aPeerKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05proof\x18\x02 \x01(\fR\x05proof\"\x82\x01\n" +
@@ -5689,14 +6191,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05voted\x18\x04 \x01(\x04R\x05voted\x12\x0e\n" +
 	"\x02in\x18\x05 \x01(\x04R\x02in\x12\x14\n" +
-	"\x05acked\x18\x06 \x01(\x04R\x05acked\"\xb0\x01\n" +
+	"\x05acked\x18\x06 \x01(\x04R\x05acked\"\xdb\x01\n" +
 	"\vPeerWelcome\x12\x12\n" +
 	"\x04boot\x18\x01 \x01(\x04R\x04boot\x12\x14\n" +
 	"\x05proof\x18\x02 \x01(\fR\x05proof\x12\x12\n" +
 	"\x04life\x18\x03 \x01(\fR\x04life\x12'\n" +
 	"\x04seen\x18\x04 \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12$\n" +
-	"\x03key\x18\x06 \x01(\v2\x12.parley.v1.PeerKeyR\x03key\"\xef\x03\n" +
+	"\x03key\x18\x06 \x01(\v2\x12.parley.v1.PeerKeyR\x03key\x12)\n" +
+	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xd8\x04\n" +
 	"\vPeerMessage\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12,\n" +
@@ -5709,7 +6212,9 @@ const file_parley_proto_rawDesc = "" +
 	"\amissing\x18\t \x01(\v2\x12.parley.v1.MissingH\x00R\amissing\x12.\n" +
 	"\aentries\x18\n" +
 	" \x01(\v2\x12.parley.v1.EntriesH\x00R\aentries\x128\n" +
-	"\boperator\x18\v \x01(\v2\x1a.parley.v1.OperatorCommandH\x00R\boperatorB\x06\n" +
+	"\boperator\x18\v \x01(\v2\x1a.parley.v1.OperatorCommandH\x00R\boperator\x122\n" +
+	"\x06change\x18P \x01(\v2\x18.parley.v1.ChangeRequestH\x00R\x06change\x123\n" +
+	"\achanged\x18Q \x01(\v2\x17.parley.v1.ChangeAnswerH\x00R\achangedB\x06\n" +
 	"\x04part\"+\n" +
 	"\x0fOperatorCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\"\x1d\n" +
@@ -5761,7 +6266,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05marks\x18\x04 \x03(\v2\x0f.parley.v1.MarkR\x05marks\"<\n" +
 	"\x04Mark\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xb2\x01\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xcc\x01\n" +
 	"\x05Chunk\x12'\n" +
 	"\x04mark\x18\x01 \x01(\v2\x13.parley.v1.RaftMarkR\x04mark\x12\x16\n" +
 	"\x06digest\x18\x02 \x03(\x06R\x06digest\x12\x14\n" +
@@ -5769,7 +6274,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x04R\x06offset\x12\x12\n" +
 	"\x04data\x18\x06 \x01(\fR\x04data\x12\x12\n" +
-	"\x04term\x18\a \x01(\x04R\x04term\"\x9b\x01\n" +
+	"\x04term\x18\a \x01(\x04R\x04term\x12\x18\n" +
+	"\amembers\x18P \x01(\fR\amembers\"\x9b\x01\n" +
 	"\bChunkAck\x12'\n" +
 	"\x04mark\x18\x01 \x01(\v2\x13.parley.v1.RaftMarkR\x04mark\x12\x14\n" +
 	"\x05whole\x18\x02 \x01(\fR\x05whole\x12\x12\n" +
@@ -6010,7 +6516,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\"\x0f\n" +
-	"\rStatusRequest\"\xeb\a\n" +
+	"\rStatusRequest\"\x90\b\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -6051,7 +6557,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05level\x18! \x01(\rR\x05level\x12\x16\n" +
 	"\x06behind\x18\" \x03(\x04R\x06behind\x12\x14\n" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
-	"\rclear_clients\x18$ \x03(\tR\fclearClients\"\xcc\x01\n" +
+	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
+	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\"\xbe\x02\n" +
 	"\fMemberStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -6060,7 +6567,13 @@ const file_parley_proto_rawDesc = "" +
 	"\bsnapshot\x18\x05 \x01(\bR\bsnapshot\x12\x19\n" +
 	"\bheard_ms\x18\x06 \x01(\x03R\aheardMs\x12\x10\n" +
 	"\x03key\x18\a \x01(\fR\x03key\x12\x1b\n" +
-	"\ttls_error\x18\b \x01(\tR\btlsError\"\x0f\n" +
+	"\ttls_error\x18\b \x01(\tR\btlsError\x12\x18\n" +
+	"\alearner\x18P \x01(\bR\alearner\x12\x18\n" +
+	"\aleaving\x18Q \x01(\bR\aleaving\x12\x1d\n" +
+	"\n" +
+	"instead_of\x18R \x01(\x04R\tinsteadOf\x12\x1d\n" +
+	"\n" +
+	"link_error\x18S \x01(\tR\tlinkError\"\x0f\n" +
 	"\rBackupRequest\"\x10\n" +
 	"\x0eUpgradeRequest\"$\n" +
 	"\fUpgradeReply\x12\x14\n" +
@@ -6114,16 +6627,18 @@ const file_parley_proto_rawDesc = "" +
 	"\rROLE_FOLLOWER\x10\x00\x12\x16\n" +
 	"\x12ROLE_PRE_CANDIDATE\x10\x01\x12\x12\n" +
 	"\x0eROLE_CANDIDATE\x10\x02\x12\x0f\n" +
-	"\vROLE_LEADER\x10\x032?\n" +
+	"\vROLE_LEADER\x10\x032u\n" +
 	"\x05Peers\x126\n" +
-	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x012\x81\x01\n" +
+	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x01\x124\n" +
+	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply2\x81\x01\n" +
 	"\x04Chat\x12=\n" +
 	"\aSession\x12\x16.parley.v1.ClientFrame\x1a\x16.parley.v1.ServerFrame(\x010\x01\x12:\n" +
-	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xbc\x01\n" +
+	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xf3\x01\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12=\n" +
 	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReply\x127\n" +
-	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Replyb\x06proto3"
+	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Reply\x125\n" +
+	"\x06Change\x12\x18.parley.v1.ChangeRequest\x1a\x11.parley.v1.Rosterb\x06proto3"
 
 var (
 	file_parley_proto_rawDescOnce sync.Once
@@ -6138,7 +6653,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),           // 0: parley.v1.RaftKind
 	(Class)(0),              // 1: parley.v1.Class
@@ -6148,157 +6663,172 @@ var file_parley_proto_goTypes = []any{
 	(*PeerFrame)(nil),       // 5: parley.v1.PeerFrame
 	(*PeerChallenge)(nil),   // 6: parley.v1.PeerChallenge
 	(*PeerHello)(nil),       // 7: parley.v1.PeerHello
-	(*PeerKey)(nil),         // 8: parley.v1.PeerKey
-	(*PeerSeen)(nil),        // 9: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),     // 10: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),     // 11: parley.v1.PeerMessage
-	(*OperatorCommand)(nil), // 12: parley.v1.OperatorCommand
-	(*Missing)(nil),         // 13: parley.v1.Missing
-	(*Entries)(nil),         // 14: parley.v1.Entries
-	(*Digests)(nil),         // 15: parley.v1.Digests
-	(*VoterDigest)(nil),     // 16: parley.v1.VoterDigest
-	(*Refill)(nil),          // 17: parley.v1.Refill
-	(*RaftMessage)(nil),     // 18: parley.v1.RaftMessage
-	(*RaftMark)(nil),        // 19: parley.v1.RaftMark
-	(*Presence)(nil),        // 20: parley.v1.Presence
-	(*HeardItem)(nil),       // 21: parley.v1.HeardItem
-	(*Mark)(nil),            // 22: parley.v1.Mark
-	(*Chunk)(nil),           // 23: parley.v1.Chunk
-	(*ChunkAck)(nil),        // 24: parley.v1.ChunkAck
-	(*ClientFrame)(nil),     // 25: parley.v1.ClientFrame
-	(*ClientHello)(nil),     // 26: parley.v1.ClientHello
-	(*Call)(nil),            // 27: parley.v1.Call
-	(*Signup)(nil),          // 28: parley.v1.Signup
-	(*Login)(nil),           // 29: parley.v1.Login
-	(*Logout)(nil),          // 30: parley.v1.Logout
-	(*Passwd)(nil),          // 31: parley.v1.Passwd
-	(*DeleteAccount)(nil),   // 32: parley.v1.DeleteAccount
-	(*Send)(nil),            // 33: parley.v1.Send
-	(*Void)(nil),            // 34: parley.v1.Void
-	(*List)(nil),            // 35: parley.v1.List
-	(*History)(nil),         // 36: parley.v1.History
-	(*Whoami)(nil),          // 37: parley.v1.Whoami
-	(*Block)(nil),           // 38: parley.v1.Block
-	(*Unblock)(nil),         // 39: parley.v1.Unblock
-	(*ListBlocked)(nil),     // 40: parley.v1.ListBlocked
-	(*CreateInvite)(nil),    // 41: parley.v1.CreateInvite
-	(*SetRole)(nil),         // 42: parley.v1.SetRole
-	(*Suspend)(nil),         // 43: parley.v1.Suspend
-	(*Resume)(nil),          // 44: parley.v1.Resume
-	(*ResetPassword)(nil),   // 45: parley.v1.ResetPassword
-	(*Attach)(nil),          // 46: parley.v1.Attach
-	(*Ack)(nil),             // 47: parley.v1.Ack
-	(*Detach)(nil),          // 48: parley.v1.Detach
-	(*ServerFrame)(nil),     // 49: parley.v1.ServerFrame
-	(*ServerHello)(nil),     // 50: parley.v1.ServerHello
-	(*Member)(nil),          // 51: parley.v1.Member
-	(*Policy)(nil),          // 52: parley.v1.Policy
-	(*Reply)(nil),           // 53: parley.v1.Reply
-	(*Result)(nil),          // 54: parley.v1.Result
-	(*Page)(nil),            // 55: parley.v1.Page
-	(*Thread)(nil),          // 56: parley.v1.Thread
-	(*Identity)(nil),        // 57: parley.v1.Identity
-	(*Message)(nil),         // 58: parley.v1.Message
-	(*Event)(nil),           // 59: parley.v1.Event
-	(*Attached)(nil),        // 60: parley.v1.Attached
-	(*Push)(nil),            // 61: parley.v1.Push
-	(*Closing)(nil),         // 62: parley.v1.Closing
-	(*StatusRequest)(nil),   // 63: parley.v1.StatusRequest
-	(*StatusReply)(nil),     // 64: parley.v1.StatusReply
-	(*MemberStatus)(nil),    // 65: parley.v1.MemberStatus
-	(*BackupRequest)(nil),   // 66: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),  // 67: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),    // 68: parley.v1.UpgradeReply
-	(*BackupPart)(nil),      // 69: parley.v1.BackupPart
-	(*BackupHead)(nil),      // 70: parley.v1.BackupHead
+	(*Roster)(nil),          // 8: parley.v1.Roster
+	(*JoinRequest)(nil),     // 9: parley.v1.JoinRequest
+	(*JoinReply)(nil),       // 10: parley.v1.JoinReply
+	(*ChangeRequest)(nil),   // 11: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),    // 12: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),         // 13: parley.v1.PeerKey
+	(*PeerSeen)(nil),        // 14: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),     // 15: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),     // 16: parley.v1.PeerMessage
+	(*OperatorCommand)(nil), // 17: parley.v1.OperatorCommand
+	(*Missing)(nil),         // 18: parley.v1.Missing
+	(*Entries)(nil),         // 19: parley.v1.Entries
+	(*Digests)(nil),         // 20: parley.v1.Digests
+	(*VoterDigest)(nil),     // 21: parley.v1.VoterDigest
+	(*Refill)(nil),          // 22: parley.v1.Refill
+	(*RaftMessage)(nil),     // 23: parley.v1.RaftMessage
+	(*RaftMark)(nil),        // 24: parley.v1.RaftMark
+	(*Presence)(nil),        // 25: parley.v1.Presence
+	(*HeardItem)(nil),       // 26: parley.v1.HeardItem
+	(*Mark)(nil),            // 27: parley.v1.Mark
+	(*Chunk)(nil),           // 28: parley.v1.Chunk
+	(*ChunkAck)(nil),        // 29: parley.v1.ChunkAck
+	(*ClientFrame)(nil),     // 30: parley.v1.ClientFrame
+	(*ClientHello)(nil),     // 31: parley.v1.ClientHello
+	(*Call)(nil),            // 32: parley.v1.Call
+	(*Signup)(nil),          // 33: parley.v1.Signup
+	(*Login)(nil),           // 34: parley.v1.Login
+	(*Logout)(nil),          // 35: parley.v1.Logout
+	(*Passwd)(nil),          // 36: parley.v1.Passwd
+	(*DeleteAccount)(nil),   // 37: parley.v1.DeleteAccount
+	(*Send)(nil),            // 38: parley.v1.Send
+	(*Void)(nil),            // 39: parley.v1.Void
+	(*List)(nil),            // 40: parley.v1.List
+	(*History)(nil),         // 41: parley.v1.History
+	(*Whoami)(nil),          // 42: parley.v1.Whoami
+	(*Block)(nil),           // 43: parley.v1.Block
+	(*Unblock)(nil),         // 44: parley.v1.Unblock
+	(*ListBlocked)(nil),     // 45: parley.v1.ListBlocked
+	(*CreateInvite)(nil),    // 46: parley.v1.CreateInvite
+	(*SetRole)(nil),         // 47: parley.v1.SetRole
+	(*Suspend)(nil),         // 48: parley.v1.Suspend
+	(*Resume)(nil),          // 49: parley.v1.Resume
+	(*ResetPassword)(nil),   // 50: parley.v1.ResetPassword
+	(*Attach)(nil),          // 51: parley.v1.Attach
+	(*Ack)(nil),             // 52: parley.v1.Ack
+	(*Detach)(nil),          // 53: parley.v1.Detach
+	(*ServerFrame)(nil),     // 54: parley.v1.ServerFrame
+	(*ServerHello)(nil),     // 55: parley.v1.ServerHello
+	(*Member)(nil),          // 56: parley.v1.Member
+	(*Policy)(nil),          // 57: parley.v1.Policy
+	(*Reply)(nil),           // 58: parley.v1.Reply
+	(*Result)(nil),          // 59: parley.v1.Result
+	(*Page)(nil),            // 60: parley.v1.Page
+	(*Thread)(nil),          // 61: parley.v1.Thread
+	(*Identity)(nil),        // 62: parley.v1.Identity
+	(*Message)(nil),         // 63: parley.v1.Message
+	(*Event)(nil),           // 64: parley.v1.Event
+	(*Attached)(nil),        // 65: parley.v1.Attached
+	(*Push)(nil),            // 66: parley.v1.Push
+	(*Closing)(nil),         // 67: parley.v1.Closing
+	(*StatusRequest)(nil),   // 68: parley.v1.StatusRequest
+	(*StatusReply)(nil),     // 69: parley.v1.StatusReply
+	(*MemberStatus)(nil),    // 70: parley.v1.MemberStatus
+	(*BackupRequest)(nil),   // 71: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),  // 72: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),    // 73: parley.v1.UpgradeReply
+	(*BackupPart)(nil),      // 74: parley.v1.BackupPart
+	(*BackupHead)(nil),      // 75: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	6,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
 	7,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	10, // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	11, // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	9,  // 4: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	8,  // 5: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	9,  // 6: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	8,  // 7: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	18, // 8: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	20, // 9: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	23, // 10: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	24, // 11: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	15, // 12: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	17, // 13: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	13, // 14: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	14, // 15: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	12, // 16: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	16, // 17: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,  // 18: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	21, // 19: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	22, // 20: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	19, // 21: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	19, // 22: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	26, // 23: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	27, // 24: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	46, // 25: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	47, // 26: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	48, // 27: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	28, // 28: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	29, // 29: parley.v1.Call.login:type_name -> parley.v1.Login
-	30, // 30: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	31, // 31: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	32, // 32: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	33, // 33: parley.v1.Call.send:type_name -> parley.v1.Send
-	34, // 34: parley.v1.Call.void:type_name -> parley.v1.Void
-	38, // 35: parley.v1.Call.block:type_name -> parley.v1.Block
-	39, // 36: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	41, // 37: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	42, // 38: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	43, // 39: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	44, // 40: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	45, // 41: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	35, // 42: parley.v1.Call.list:type_name -> parley.v1.List
-	36, // 43: parley.v1.Call.history:type_name -> parley.v1.History
-	37, // 44: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	40, // 45: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	22, // 46: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	50, // 47: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	60, // 48: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	61, // 49: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	53, // 50: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	62, // 51: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	51, // 52: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	52, // 53: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	1,  // 54: parley.v1.Reply.class:type_name -> parley.v1.Class
-	54, // 55: parley.v1.Reply.result:type_name -> parley.v1.Result
-	55, // 56: parley.v1.Reply.page:type_name -> parley.v1.Page
-	56, // 57: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	57, // 58: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	58, // 59: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,  // 60: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	59, // 61: parley.v1.Push.event:type_name -> parley.v1.Event
-	58, // 62: parley.v1.Push.message:type_name -> parley.v1.Message
-	3,  // 63: parley.v1.Closing.why:type_name -> parley.v1.Why
-	4,  // 64: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	65, // 65: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	52, // 66: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	70, // 67: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	19, // 68: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	5,  // 69: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	25, // 70: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	63, // 71: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	66, // 72: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	67, // 73: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	12, // 74: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	5,  // 75: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	49, // 76: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	64, // 77: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	69, // 78: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	68, // 79: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	53, // 80: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	75, // [75:81] is the sub-list for method output_type
-	69, // [69:75] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	15, // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	16, // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	14, // 4: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	13, // 5: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	8,  // 6: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	8,  // 7: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	1,  // 8: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	14, // 9: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	13, // 10: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	8,  // 11: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	23, // 12: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	25, // 13: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	28, // 14: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	29, // 15: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	20, // 16: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	22, // 17: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	18, // 18: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	19, // 19: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	17, // 20: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	11, // 21: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	12, // 22: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	21, // 23: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,  // 24: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	26, // 25: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	27, // 26: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	24, // 27: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	24, // 28: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	31, // 29: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	32, // 30: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	51, // 31: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	52, // 32: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	53, // 33: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	33, // 34: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	34, // 35: parley.v1.Call.login:type_name -> parley.v1.Login
+	35, // 36: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	36, // 37: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	37, // 38: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	38, // 39: parley.v1.Call.send:type_name -> parley.v1.Send
+	39, // 40: parley.v1.Call.void:type_name -> parley.v1.Void
+	43, // 41: parley.v1.Call.block:type_name -> parley.v1.Block
+	44, // 42: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	46, // 43: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	47, // 44: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	48, // 45: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	49, // 46: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	50, // 47: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	40, // 48: parley.v1.Call.list:type_name -> parley.v1.List
+	41, // 49: parley.v1.Call.history:type_name -> parley.v1.History
+	42, // 50: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	45, // 51: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	27, // 52: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	55, // 53: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	65, // 54: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	66, // 55: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	58, // 56: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	67, // 57: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	56, // 58: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	57, // 59: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	1,  // 60: parley.v1.Reply.class:type_name -> parley.v1.Class
+	59, // 61: parley.v1.Reply.result:type_name -> parley.v1.Result
+	60, // 62: parley.v1.Reply.page:type_name -> parley.v1.Page
+	61, // 63: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	62, // 64: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	63, // 65: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,  // 66: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	64, // 67: parley.v1.Push.event:type_name -> parley.v1.Event
+	63, // 68: parley.v1.Push.message:type_name -> parley.v1.Message
+	3,  // 69: parley.v1.Closing.why:type_name -> parley.v1.Why
+	4,  // 70: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	70, // 71: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	57, // 72: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	75, // 73: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	24, // 74: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	5,  // 75: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	9,  // 76: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	30, // 77: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	68, // 78: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	71, // 79: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	72, // 80: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	17, // 81: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	11, // 82: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	5,  // 83: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	10, // 84: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	54, // 85: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	69, // 86: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	74, // 87: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	73, // 88: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	58, // 89: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	8,  // 90: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	83, // [83:91] is the sub-list for method output_type
+	75, // [75:83] is the sub-list for method input_type
+	75, // [75:75] is the sub-list for extension type_name
+	75, // [75:75] is the sub-list for extension extendee
+	0,  // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -6306,7 +6836,7 @@ func file_parley_proto_init() {
 	if File_parley_proto != nil {
 		return
 	}
-	file_parley_proto_msgTypes[6].OneofWrappers = []any{
+	file_parley_proto_msgTypes[11].OneofWrappers = []any{
 		(*PeerMessage_Raft)(nil),
 		(*PeerMessage_Presence)(nil),
 		(*PeerMessage_Chunk)(nil),
@@ -6316,8 +6846,10 @@ func file_parley_proto_init() {
 		(*PeerMessage_Missing)(nil),
 		(*PeerMessage_Entries)(nil),
 		(*PeerMessage_Operator)(nil),
+		(*PeerMessage_Change)(nil),
+		(*PeerMessage_Changed)(nil),
 	}
-	file_parley_proto_msgTypes[22].OneofWrappers = []any{
+	file_parley_proto_msgTypes[27].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -6343,7 +6875,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   66,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

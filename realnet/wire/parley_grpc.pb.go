@@ -26,6 +26,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Peers_Link_FullMethodName = "/parley.v1.Peers/Link"
+	Peers_Join_FullMethodName = "/parley.v1.Peers/Join"
 )
 
 // PeersClient is the client API for Peers service.
@@ -41,6 +42,8 @@ type PeersClient interface {
 	// A dialer opens two links to each peer: one for the protocol, one (bulk) for snapshot chunks,
 	// so that these never delay a heartbeat.
 	Link(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PeerFrame, PeerFrame], error)
+	// Join makes the caller a member, with the key that it shows in TLS. It may be repeated.
+	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinReply, error)
 }
 
 type peersClient struct {
@@ -64,6 +67,16 @@ func (c *peersClient) Link(ctx context.Context, opts ...grpc.CallOption) (grpc.B
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peers_LinkClient = grpc.BidiStreamingClient[PeerFrame, PeerFrame]
 
+func (c *peersClient) Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(JoinReply)
+	err := c.cc.Invoke(ctx, Peers_Join_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeersServer is the server API for Peers service.
 // All implementations must embed UnimplementedPeersServer
 // for forward compatibility.
@@ -77,6 +90,8 @@ type PeersServer interface {
 	// A dialer opens two links to each peer: one for the protocol, one (bulk) for snapshot chunks,
 	// so that these never delay a heartbeat.
 	Link(grpc.BidiStreamingServer[PeerFrame, PeerFrame]) error
+	// Join makes the caller a member, with the key that it shows in TLS. It may be repeated.
+	Join(context.Context, *JoinRequest) (*JoinReply, error)
 	mustEmbedUnimplementedPeersServer()
 }
 
@@ -89,6 +104,9 @@ type UnimplementedPeersServer struct{}
 
 func (UnimplementedPeersServer) Link(grpc.BidiStreamingServer[PeerFrame, PeerFrame]) error {
 	return status.Error(codes.Unimplemented, "method Link not implemented")
+}
+func (UnimplementedPeersServer) Join(context.Context, *JoinRequest) (*JoinReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Join not implemented")
 }
 func (UnimplementedPeersServer) mustEmbedUnimplementedPeersServer() {}
 func (UnimplementedPeersServer) testEmbeddedByValue()               {}
@@ -118,13 +136,36 @@ func _Peers_Link_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peers_LinkServer = grpc.BidiStreamingServer[PeerFrame, PeerFrame]
 
+func _Peers_Join_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(JoinRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeersServer).Join(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peers_Join_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeersServer).Join(ctx, req.(*JoinRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peers_ServiceDesc is the grpc.ServiceDesc for Peers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var Peers_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "parley.v1.Peers",
 	HandlerType: (*PeersServer)(nil),
-	Methods:     []grpc.MethodDesc{},
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Join",
+			Handler:    _Peers_Join_Handler,
+		},
+	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Link",
@@ -285,6 +326,7 @@ const (
 	Admin_Backup_FullMethodName  = "/parley.v1.Admin/Backup"
 	Admin_Upgrade_FullMethodName = "/parley.v1.Admin/Upgrade"
 	Admin_Operate_FullMethodName = "/parley.v1.Admin/Operate"
+	Admin_Change_FullMethodName  = "/parley.v1.Admin/Change"
 )
 
 // AdminClient is the client API for Admin service.
@@ -300,6 +342,8 @@ type AdminClient interface {
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
 	Operate(ctx context.Context, in *OperatorCommand, opts ...grpc.CallOption) (*Reply, error)
+	// Change changes the members, and answers once that is in force.
+	Change(ctx context.Context, in *ChangeRequest, opts ...grpc.CallOption) (*Roster, error)
 }
 
 type adminClient struct {
@@ -349,6 +393,16 @@ func (c *adminClient) Operate(ctx context.Context, in *OperatorCommand, opts ...
 	return out, nil
 }
 
+func (c *adminClient) Change(ctx context.Context, in *ChangeRequest, opts ...grpc.CallOption) (*Roster, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Roster)
+	err := c.cc.Invoke(ctx, Admin_Change_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServer is the server API for Admin service.
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
@@ -362,6 +416,8 @@ type AdminServer interface {
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
 	Operate(context.Context, *OperatorCommand) (*Reply, error)
+	// Change changes the members, and answers once that is in force.
+	Change(context.Context, *ChangeRequest) (*Roster, error)
 	mustEmbedUnimplementedAdminServer()
 }
 
@@ -380,6 +436,9 @@ func (UnimplementedAdminServer) Upgrade(context.Context, *UpgradeRequest) (*Upgr
 }
 func (UnimplementedAdminServer) Operate(context.Context, *OperatorCommand) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Operate not implemented")
+}
+func (UnimplementedAdminServer) Change(context.Context, *ChangeRequest) (*Roster, error) {
+	return nil, status.Error(codes.Unimplemented, "method Change not implemented")
 }
 func (UnimplementedAdminServer) mustEmbedUnimplementedAdminServer() {}
 func (UnimplementedAdminServer) testEmbeddedByValue()               {}
@@ -449,6 +508,24 @@ func _Admin_Operate_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Change_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Change(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Change_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Change(ctx, req.(*ChangeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Admin_ServiceDesc is the grpc.ServiceDesc for Admin service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -463,6 +540,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Operate",
 			Handler:    _Admin_Operate_Handler,
+		},
+		{
+			MethodName: "Change",
+			Handler:    _Admin_Change_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

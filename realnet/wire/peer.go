@@ -88,6 +88,10 @@ func EncodePeer(m *replica.PeerMessage) *PeerMessage {
 		w.Part = &PeerMessage_Refill{&Refill{At: uint64(m.Refill.At), Done: m.Refill.Done}}
 	case m.Operator != nil:
 		w.Part = &PeerMessage_Operator{&OperatorCommand{Command: chat.EncodeCommand(*m.Operator)}}
+	case m.Change != nil:
+		w.Part = &PeerMessage_Change{EncodeChange(m.Change)}
+	case m.Changed != nil:
+		w.Part = &PeerMessage_Changed{encodeChanged(m.Changed)}
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
@@ -115,6 +119,10 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		m.Refill = &replica.Refill{At: raft.Index(part.Refill.GetAt()), Done: part.Refill.GetDone()}
 	case *PeerMessage_Operator:
 		m.Operator, err = decodeOperator(part.Operator)
+	case *PeerMessage_Change:
+		m.Change, err = DecodeChange(part.Change)
+	case *PeerMessage_Changed:
+		m.Changed = decodeChanged(part.Changed)
 	case *PeerMessage_Missing:
 		m.Missing = &replica.Missing{From: raft.Index(part.Missing.GetFrom())}
 	case *PeerMessage_Entries:
@@ -235,7 +243,7 @@ func decodeEntry(e *raft.Entry, b []byte) ([]byte, error) {
 	if len(b) < entryHead {
 		return nil, errCut
 	}
-	if b[0] > byte(raft.Command) {
+	if b[0] > byte(raft.Configuration) {
 		return nil, fmt.Errorf("kind %d is not known", b[0])
 	}
 	e.Kind, e.Time = raft.Kind(b[0]), raft.ClusterTime(binary.BigEndian.Uint64(b[1:]))
@@ -301,7 +309,7 @@ func decodePresence(w *Presence) (*replica.Presence, error) {
 func encodeChunk(c *replica.Chunk) *Chunk {
 	return &Chunk{
 		Mark: encodeRaftMark(c.Mark), Digest: clone(c.Digest[:]), Whole: clone(c.Whole[:]),
-		Size: c.Size, Offset: c.Offset, Data: c.Data, Term: uint64(c.Term),
+		Size: c.Size, Offset: c.Offset, Data: c.Data, Term: uint64(c.Term), Members: c.Members.Encode(),
 	}
 }
 
@@ -311,6 +319,9 @@ func decodeChunk(w *Chunk) (*replica.Chunk, error) {
 		return nil, fmt.Errorf("chunk: %d bytes at %d are not within %d", n, c.Offset, w.GetSize())
 	}
 	var err error
+	if c.Members, err = raft.DecodeMembers(w.GetMembers()); err != nil {
+		return nil, err
+	}
 	c.Snapshot, err = decodeSnapshot(w)
 	return c, err
 }

@@ -1,0 +1,101 @@
+package raft
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+// Encode gives the bytes that log, store and wire have of a configuration; of nil there are none. The first is the level, as in
+// a command. The other fields follow in their order: numbers are uvarints, lists and texts stand behind their length.
+func (c *Members) Encode() []byte {
+	if c == nil {
+		return nil
+	}
+	b := appendNumbers([]byte{c.Level}, uint64(c.Index), uint64(c.Next))
+	for _, half := range [][]ID{c.Voters, c.Old} {
+		b = appendNumbers(appendNumbers(b, len(half)), half...)
+	}
+	b = appendNumbers(b, len(c.Servers))
+	for _, s := range c.Servers {
+		b = append(appendNumbers(b, uint64(s.ID), uint64(len(s.Address))), s.Address...)
+		b = appendNumbers(append(b, s.Key[:]...), s.InsteadOf)
+	}
+	b = appendNumbers(b, len(c.Tickets))
+	for _, t := range c.Tickets {
+		b = appendNumbers(append(b, t.Hash[:]...), uint64(t.UntilMs), uint64(t.InsteadOf), uint64(t.Uses), uint64(len(t.UsedBy)))
+		for _, key := range t.UsedBy {
+			b = append(b, key[:]...)
+		}
+	}
+	return b
+}
+
+func appendNumbers[N ~int | ~uint64](b []byte, numbers ...N) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return b
+}
+
+// DecodeMembers reads what Encode wrote.
+func DecodeMembers(b []byte) (*Members, error) {
+	if len(b) == 0 {
+		return nil, nil
+	}
+	r := fields(b[1:])
+	c := &Members{Level: b[0], Index: Index(r.number()), Next: ID(r.number()), Voters: r.ids(), Old: r.ids()}
+	for range r.length(MaxServers) {
+		c.Servers = append(c.Servers, Server{ID(r.number()), string(r.take(r.length(MaxAddress))), r.key(), ID(r.number())})
+	}
+	for range r.length(MaxTickets) {
+		t := Ticket{Hash: [32]byte(r.take(32)), UntilMs: int64(r.number()), InsteadOf: ID(r.number()), Uses: uint8(r.number())}
+		for range r.length(255) {
+			t.UsedBy = append(t.UsedBy, r.key())
+		}
+		c.Tickets = append(c.Tickets, t)
+	}
+	if !bytes.Equal(c.Encode(), b) {
+		return nil, errors.New("read a configuration: it is cut off, or has more than it may")
+	}
+	if err := c.Check(); err != nil {
+		return nil, fmt.Errorf("read a configuration: %w", err)
+	}
+	return c, nil
+}
+
+// MembersOf reads an entry of the kind Configuration.
+func MembersOf(e *Entry) (*Members, error) {
+	c, err := DecodeMembers(e.Data)
+	if err == nil && (c == nil || c.Index != e.Index) {
+		return nil, fmt.Errorf("entry %d has no configuration of that index", e.Index)
+	}
+	return c, err
+}
+
+// fields reads zeros beyond its end. Whether all was there shows when the result is encoded again.
+type fields []byte
+
+func (r *fields) number() uint64 {
+	n, size := binary.Uvarint(*r)
+	*r = (*r)[max(size, 0):]
+	return n
+}
+
+func (r *fields) length(most uint64) int { return int(min(r.number(), most)) }
+
+func (r *fields) take(n int) []byte {
+	b := make([]byte, n)
+	*r = (*r)[copy(b, *r):]
+	return b
+}
+
+func (r *fields) key() Key { return Key(r.take(len(Key{}))) }
+
+func (r *fields) ids() (ids []ID) {
+	for range r.length(MaxVoters) {
+		ids = append(ids, ID(r.number()))
+	}
+	return ids
+}

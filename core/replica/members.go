@@ -1,0 +1,316 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/session"
+)
+
+// Changes of members, from all sides. A replica passes a Change on to the leader, which takes the next step if there is one, and
+// answers at once. Whoever asked repeats it until it is in force, so no leader has to remember it.
+//
+// In the same way each replica announces its own address and key until the configuration has them, and a learner that it is
+// ready until it votes.
+
+// ChangeRequest takes a Change to the leader.
+type ChangeRequest struct {
+	Nonce  uint64 // the answer carries it; no other life uses the same
+	DateMs int64
+	Change Change
+}
+
+// ChangeAnswer is what becomes the Reply to a Change.
+type ChangeAnswer struct {
+	Nonce uint64
+	Class session.Class
+	Code  Code
+	Why   string
+	Index raft.Index // of the configuration, if the Change is in force
+}
+
+// changes is what a replica remembers of them. Clones share its lists: they are never written to.
+type changes struct {
+	asked      []askedChange // of the leader, oldest first
+	count      uint64        // of all that were
+	announceAt time.Duration
+	ready      []readyLearner // leader: who has said so lately
+}
+
+type askedChange struct {
+	caller key
+	nonce  uint64
+	until  time.Duration
+}
+
+type readyLearner struct {
+	id    raft.ID
+	until time.Duration
+}
+
+const announceEvery = 250 * time.Millisecond
+
+// Members is the newest configuration that is known to be committed. A shell links with those in it, and ends if it was removed.
+func (m *Machine) Members() *raft.Members {
+	if m.mending != nil {
+		return m.mending.members
+	}
+	return m.raft.CommittedMembers()
+}
+
+// servers are the ids of all members. A log with holes may not tell, so then everybody counts who has linked.
+func (m *Machine) servers() []raft.ID {
+	if m.mending == nil {
+		return m.raft.Members().IDs()
+	}
+	ids := m.mending.members.IDs()
+	for _, k := range m.levels.known {
+		ids = append(ids, k.Member)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// storedMembers is the last configuration up to an entry that can be read in a store.
+func (m *Machine) storedMembers(rec *Recovered, upTo raft.Index) *raft.Members {
+	c := cmp.Or(rec.Raft.Members, raft.Founders(m.cfg.Raft.Voters))
+	for i := range rec.Raft.Entries {
+		if e := &rec.Raft.Entries[i]; e.Kind == raft.Configuration && c.Index < e.Index && e.Index <= upTo {
+			next, _ := raft.MembersOf(e)
+			c = cmp.Or(next, c)
+		}
+	}
+	return c
+}
+
+// storedAlone says that by all that a store holds, nobody else votes.
+func (m *Machine) storedAlone(rec *Recovered) bool {
+	return m.storedMembers(rec, KeptBy(rec).Last).Alone(m.cfg.Raft.ID)
+}
+
+// alone says that nobody else votes.
+func (m *Machine) alone() bool { return m.raft.Members().Alone(m.cfg.Raft.ID) }
+
+// changedMembers is the configuration as of an applied entry, or nil if the cluster began with it.
+func (m *Machine) changedMembers(at raft.Index) *raft.Members {
+	if c := m.raft.MembersAt(at); c.Index != 0 {
+		return c
+	}
+	return nil
+}
+
+// applyMembers puts the feature level of a configuration in force. The rest has been since it was appended.
+func (m *Machine) applyMembers(e *raft.Entry) {
+	level := e.Data[0]
+	if level > m.knows() {
+		m.stop("apply entry %d: %v", e.Index, &OlderProgram{Level: level, Knows: m.knows()})
+		return
+	}
+	m.chat.ApplyInternal(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: level}, chat.Raise{Level: level}, &m.outcome)
+}
+
+// ---- The replica that is asked.
+
+func (m *Machine) askChange(c *Call, change Change, out *Output) {
+	ch := &m.changes
+	ch.count++
+	r := &ChangeRequest{Nonce: m.cfg.Raft.Seed + ch.count, DateMs: c.Date, Change: change}
+	ch.asked = append(slices.Clip(ch.asked), askedChange{key{c.Conn, c.ID}, r.Nonce, m.now + m.cfg.HoldCalls})
+	switch leader := m.role.Leader; {
+	case leader == 0:
+		m.changeAnswered(&ChangeAnswer{Nonce: r.Nonce, Class: session.NotApplied, Code: Unavailable}, out)
+	case !m.knowsChanges(leader):
+		m.changeAnswered(&ChangeAnswer{Nonce: r.Nonce, Class: session.NotApplied, Code: OlderServer, Why: m.whoOf([]raft.ID{leader})}, out)
+	default:
+		m.tellLeader(r, out)
+	}
+}
+
+func (m *Machine) knowsChanges(id raft.ID) bool {
+	return max(m.levels.of(id), m.chat.Level()) >= chat.Members
+}
+
+func (m *Machine) tellLeader(r *ChangeRequest, out *Output) {
+	if m.leads() {
+		m.changeAsked(m.cfg.Raft.ID, r, out)
+		return
+	}
+	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Change: r})
+}
+
+func (m *Machine) changeAnswered(a *ChangeAnswer, out *Output) {
+	ch := &m.changes
+	i := slices.IndexFunc(ch.asked, func(c askedChange) bool { return c.nonce == a.Nonce })
+	if i < 0 {
+		return
+	}
+	to := ch.asked[i].caller
+	ch.asked = slices.Concat(ch.asked[:i], ch.asked[i+1:])
+	m.deliver(Reply{Conn: to.conn, ID: to.id, Class: a.Class, Code: string(a.Code), Why: a.Why, Pos: m.pos(a.Index)}, out)
+}
+
+// tickChanges gives up what the leader has not answered, and announces this replica.
+func (m *Machine) tickChanges(out *Output) {
+	ch := &m.changes
+	for len(ch.asked) > 0 && m.now >= ch.asked[0].until {
+		m.changeAnswered(&ChangeAnswer{Nonce: ch.asked[0].nonce, Class: session.Unknown, Code: Unavailable}, out)
+	}
+	if m.now >= ch.announceAt && m.hasNews() {
+		ch.announceAt = m.now + announceEvery
+		m.tellLeader(&ChangeRequest{Change: Change{Kind: Announce, Server: m.cfg.Self, Ready: m.readyToVote()}}, out)
+	}
+}
+
+// hasNews says that the leader is to hear of this replica. A founder that has not moved waits until there is a configuration in the
+// log: the first one puts a feature level in force.
+func (m *Machine) hasNews() bool {
+	c := m.raft.Members()
+	if c.Level == 0 && !m.cfg.Moved || m.role.Leader == 0 || m.resigning || !m.knowsChanges(m.role.Leader) {
+		return false
+	}
+	s, self := c.Server(m.cfg.Raft.ID), &m.cfg.Self
+	return s.ID != 0 && (s.Address != self.Address || s.Key != self.Key || m.readyToVote())
+}
+
+func (m *Machine) readyToVote() bool { return !m.unfit() && !m.raft.Members().Votes(m.cfg.Raft.ID) }
+
+func (m *Machine) changeDeadline() time.Duration {
+	d := never
+	if len(m.changes.asked) > 0 {
+		d = m.changes.asked[0].until
+	}
+	if m.hasNews() {
+		d = min(d, m.changes.announceAt)
+	}
+	return d
+}
+
+// ---- The leader.
+
+func (m *Machine) changeAsked(from raft.ID, r *ChangeRequest, out *Output) {
+	a := notYet("")
+	switch {
+	case !m.leads() || !m.ready || m.resigning || m.unfit():
+	case r.Change.Kind == Announce:
+		m.announced(from, &r.Change, out)
+	case r.Change.Kind == Lead && len(r.Change.IDs) == 1:
+		a = m.handTo(r.Change.IDs[0], out)
+	default:
+		a = m.decideChange(&r.Change, r.DateMs, out)
+	}
+	switch a.Nonce = r.Nonce; {
+	case r.Change.Kind == Announce:
+	case from == m.cfg.Raft.ID:
+		m.changeAnswered(&a, out)
+	default:
+		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Changed: &a})
+	}
+}
+
+func notYet(why string) ChangeAnswer {
+	return ChangeAnswer{Class: session.NotApplied, Code: Busy, Why: why}
+}
+
+func rejected(why string) ChangeAnswer {
+	return ChangeAnswer{Class: session.Rejected, Code: BadChange, Why: why}
+}
+
+func (m *Machine) decideChange(c *Change, dateMs int64, out *Output) ChangeAnswer {
+	from := m.raft.Members()
+	if from.Joint() || from.Index > m.applied {
+		return notYet("")
+	}
+	to, why := c.plan(from, dateMs)
+	switch {
+	case why != "":
+		return rejected(why)
+	case to == nil:
+		return ChangeAnswer{Class: session.Applied, Index: from.Index}
+	case c.Kind == Join && c.Level < m.chat.Level():
+		return rejected((&OlderProgram{Level: m.chat.Level(), Knows: c.Level}).Error())
+	}
+	return m.proposeMembers(to, c.leavers(), out)
+}
+
+// proposeMembers needs the word of all who stay that they know configurations, and of enough voters to commit one.
+func (m *Machine) proposeMembers(to *raft.Members, leavers []raft.ID, out *Output) ChangeAnswer {
+	from := m.raft.Members()
+	older := slices.DeleteFunc(from.IDs(), m.knowsChanges)
+	if from.Quorum(m.knowsChanges) {
+		older = slices.DeleteFunc(older, func(id raft.ID) bool { return slices.Contains(leavers, id) })
+	}
+	if len(older) > 0 {
+		return ChangeAnswer{Class: session.NotApplied, Code: OlderServer, Why: m.whoOf(older)}
+	}
+	to.Level = max(chat.Members, m.chat.Level())
+	m.stepRaft(m.now, raft.Change{To: to}, out)
+	switch m.rout.Proposed.Refused {
+	case raft.NoMajority:
+		return notYet(fmt.Sprintf("%s would be left, and have no majority without %s. Start what is down, or remove that first",
+			names(to.Voters), names(slices.DeleteFunc(slices.Clone(to.Voters), m.raft.Answers))))
+	case raft.NoRoom:
+		return notYet("too many disks are full: make room first")
+	case raft.BadChange:
+		return rejected("that is no valid configuration")
+	}
+	return notYet("")
+}
+
+func (m *Machine) handTo(id raft.ID, out *Output) ChangeAnswer {
+	switch c := m.raft.Members(); {
+	case !c.Has(id):
+		return rejected(noMember(c, id))
+	case !slices.Contains(c.Voters, id):
+		return rejected(fmt.Sprintf("%v does not vote, so it cannot lead: parleyd members says what it waits for", id))
+	case !m.raft.Answers(id):
+		return notYet(fmt.Sprintf("%v is down, behind or out of room: see parleyd status", id))
+	}
+	m.stepRaft(m.now, raft.Transfer{To: id}, out)
+	if id == m.cfg.Raft.ID && m.raft.Transferring() == 0 {
+		return ChangeAnswer{Class: session.Applied}
+	}
+	return notYet("")
+}
+
+// announced takes what a member says of itself.
+func (m *Machine) announced(id raft.ID, c *Change, out *Output) {
+	from, ch := m.raft.Members(), &m.changes
+	ch.ready = slices.DeleteFunc(slices.Clone(ch.ready), func(l readyLearner) bool { return l.id == id || m.now >= l.until })
+	if c.Ready {
+		ch.ready = append(ch.ready, readyLearner{id, m.now + 4*announceEvery})
+	}
+	to := planPromotion(from, m.readyLearners())
+	if s := from.Server(id); s.ID != 0 && (s.Address != c.Server.Address || s.Key != c.Server.Key) {
+		s.Address, s.Key, to = c.Server.Address, c.Server.Key, from.Clone()
+		to.Servers[to.Place(id)] = s
+	}
+	if to != nil {
+		m.proposeMembers(to, nil, out)
+	}
+}
+
+// mostLag is how many entries a learner may be behind when it gets its vote: commits may have to wait for it.
+const mostLag = 1024
+
+func (m *Machine) readyLearners() (ready []raft.ID) {
+	for _, p := range m.raft.Status().Progress {
+		said := slices.ContainsFunc(m.changes.ready, func(l readyLearner) bool { return l.id == p.Peer })
+		if said && !m.raft.Members().Votes(p.Peer) && m.raft.Answers(p.Peer) && p.Match+mostLag >= m.applied {
+			ready = append(ready, p.Peer)
+		}
+	}
+	return ready
+}
+
+func names(ids []raft.ID) string {
+	list := make([]string, len(ids))
+	for i, id := range ids {
+		list[i] = id.String()
+	}
+	return strings.Join(list, ", ")
+}
