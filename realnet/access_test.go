@@ -30,6 +30,8 @@ var everyCall = map[string]struct {
 	"block":          {command: chat.Block{Name: "victim"}},
 	"unblock":        {command: chat.Unblock{Name: "victim"}},
 	"create_invite":  {command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: 1}, admin: true},
+	"set":            {command: chat.Set{Name: "max-devices", Value: "9"}, admin: true},
+	"search":         {query: replica.Search{Words: "hi"}},
 	"set_role":       {command: chat.SetRole{Name: "victim", Admin: true}, admin: true},
 	"suspend":        {command: chat.Suspend{Name: "victim"}, admin: true},
 	"resume":         {command: chat.Resume{Name: "victim"}, admin: true},

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -25,11 +24,6 @@ import (
 // Administration goes through a socket in the server's directory. Who may open the directory may
 // administer the server; nobody else can reach it.
 
-const adminName = "admin.sock"
-
-// maxSocketPath is what fits into a socket's address everywhere.
-const maxSocketPath = 100
-
 // patientAdmin is half of how long a tool may be stopped: a backup that nobody takes keeps a copy of the data on the disk.
 const patientAdmin = 5 * time.Minute
 
@@ -39,23 +33,11 @@ type admin struct {
 	grpc   *grpc.Server
 }
 
-// listenAdmin opens the socket. A path that is too long for one is no reason not to serve.
+// listenAdmin opens the socket.
 func listenAdmin(s *Server) (*admin, net.Listener, error) {
-	path := filepath.Join(s.cfg.Dir, adminName)
-	if len(path) > maxSocketPath {
-		s.log.Warn("no administration while the server runs: the directory's path is too long for a socket", "path", path)
-		return nil, nil, nil
-	}
-	// What an earlier life left behind; the store's lock says that nobody else is alive.
-	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, nil, err
-	}
-	listener, err := net.Listen("unix", path)
+	listener, err := listenSocket(s.cfg.Dir)
 	if err != nil {
 		return nil, nil, err
-	}
-	if err := os.Chmod(path, 0o600); err != nil {
-		return nil, nil, errors.Join(err, listener.Close())
 	}
 	a := &admin{server: s, grpc: grpc.NewServer(grpc.MaxRecvMsgSize(wire.MaxFrame),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: patientAdmin, Timeout: patientAdmin}))}
@@ -164,14 +146,14 @@ func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
 // dialAdmin connects to the server that runs in dir.
 func dialAdmin(dir string) (*grpc.ClientConn, error) {
 	path := filepath.Join(dir, adminName)
-	probe, err := net.DialTimeout("unix", path, time.Second)
+	probe, err := dialSocket(context.Background(), dir)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", path, ErrNotRunning)
 	}
 	_ = probe.Close()
 	return grpc.NewClient("passthrough:///admin", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", path)
+			return dialSocket(ctx, dir)
 		}), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
 }
 

@@ -136,7 +136,7 @@ func (l *loop) run(ctx context.Context) error {
 			l.takeMore()
 		case <-timer.C:
 		case <-stopping:
-			l.log.Info("stopping: handing over")
+			l.log.Info("stopping: handing over", "reason", context.Cause(ctx))
 			stopping, timeUp = nil, time.After(stopLimit)
 			l.step(replica.Resign{})
 		case err := <-l.fatal:
@@ -288,6 +288,7 @@ func (l *loop) finish() error {
 		if l.out.Fatal != "" {
 			return &FatalError{"run the replica", errors.New(l.out.Fatal)}
 		}
+		l.noteSettings()
 		l.handOut()
 		l.idle = l.out.Idle
 		l.out.Reset()

@@ -3,6 +3,7 @@ package realnet
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -16,6 +17,9 @@ import (
 // ErrUndecided says that an operator's command got no answer. Giving it again is safe.
 var ErrUndecided = errors.New("no answer in time: is there a majority? The command may still take effect")
 
+// ErrBadPassword says that a new password was not taken.
+var ErrBadPassword = errors.New("cannot set the password")
+
 // RefusedError says that the cluster has refused an operator's command.
 type RefusedError struct{ Code chat.Code }
 
@@ -24,12 +28,28 @@ func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 // Operate gives a command of an operator (chat.OperatorMay) to the server that runs in dir, leader or not, and waits until it is
 // in force there. It puts the command's feature level in force first.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
+	return operate(ctx, dir, cmd, "")
+}
+
+// ResetPassword is Operate for a new password. The server hashes it.
+func ResetPassword(ctx context.Context, dir, name, password string) error {
+	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil { // no login could bring it
+		return fmt.Errorf("%w: %w", ErrBadPassword, err)
+	}
+	_, err := operate(ctx, dir, chat.ResetPassword{Name: name}, password)
+	return err
+}
+
+func operate(ctx context.Context, dir string, cmd chat.Command, password string) (chat.Result, error) {
 	cc, err := dialAdmin(dir)
 	if err != nil {
 		return chat.Result{}, err
 	}
 	defer cc.Close()
-	answer, err := wire.NewAdminClient(cc).Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)})
+	answer, err := wire.NewAdminClient(cc).Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd), NewPassword: password})
+	if _, reset := cmd.(chat.ResetPassword); reset && status.Code(err) == codes.InvalidArgument {
+		return chat.Result{}, fmt.Errorf("%w: %s", ErrBadPassword, status.Convert(err).Message())
+	}
 	if err != nil {
 		return chat.Result{}, adminError(err, ErrUndecided)
 	}
@@ -55,9 +75,32 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	if err != nil { // it comes from a later version
 		return nil, status.Error(codes.Unimplemented, err.Error())
 	}
+	if cmd, err = a.server.complete(cmd, w.GetNewPassword()); err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
 	r, err := a.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
 	if err != nil {
 		return nil, err
 	}
 	return wire.EncodeReply(&r, ""), nil
+}
+
+// complete adds to an operator's command what the replica cannot compute: a password's hash, or the date.
+func (s *Server) complete(cmd chat.Command, password string) (chat.Command, error) {
+	switch c := cmd.(type) {
+	case chat.DeleteUser:
+		c.Date = s.cfg.WallDate()
+		return c, nil
+	case chat.ResetPassword:
+		switch {
+		case s.settings.Load().OpenAuth:
+			return nil, errors.New("this cluster has no passwords: its auth is open")
+		case password == "":
+			return nil, errors.New("it is empty")
+		case tooShort(c, &wire.Secrets{NewPassword: password}, s.cfg.Password):
+			return nil, fmt.Errorf("it needs at least %d characters", s.cfg.Password)
+		}
+		return chat.SetPassword{Name: c.Name, Hash: s.cfg.Argon.hash(password)}, nil
+	}
+	return cmd, nil
 }

@@ -73,8 +73,8 @@ type Server struct {
 	home     *Home
 	log      *slog.Logger
 	store    replica.Store
-	machine  *replica.Machine // the loop's
-	settings chat.Settings
+	machine  *replica.Machine              // the loop's
+	settings atomic.Pointer[chat.Settings] // see noteSettings
 	boot     uint64
 	lives    *lives   // what others may have seen of the store …
 	witness  *witness // … and what was seen of theirs
@@ -211,9 +211,9 @@ func (s *Server) recover() error {
 		return errors.Join(fmt.Errorf("recover from %s: %w", s.cfg.Dir, err), store.Close())
 	}
 	s.level.Store(uint32(s.machine.Level()))
-	if s.settings = s.machine.Settings(); s.settings == (chat.Settings{}) { // its rows are being fetched again
-		s.settings = s.home.Settings
-	}
+	s.settings.Store(&s.home.Settings)
+	s.noteSettings()
+	s.logIgnored()
 	return nil
 }
 

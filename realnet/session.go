@@ -277,10 +277,11 @@ func (s *Server) hello() *wire.ServerHello {
 }
 
 func (s *Server) policy() *wire.Policy {
+	set := s.settings.Load()
 	return &wire.Policy{
-		OpenAuth: s.settings.OpenAuth, MultiLogin: s.settings.MultiLogin,
-		ClosedRegistration: s.settings.ClosedRegistration, MaxBody: uint64(s.settings.MaxBody),
-		MinPassword: uint32(s.cfg.Password), InviteOnly: s.settings.InviteOnly,
+		OpenAuth: set.OpenAuth, MultiLogin: set.MultiLogin,
+		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody),
+		MinPassword: uint32(s.cfg.Password), InviteOnly: set.InviteOnly,
 	}
 }
 

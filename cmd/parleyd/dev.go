@@ -152,7 +152,7 @@ func (f *devFlags) check(cmd *cobra.Command, members []realnet.Member, settings 
 		for _, name := range policyNames {
 			if cmd.Flags().Changed(name) && home.Settings != settings {
 				return config(fmt.Errorf("%s was made with other settings than --%s", f.data, name),
-					"leave the flag out, or choose another --data: settings are fixed when a cluster is made")
+					"leave the flag out, or choose another --data: parleyd set changes the settings of a cluster that runs")
 			}
 		}
 	}

@@ -59,7 +59,11 @@ func config(err error, hint string) error { return &exitError{exitConfig, err, h
 
 // run is the program without the process.
 func run(args []string, io stdio) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
 	root := newRoot(io)
 	root.SetArgs(args)
@@ -98,7 +102,8 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd init      make a server's directory\n" +
 			"  parleyd serve     run it\n" +
 			"  parleyd status    see how the cluster is\n" +
-			"  parleyd user      say who is an administrator\n" +
+			"  parleyd set       show or change settings\n" +
+			"  parleyd user      list and manage accounts\n" +
 			"  parleyd invite    print a string with which a person can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    look whether a server's data is sound\n" +
@@ -119,7 +124,7 @@ func newRoot(io stdio) *cobra.Command {
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}
-	root.AddCommand(newBackup(io), newLog(io), newUser(io))
+	root.AddCommand(newBackup(io), newLog(io), newUser(io), newSet(io))
 	return root
 }
 

@@ -22,8 +22,8 @@ import (
 )
 
 type statusFlags struct {
-	data, servers string
-	json, watch   bool
+	data, servers     string
+	json, watch, only bool
 }
 
 func newStatus(io stdio) *cobra.Command {
@@ -32,13 +32,15 @@ func newStatus(io stdio) *cobra.Command {
 		Use:   "status",
 		Short: "Show how the cluster is",
 		Long: "status asks all members, seen from here. It exits with 0 if all is well, 1 if the cluster works\n" +
-			"but something is wrong, 2 if there is no majority.",
+			"but something is wrong, 2 if there is no majority.\n\n" +
+			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), io) },
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&f.data, "data", "", "ask the cluster of this server's directory")
 	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","), "ask the cluster of these servers")
 	fl.BoolVar(&f.json, "json", false, "as one JSON object")
+	fl.BoolVar(&f.only, "only", false, "ask only the one server that --server or --data names")
 	fl.BoolVar(&f.watch, "watch", false, "again every second, until Ctrl+C")
 	return cmd
 }
@@ -58,9 +60,15 @@ func (f *statusFlags) run(ctx context.Context, io stdio) error {
 			return refuse(f.data, err)
 		}
 		addresses = addressesOf(home)
+		if f.only {
+			addresses = []string{home.Address(home.ID)}
+		}
+	}
+	if f.only && len(addresses) != 1 {
+		return usage("--only asks one server: name it with --server HOST:PORT or --data DIR")
 	}
 	for {
-		view := lookWith(ctx, addresses, keys)
+		view := f.look(ctx, addresses, keys)
 		if err := view.print(io.out, f.json); err != nil {
 			return err
 		}
@@ -73,6 +81,19 @@ func (f *statusFlags) run(ctx context.Context, io stdio) error {
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+// statusView is a view of the cluster, or of one server.
+type statusView interface {
+	print(w io.Writer, asJSON bool) error
+	verdict() error
+}
+
+func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet.ClusterKeys) statusView {
+	if f.only {
+		return lookAtOne(ctx, addresses[0], keys)
+	}
+	return lookWith(ctx, addresses, keys)
 }
 
 func addressesOf(h *realnet.Home) (addresses []string) {
@@ -146,7 +167,8 @@ func look(ctx context.Context, addresses []string) *view {
 
 // lookWith is look for who knows keys of the servers.
 func lookWith(ctx context.Context, addresses []string, keys realnet.ClusterKeys) *view {
-	var refused []string
+	var refused, foreign []string
+	var cluster string
 	replies := map[uint64]*wire.StatusReply{}
 	asked := map[string]bool{}
 	for len(addresses) > 0 {
@@ -157,7 +179,14 @@ func lookWith(ctx context.Context, addresses []string, keys realnet.ClusterKeys)
 				refused = append(refused, err.Error())
 			}
 		}
+		if cluster == "" {
+			cluster = commonCluster(answers)
+		}
 		for _, r := range answers {
+			if string(r.GetCluster()) != cluster {
+				foreign = append(foreign, fmt.Sprintf("%s answers for another cluster, %s %.2x", r.GetAddress(), r.GetClusterName(), r.GetCluster()))
+				continue
+			}
 			replies[r.GetId()] = r
 			for _, m := range r.GetMembers() {
 				if !asked[m.GetAddress()] && !slices.Contains(next, m.GetAddress()) {
@@ -167,9 +196,21 @@ func lookWith(ctx context.Context, addresses []string, keys realnet.ClusterKeys)
 		}
 		addresses = next
 	}
-	v := judge(replies)
+	v := judge(replies, foreign...)
 	v.TLSErrors, v.Wrong = append(v.TLSErrors, refused...), append(v.Wrong, refused...)
 	return v
+}
+
+// commonCluster is the cluster of most of the answers; of equals, the first.
+func commonCluster(answers []*wire.StatusReply) (cluster string) {
+	count := map[string]int{}
+	for _, r := range answers {
+		id := string(r.GetCluster())
+		if count[id]++; count[id] > count[cluster] {
+			cluster = id
+		}
+	}
+	return cluster
 }
 
 func askAll(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]*wire.StatusReply, []error) {
@@ -186,8 +227,8 @@ func askAll(ctx context.Context, addresses []string, asked map[string]bool, keys
 }
 
 // judge makes one picture of what the members said.
-func judge(replies map[uint64]*wire.StatusReply) *view {
-	v := &view{Version: 1, Members: []memberView{}, Wrong: []string{}, Older: []string{}}
+func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
+	v := &view{Version: 1, Members: []memberView{}, Wrong: append([]string{}, problems...), Older: []string{}}
 	var first *wire.StatusReply
 	for _, r := range replies {
 		if first == nil || r.GetTerm() > first.GetTerm() || r.GetTerm() == first.GetTerm() && r.GetId() < first.GetId() {
@@ -202,10 +243,6 @@ func judge(replies map[uint64]*wire.StatusReply) *view {
 	v.Auth, v.Login = either(first.GetPolicy().GetOpenAuth(), "open", "password"), either(first.GetPolicy().GetMultiLogin(), "multi", "exclusive")
 	for _, m := range first.GetMembers() {
 		r := replies[m.GetId()]
-		if r != nil && string(r.GetCluster()) != string(first.GetCluster()) {
-			v.Wrong = append(v.Wrong, fmt.Sprintf("%s answers for another cluster, %s", m.GetAddress(), r.GetClusterName()))
-			r = nil
-		}
 		v.Members = append(v.Members, describe(m, r))
 		if r != nil {
 			v.Up++
@@ -318,32 +355,57 @@ func (v *view) compare() {
 	}
 }
 
+// problems lists what is wrong with one server.
+func (m *memberView) problems(leads bool) (list []string) {
+	if m.State == "down" {
+		list = append(list, m.ID+" does not answer at "+m.Address)
+	}
+	switch m.Space {
+	case "short":
+		list = append(list, "the disk of "+m.ID+" is filling up: as leader it refuses messages. Make room there")
+	case "full":
+		list = append(list, "the disk of "+m.ID+" is full: it takes nothing new. Make room there")
+	}
+	if m.Mending != "" {
+		list = append(list, fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
+	}
+	if m.Quarantine != "" {
+		list = append(list, fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
+	}
+	if m.Aside && m.Mending+m.Quarantine == "" {
+		list = append(list, m.ID+" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
+	}
+	if m.differ && leads {
+		list = append(list, "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
+	}
+	if m.Agrees == "differs" {
+		list = append(list, fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
+	}
+	return list
+}
+
+// margin says how many more servers may fail. Only voters that can store a message count.
+func (v *view) margin() string {
+	voters, able, roomy := 0, 0, false
+	for _, m := range v.Members {
+		if m.Role != "voter" {
+			continue
+		}
+		voters++
+		if m.State != "down" && m.State != "mending" && m.Space != "full" {
+			able++
+			roomy = roomy || m.Space == "ok"
+		}
+	}
+	if spare := able - (voters/2 + 1); spare >= 0 && roomy {
+		return fmt.Sprintf("can lose %d more", spare)
+	}
+	return "takes no new messages: too few servers can store them"
+}
+
 func (v *view) weigh() {
 	for _, m := range v.Members {
-		if m.State == "down" {
-			v.Wrong = append(v.Wrong, m.ID+" does not answer at "+m.Address)
-		}
-		switch m.Space {
-		case "short":
-			v.Wrong = append(v.Wrong, "the disk of "+m.ID+" is filling up: as leader it refuses messages. Make room there")
-		case "full":
-			v.Wrong = append(v.Wrong, "the disk of "+m.ID+" is full: it takes nothing new. Make room there")
-		}
-		if m.Mending != "" {
-			v.Wrong = append(v.Wrong, fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
-		}
-		if m.Quarantine != "" {
-			v.Wrong = append(v.Wrong, fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
-		}
-		if m.Aside && m.Mending+m.Quarantine == "" {
-			v.Wrong = append(v.Wrong, m.ID+" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
-		}
-		if m.differ && m.ID == v.Leader {
-			v.Wrong = append(v.Wrong, "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
-		}
-		if m.Agrees == "differs" {
-			v.Wrong = append(v.Wrong, fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
-		}
+		v.Wrong = append(v.Wrong, m.problems(m.ID == v.Leader)...)
 	}
 	switch {
 	case v.Leader == "":
@@ -395,8 +457,8 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	if spare := v.Up - (v.Size/2 + 1); v.Leader != "" {
-		fmt.Fprintf(w, "can lose %d more\n", max(spare, 0))
+	if v.Leader != "" {
+		fmt.Fprintln(w, v.margin())
 	}
 	v.printKeys(w)
 	if len(v.Older) == 0 {

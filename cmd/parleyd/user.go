@@ -1,9 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,48 +16,141 @@ import (
 	"parley/realnet"
 )
 
+type userFlags struct {
+	io        stdio
+	data      string
+	json, yes bool
+}
+
 func newUser(io stdio) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "user", Short: "Say who is an administrator", Args: noArgs,
+	f := &userFlags{io: io}
+	user := &cobra.Command{
+		Use: "user", Short: "List and manage accounts", Args: noArgs,
+		Long: "user manages accounts through any server that runs. Each command waits until its change is in force, and can be\n" +
+			"repeated. Administrators do most of this from their own client: parley user --help.\n\n" +
+			"role puts feature level 4 in force, the other changes level 5. Older versions cannot take part afterwards.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	var data string
-	role := &cobra.Command{
-		Use:   "role NAME admin|member --data DIR",
-		Short: "Make an account an administrator, or a member again",
-		Long: "role gives an account a role, and waits until that is in force. It can be run on any server that runs, and\n" +
-			"again at any time. Administrators invite, suspend and reset passwords from their own client: parley user --help.\n\n" +
-			"It puts feature level 4 in force, as parleyd upgrade would. Older versions cannot take part afterwards.",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 2 || args[1] != "admin" && args[1] != "member" || data == "" {
+	user.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	add := func(use, short string, run func(context.Context, []string) error) *cobra.Command {
+		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != strings.Count(use, " ") || f.data == "" {
 				return usage("it is parleyd user %s", cmd.Use)
 			}
-			if err := operate(cmd.Context(), data, chat.SetRole{Name: args[0], Admin: args[1] == "admin"}); err != nil {
-				return err
-			}
-			fmt.Fprintf(io.out, "%s has the role %s\n", args[0], args[1])
-			return nil
-		},
+			return run(cmd.Context(), args)
+		}}
+		user.AddCommand(cmd)
+		return cmd
 	}
-	role.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
-	cmd.AddCommand(role)
-	return cmd
+	add("list", "Show all accounts", f.list).Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
+	add("role NAME admin|member", "Make an account an administrator, or a member again", f.role)
+	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
+		return f.report(operate(ctx, f.data, chat.Suspend{Name: args[0]}), args[0], "is suspended, and logged out everywhere")
+	})
+	add("resume NAME", "Let a suspended account log in again", func(ctx context.Context, args []string) error {
+		return f.report(operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
+	})
+	add("delete NAME", "Delete an account and free its name; what it wrote stays", f.delete).Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	return user
+}
+
+// report says what is now true of an account, unless the change failed.
+func (f *userFlags) report(err error, name, state string) error {
+	if err == nil {
+		_, err = fmt.Fprintln(f.io.out, name, state)
+	}
+	return err
+}
+
+func (f *userFlags) list(ctx context.Context, _ []string) error {
+	accounts := []chat.Account{}
+	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+		if err != nil {
+			return explainOperator(f.data, err)
+		}
+		accounts = append(accounts, a)
+	}
+	if f.json {
+		return json.NewEncoder(f.io.out).Encode(map[string]any{"v": 1, "accounts": accounts})
+	}
+	t := tabwriter.NewWriter(f.io.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED")
+	for _, a := range accounts {
+		state := either(a.Suspended, "suspended", either(a.Online, "online", "offline"))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\n", a.Name, either(a.Admin, "admin", "member"), state, a.Devices, a.Queued)
+	}
+	return t.Flush()
+}
+
+// find gives the uid of the account with a name, 0 if there is none.
+func (f *userFlags) find(ctx context.Context, name string) (chat.UID, error) {
+	for a, err := range realnet.ReadAccounts(ctx, f.data, strings.ToValidUTF8(name, "?")) {
+		if err != nil || !strings.EqualFold(a.Name, name) {
+			return 0, explainOperator(f.data, err)
+		}
+		return a.UID, nil
+	}
+	return 0, nil
+}
+
+func (f *userFlags) passwd(ctx context.Context, args []string) error {
+	if uid, err := f.find(ctx, args[0]); uid == 0 { // before anybody types
+		return cmp.Or(err, explainRefused(&realnet.RefusedError{Code: chat.NoSuchUser}))
+	}
+	password, err := newPassword(ctx, f.io, args[0])
+	if err != nil {
+		return err
+	}
+	err = askServer(ctx, f.data, func(ctx context.Context) error { return realnet.ResetPassword(ctx, f.data, args[0], password) })
+	return f.report(err, args[0], "has the new password, and is logged out everywhere")
+}
+
+func (f *userFlags) role(ctx context.Context, args []string) error {
+	if args[1] != "admin" && args[1] != "member" {
+		return usage("it is parleyd user role NAME admin|member --data DIR")
+	}
+	return f.report(operate(ctx, f.data, chat.SetRole{Name: args[0], Admin: args[1] == "admin"}), args[0], "has the role "+args[1])
+}
+
+func (f *userFlags) delete(ctx context.Context, args []string) error {
+	uid, err := f.find(ctx, args[0])
+	if uid != 0 && !f.yes {
+		err = confirmDeletion(ctx, f.io, args[0])
+	}
+	if err != nil {
+		return err
+	}
+	return f.report(operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: uid}), args[0], "is deleted")
 }
 
 // operate gives an operator's command to the server that runs in data.
 func operate(ctx context.Context, data string, cmd chat.Command) error {
-	if _, err := realnet.LoadHome(data); err != nil {
-		return refuse(data, err)
-	}
+	return askServer(ctx, data, func(ctx context.Context) error {
+		_, err := realnet.Operate(ctx, data, cmd)
+		return err
+	})
+}
+
+// askServer gives a call to the server that runs in data its time, and its error a remedy.
+func askServer(ctx context.Context, data string, call func(context.Context) error) error {
 	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
-	_, err := realnet.Operate(ctx, data, cmd)
+	return explainOperator(data, call(ctx))
+}
+
+func explainOperator(data string, err error) error {
 	var refused *realnet.RefusedError
 	switch {
 	case errors.Is(err, realnet.ErrNotRunning):
+		if _, err := realnet.LoadHome(data); err != nil {
+			return refuse(data, err)
+		}
 		return &exitError{exitNobody, err, "start it: parleyd serve --data " + data}
 	case errors.As(err, &refused):
 		return explainRefused(refused)
+	case errors.Is(err, realnet.ErrBadPassword):
+		return err
 	case err != nil:
 		return &exitError{exitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
 	}
@@ -63,7 +160,7 @@ func operate(ctx context.Context, data string, cmd chat.Command) error {
 func explainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
-		return &exitError{exitNo, errors.New("no account has that name"), "the person signs up first; parley list shows all names"}
+		return &exitError{exitNo, errors.New("no account has that name"), "the person signs up first; parleyd user list shows all names"}
 	case chat.RegistrationClosed:
 		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
 	case chat.BadInvite:

@@ -14,6 +14,7 @@ import (
 const (
 	invitePrefix    = "invite:"      // then hash:by:expires; the value is admins<<32 | uses
 	inviteOnlyName  = "invite_only"  // 1
+	longestBodyName = "longest_body" // see LongestBody
 	operatorSeqName = "operator_seq" // see ByOperator
 	rolePrefix      = "role:"        // then the uid; 1: administrator
 	suspendedPrefix = "suspended:"   // then the uid; 1
@@ -48,7 +49,7 @@ func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	return rows
 }
 
-// change notes the new value of one of these rows for the next Flush.
+// change notes the new value of one of these rows, or of a setting, for the next Flush.
 func (s *State) change(r row.Row) {
 	if i, found := slices.BinarySearchFunc(s.changed.admin, r, compareSettings); found {
 		s.changed.admin[i] = r
@@ -60,7 +61,7 @@ func (s *State) change(r row.Row) {
 func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
 	for _, r := range s.changed.admin {
 		e := row.Effect{Op: row.Put, Row: r}
-		if r.Values[1].Int == 0 {
+		if r.Values[1].Int == 0 && isAdminRow(r) {
 			e.Op, e.Row.Values = row.Delete, r.Values[:settingTable.Key]
 		}
 		eff = append(eff, e)
@@ -77,6 +78,9 @@ func (s *State) adminRows() (rows []row.Row) {
 	if s.settings.InviteOnly {
 		rows = append(rows, settingRow(inviteOnlyName, 1))
 	}
+	if s.longestBody != 0 {
+		rows = append(rows, settingRow(longestBodyName, int64(s.longestBody)))
+	}
 	if s.operatorSeq != 0 {
 		rows = append(rows, settingRow(operatorSeqName, int64(s.operatorSeq)))
 	}
@@ -92,11 +96,15 @@ func (s *State) adminRows() (rows []row.Row) {
 	return rows
 }
 
+func isAdminRow(r row.Row) bool {
+	prefixes := []string{invitePrefix, inviteOnlyName, longestBodyName, operatorSeqName, rolePrefix, suspendedPrefix}
+	return fits(r, settingTable) == nil && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(r.Values[0].Str, p) })
+}
+
 // splitAdmin takes these rows from among the settings.
 func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
-	prefixes := []string{invitePrefix, inviteOnlyName, operatorSeqName, rolePrefix, suspendedPrefix}
 	for _, r := range settings {
-		if fits(r, settingTable) == nil && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(r.Values[0].Str, p) }) {
+		if isAdminRow(r) {
 			admin = append(admin, r)
 		} else {
 			rest = append(rest, r)
@@ -122,6 +130,9 @@ func (s *State) loadAdminRow(name string, value int64) error {
 	switch {
 	case name == inviteOnlyName:
 		s.settings.InviteOnly = true
+		return nil
+	case name == longestBodyName:
+		s.longestBody = int(min(max(value, 0), MaxCommand))
 		return nil
 	case name == operatorSeqName:
 		s.operatorSeq = uint64(value)

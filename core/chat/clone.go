@@ -6,7 +6,7 @@ import "slices"
 // that changes.
 func (s *State) Clone() *State {
 	c := New(s.settings)
-	c.level = s.level
+	c.level, c.longestBody = s.level, s.longestBody
 	c.invites, c.operatorSeq = slices.Clone(s.invites), s.operatorSeq
 	for _, a := range s.accounts {
 		c.cloneAccount(a)

@@ -63,6 +63,12 @@ func (r *reader) command(kind byte) Command {
 		return Unblock{Name: r.text()}
 	case kindCreateInvite:
 		return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag()}
+	case kindSet:
+		return Set{Name: r.text(), Value: r.text()}
+	case kindSetPassword:
+		return SetPassword{Name: r.text(), Hash: r.text()}
+	case kindDeleteUser:
+		return DeleteUser{Name: r.text(), UID: UID(r.number()), Date: unzigzag(r.number())}
 	case kindSetRole:
 		return SetRole{Name: r.text(), Admin: r.flag()}
 	case kindSuspend:

@@ -8,6 +8,10 @@ func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {
 		out.Result.Code = Retry
 		return
 	}
+	s.endAccount(at, a, out)
+}
+
+func (s *State) endAccount(at Stamp, a *account, out *Outcome) {
 	out.Result.Discarded = a.queued()
 	out.Name = a.name
 	s.closeAll(a, nil, AccountDeleted, out)

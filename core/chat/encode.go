@@ -29,6 +29,9 @@ import (
 //	12 Suspend        name text
 //	13 Resume         name text
 //	14 ResetPassword  name text
+//	40 Set            name text, value text
+//	41 SetPassword    name text, hash text
+//	42 DeleteUser     name text, uid number, date signed
 //	64 Heard          count number, then for each: device 16 bytes, epoch, cursor, count of marks
 //	                  numbers, and for each of those: conversation, seq numbers
 //	65 Expire         count number, then for each: device 16 bytes, epoch number
@@ -60,6 +63,12 @@ const (
 	kindSuspend
 	kindResume
 	kindResetPassword
+)
+
+const (
+	kindSet byte = iota + 40
+	kindSetPassword
+	kindDeleteUser
 )
 
 const (
@@ -114,6 +123,13 @@ func AppendCommand(b []byte, cmd Command) []byte {
 	case CreateInvite:
 		b = appendNumber(append(append(b, kindCreateInvite), c.Hash[:]...), c.Uses)
 		return appendFlag(appendNumber(b, zigzag(c.LifeNs)), c.Admin)
+	case Set:
+		return appendText(appendText(append(b, kindSet), c.Name), c.Value)
+	case SetPassword:
+		return appendText(appendText(append(b, kindSetPassword), c.Name), c.Hash)
+	case DeleteUser:
+		b = appendNumber(appendText(append(b, kindDeleteUser), c.Name), uint64(c.UID))
+		return appendNumber(b, zigzag(c.Date))
 	case SetRole:
 		return appendFlag(appendText(append(b, kindSetRole), c.Name), c.Admin)
 	case Suspend:

@@ -54,7 +54,7 @@ func (s *State) touchConversation(c *conversation) {
 func (s *State) Flush(eff []row.Effect) []row.Effect {
 	eff = s.flushBlocks(eff)
 	if s.changed.level {
-		eff = append(eff, row.Effect{Op: row.Put, Row: levelRow(s.level)})
+		s.change(levelRow(s.level))
 		s.changed.level = false
 	}
 	eff = s.flushAdmin(eff)

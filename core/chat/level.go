@@ -40,7 +40,13 @@ func LevelOf(cmd Command) uint8 {
 		return InboxIsKept
 	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
 		return Administrators
+	case Set, SetPassword, DeleteUser:
+		return Members
 	case ByOperator:
+		switch c.Command.(type) {
+		case Suspend, Resume:
+			return Members
+		}
 		return max(Administrators, LevelOf(c.Command))
 	}
 	return FirstLevel

@@ -22,7 +22,7 @@ func (o *Outcome) Reset() {
 	*o = Outcome{Effects: o.Effects[:0], Events: o.Events[:0], Endings: o.Endings[:0], Closed: o.Closed[:0], Lapsed: o.Lapsed[:0]}
 }
 
-// Settings are replicated: fixed at birth for now, equal on every replica, and kept as rows.
+// Settings are replicated: changed by Set, equal on every replica, and kept as rows.
 type Settings struct {
 	OpenAuth           bool // anyone may be anyone: no passwords
 	MultiLogin         bool // policy multi; false is exclusive

@@ -85,8 +85,8 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 	for _, r := range blocks {
 		_ = m.s.loadBlocks([]row.Row{r}) // one of an account that is gone needs no block
 	}
-	m.s.settings.InviteOnly = left.Settings.InviteOnly // a lost row must not open the cluster
-	_ = m.s.loadAdmin(admin)                           // an account that is gone has no role and no invites
+	m.s.settings.InviteOnly = left.Settings.InviteOnly && !m.s.settings.ClosedRegistration // a lost row must not open the cluster
+	_ = m.s.loadAdmin(admin)                                                               // an account that is gone has no role and no invites
 	if len(admin) > 0 {
 		m.s.level = max(m.s.level, Administrators)
 	}

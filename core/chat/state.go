@@ -41,6 +41,7 @@ type State struct {
 
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator
+	longestBody int      // see LongestBody; 0: MaxBody was never lowered
 
 	changed changes
 	chained []byte      // scratch of Chain
@@ -68,7 +69,7 @@ func (s *State) empty() {
 	}
 }
 
-// Settings are those the cluster was born with.
+// Settings are those in force.
 func (s *State) Settings() Settings { return s.settings }
 
 // Len is how many accounts there are.
@@ -122,7 +123,7 @@ func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evide
 		s.block(d, c.Name, out)
 	case Unblock:
 		s.unblock(d, c.Name, out)
-	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
+	case CreateInvite, SetRole, Suspend, Resume, ResetPassword, Set:
 		s.byAdmin(at, d.owner, cmd, ev, out)
 	case Send:
 		s.send(at, d, &c, out)

@@ -177,7 +177,7 @@ func (m *Machine) noteOutcome(dev session.DeviceID, cmd chat.Command, out *Outpu
 		n.Kind, n.Name = LoggedOff, m.outcome.Name
 	case chat.DeleteAccount:
 		n.Kind, n.Name = AccountEnded, m.outcome.Name
-	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword:
+	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set:
 		m.noteAdministered(m.chat.Whoami(chat.DeviceID(dev)).Name, cmd, out)
 		return
 	default:

@@ -60,7 +60,9 @@ func (w *waiting) origin() string {
 }
 
 func (m *Machine) call(now time.Duration, c *Call, out *Output) {
-	m.date = max(m.date, c.Date)
+	if c.Date > m.date || c.Date != 0 && m.modern() { // a clock that was ahead may be corrected
+		m.date = c.Date
+	}
 	who := m.who(c)
 	m.shares.saw(who.uid, now)
 	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c), &m.cfg)
@@ -92,7 +94,7 @@ func said(c *Call) int {
 // numbered tells the commands that clients may give from the leader's own.
 func numbered(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Heard, chat.Expire, chat.CloseIdle, chat.Raise, chat.ByOperator:
+	case chat.Heard, chat.Expire, chat.CloseIdle, chat.Raise, chat.ByOperator, chat.SetPassword, chat.DeleteUser:
 		return false
 	}
 	return true

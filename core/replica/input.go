@@ -257,6 +257,7 @@ type Reply struct {
 	Long bool // the shell says with Taken when it has gone out
 
 	Listing *Listing // ListConversations, ListRooms, ListMembers
+	Found   *Found   // Search
 }
 
 // Page is a page of names in key order.

@@ -129,6 +129,14 @@ func (m *Machine) noteAdministered(who string, cmd chat.Command, out *Output) {
 		did = "resumed " + c.Name
 	case chat.ResetPassword:
 		did = "reset the password of " + c.Name
+	case chat.SetPassword:
+		did = "reset the password of " + c.Name
+	case chat.DeleteUser:
+		if m.outcome.Name != "" {
+			did = "deleted " + m.outcome.Name
+		}
+	case chat.Set:
+		did = "set " + c.Name + " to " + c.Value
 	}
 	if did != "" && m.outcome.Result.Code == chat.OK {
 		out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + did, Index: m.applied})

@@ -347,7 +347,7 @@ func (m *Machine) cutIdle(now time.Duration, out *Output) {
 
 // price is about how many messages a read gets from the store next, and the most bytes that its answer may have.
 func (m *Machine) price(r *turn) (messages, bytes int) {
-	each := m.chat.Settings().MaxBody + perMessage
+	each := m.chat.LongestBody() + perMessage
 	switch {
 	case r.rest != nil: // its bytes are counted
 		return min(len(r.rest.left), r.rest.atOnce()), 0

@@ -58,6 +58,7 @@ var closed = []any{
 
 	replica.Knows{}, replica.Require{}, chat.Raise{}, replica.ListBlocked{}, chat.Block{}, chat.Unblock{}, replica.Taken{},
 	replica.Operate{}, replica.Change{}, chat.ByOperator{}, chat.CreateInvite{}, chat.SetRole{}, chat.Suspend{}, chat.Resume{}, chat.ResetPassword{},
+	chat.Set{}, chat.SetPassword{}, chat.DeleteUser{}, replica.Search{},
 }
 
 // tables are compared by pointer, so a diary holds their names.

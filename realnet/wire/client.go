@@ -69,6 +69,8 @@ func encodeCommand(w *Call, c chat.Command, s *Secrets) error {
 		w.What = &Call_Unblock{&Unblock{Name: c.Name}}
 	case chat.CreateInvite:
 		w.What = &Call_CreateInvite{&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin}}
+	case chat.Set:
+		w.What = &Call_Set{&Set{Name: c.Name, Value: c.Value}}
 	case chat.SetRole:
 		w.What = &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin}}
 	case chat.Suspend:
@@ -92,6 +94,8 @@ func encodeQuery(w *Call, q replica.Query) error {
 			With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]),
 			After: q.After, Before: q.Before, Latest: q.Latest, Limit: uint32(max(q.Limit, 0)),
 		}}
+	case replica.Search:
+		w.What = &Call_Search{&Search{Words: q.Words, In: q.In, Before: q.Before, Limit: uint32(max(q.Limit, 0))}}
 	case replica.Whoami:
 		w.What = &Call_Whoami{&Whoami{}}
 	case replica.ListBlocked:
@@ -153,6 +157,8 @@ func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 		return text("name", c.Name)
 	case chat.Unblock:
 		return text("name", c.Name)
+	case chat.Set:
+		return errors.Join(text("name", c.Name), text("value", c.Value))
 	case chat.SetRole:
 		return text("name", c.Name)
 	case chat.Suspend:
@@ -163,6 +169,8 @@ func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 		return text("name", c.Name)
 	}
 	switch q := q.(type) {
+	case replica.Search:
+		return errors.Join(text("words", q.Words), text("in", q.In))
 	case replica.List:
 		return errors.Join(text("prefix", q.Prefix), text("after", q.After))
 	case replica.History:
@@ -210,6 +218,8 @@ func decodeWhat(w *Call, token chat.Token) (chat.Command, replica.Query, error) 
 		c := chat.CreateInvite{Uses: m.GetUses(), LifeNs: m.GetLifeNs(), Admin: m.GetAdmin()}
 		err := fillAll("invite hash", c.Hash[:], m.GetHash())
 		return c, nil, err
+	case *Call_Set:
+		return chat.Set{Name: what.Set.GetName(), Value: what.Set.GetValue()}, nil, nil
 	case *Call_SetRole:
 		return chat.SetRole{Name: what.SetRole.GetName(), Admin: what.SetRole.GetAdmin()}, nil, nil
 	case *Call_Suspend:
@@ -235,6 +245,9 @@ func decodeQuery(w *Call) (replica.Query, error) {
 			With: h.GetWith(), Members: members(h.GetMemberA(), h.GetMemberB()),
 			After: h.GetAfter(), Before: h.GetBefore(), Latest: h.GetLatest(), Limit: limit(h.GetLimit()),
 		}, nil
+	case *Call_Search:
+		m := what.Search
+		return replica.Search{Words: m.GetWords(), In: m.GetIn(), Before: m.GetBefore(), Limit: limit(m.GetLimit())}, nil
 	case *Call_Whoami:
 		return replica.Whoami{}, nil
 	case *Call_ListBlocked:

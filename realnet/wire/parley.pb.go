@@ -1437,7 +1437,8 @@ func (*PeerMessage_Changed) isPeerMessage_Part() {}
 // OperatorCommand is a command of whoever runs a server.
 type OperatorCommand struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Command       []byte                 `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"` // as the log has it: core/chat/encode.go
+	Command       []byte                 `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`                             // as the log has it: core/chat/encode.go
+	NewPassword   string                 `protobuf:"bytes,60,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // of a ResetPassword; never between servers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1479,6 +1480,350 @@ func (x *OperatorCommand) GetCommand() []byte {
 	return nil
 }
 
+func (x *OperatorCommand) GetNewPassword() string {
+	if x != nil {
+		return x.NewPassword
+	}
+	return ""
+}
+
+type SettingsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettingsRequest) Reset() {
+	*x = SettingsRequest{}
+	mi := &file_parley_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettingsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettingsRequest) ProtoMessage() {}
+
+func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
+func (*SettingsRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{13}
+}
+
+type SettingsReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Settings      []*Setting             `protobuf:"bytes,1,rep,name=settings,proto3" json:"settings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettingsReply) Reset() {
+	*x = SettingsReply{}
+	mi := &file_parley_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettingsReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettingsReply) ProtoMessage() {}
+
+func (x *SettingsReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettingsReply.ProtoReflect.Descriptor instead.
+func (*SettingsReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SettingsReply) GetSettings() []*Setting {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+type Setting struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Allowed       string                 `protobuf:"bytes,3,opt,name=allowed,proto3" json:"allowed,omitempty"`
+	Meaning       string                 `protobuf:"bytes,4,opt,name=meaning,proto3" json:"meaning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Setting) Reset() {
+	*x = Setting{}
+	mi := &file_parley_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Setting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Setting) ProtoMessage() {}
+
+func (x *Setting) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Setting.ProtoReflect.Descriptor instead.
+func (*Setting) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Setting) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Setting) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Setting) GetAllowed() string {
+	if x != nil {
+		return x.Allowed
+	}
+	return ""
+}
+
+func (x *Setting) GetMeaning() string {
+	if x != nil {
+		return x.Meaning
+	}
+	return ""
+}
+
+// AccountsRequest asks for a page of accounts, by name.
+type AccountsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccountsRequest) Reset() {
+	*x = AccountsRequest{}
+	mi := &file_parley_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccountsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccountsRequest) ProtoMessage() {}
+
+func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccountsRequest.ProtoReflect.Descriptor instead.
+func (*AccountsRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *AccountsRequest) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+type AccountsReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Accounts      []*Account             `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // empty: no more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccountsReply) Reset() {
+	*x = AccountsReply{}
+	mi := &file_parley_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccountsReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccountsReply) ProtoMessage() {}
+
+func (x *AccountsReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccountsReply.ProtoReflect.Descriptor instead.
+func (*AccountsReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *AccountsReply) GetAccounts() []*Account {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *AccountsReply) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+type Account struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Admin         bool                   `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`
+	Suspended     bool                   `protobuf:"varint,4,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	Devices       uint32                 `protobuf:"varint,5,opt,name=devices,proto3" json:"devices,omitempty"`
+	Online        bool                   `protobuf:"varint,6,opt,name=online,proto3" json:"online,omitempty"`
+	Queued        uint64                 `protobuf:"varint,7,opt,name=queued,proto3" json:"queued,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Account) Reset() {
+	*x = Account{}
+	mi := &file_parley_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Account) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Account) ProtoMessage() {}
+
+func (x *Account) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Account.ProtoReflect.Descriptor instead.
+func (*Account) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Account) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Account) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *Account) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+func (x *Account) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
+func (x *Account) GetDevices() uint32 {
+	if x != nil {
+		return x.Devices
+	}
+	return 0
+}
+
+func (x *Account) GetOnline() bool {
+	if x != nil {
+		return x.Online
+	}
+	return false
+}
+
+func (x *Account) GetQueued() uint64 {
+	if x != nil {
+		return x.Queued
+	}
+	return 0
+}
+
 // Missing asks for entries that are damaged, from this one on.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1489,7 +1834,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1501,7 +1846,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1514,7 +1859,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{13}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Missing) GetFrom() uint64 {
@@ -1536,7 +1881,7 @@ type Entries struct {
 
 func (x *Entries) Reset() {
 	*x = Entries{}
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1548,7 +1893,7 @@ func (x *Entries) String() string {
 func (*Entries) ProtoMessage() {}
 
 func (x *Entries) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1561,7 +1906,7 @@ func (x *Entries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entries.ProtoReflect.Descriptor instead.
 func (*Entries) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{14}
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Entries) GetFrom() uint64 {
@@ -1597,7 +1942,7 @@ type Digests struct {
 
 func (x *Digests) Reset() {
 	*x = Digests{}
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1954,7 @@ func (x *Digests) String() string {
 func (*Digests) ProtoMessage() {}
 
 func (x *Digests) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1967,7 @@ func (x *Digests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digests.ProtoReflect.Descriptor instead.
 func (*Digests) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{15}
+	return file_parley_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Digests) GetIndex() uint64 {
@@ -1657,7 +2002,7 @@ type VoterDigest struct {
 
 func (x *VoterDigest) Reset() {
 	*x = VoterDigest{}
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +2014,7 @@ func (x *VoterDigest) String() string {
 func (*VoterDigest) ProtoMessage() {}
 
 func (x *VoterDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +2027,7 @@ func (x *VoterDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoterDigest.ProtoReflect.Descriptor instead.
 func (*VoterDigest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *VoterDigest) GetVoter() uint64 {
@@ -1717,7 +2062,7 @@ type Refill struct {
 
 func (x *Refill) Reset() {
 	*x = Refill{}
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +2074,7 @@ func (x *Refill) String() string {
 func (*Refill) ProtoMessage() {}
 
 func (x *Refill) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +2087,7 @@ func (x *Refill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refill.ProtoReflect.Descriptor instead.
 func (*Refill) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Refill) GetAt() uint64 {
@@ -1784,7 +2129,7 @@ type RaftMessage struct {
 
 func (x *RaftMessage) Reset() {
 	*x = RaftMessage{}
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +2141,7 @@ func (x *RaftMessage) String() string {
 func (*RaftMessage) ProtoMessage() {}
 
 func (x *RaftMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +2154,7 @@ func (x *RaftMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMessage.ProtoReflect.Descriptor instead.
 func (*RaftMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RaftMessage) GetKind() RaftKind {
@@ -1916,7 +2261,7 @@ type RaftMark struct {
 
 func (x *RaftMark) Reset() {
 	*x = RaftMark{}
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +2273,7 @@ func (x *RaftMark) String() string {
 func (*RaftMark) ProtoMessage() {}
 
 func (x *RaftMark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +2286,7 @@ func (x *RaftMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMark.ProtoReflect.Descriptor instead.
 func (*RaftMark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{19}
+	return file_parley_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RaftMark) GetIndex() uint64 {
@@ -1984,7 +2329,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1996,7 +2341,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2009,7 +2354,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{20}
+	return file_parley_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Presence) GetItems() []*HeardItem {
@@ -2045,7 +2390,7 @@ type HeardItem struct {
 
 func (x *HeardItem) Reset() {
 	*x = HeardItem{}
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2402,7 @@ func (x *HeardItem) String() string {
 func (*HeardItem) ProtoMessage() {}
 
 func (x *HeardItem) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2415,7 @@ func (x *HeardItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardItem.ProtoReflect.Descriptor instead.
 func (*HeardItem) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{21}
+	return file_parley_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *HeardItem) GetDevice() []byte {
@@ -2112,7 +2457,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2124,7 +2469,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2137,7 +2482,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{22}
+	return file_parley_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Mark) GetConversation() uint64 {
@@ -2171,7 +2516,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2528,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2196,7 +2541,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{23}
+	return file_parley_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Chunk) GetMark() *RaftMark {
@@ -2269,7 +2614,7 @@ type ChunkAck struct {
 
 func (x *ChunkAck) Reset() {
 	*x = ChunkAck{}
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2281,7 +2626,7 @@ func (x *ChunkAck) String() string {
 func (*ChunkAck) ProtoMessage() {}
 
 func (x *ChunkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2294,7 +2639,7 @@ func (x *ChunkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkAck.ProtoReflect.Descriptor instead.
 func (*ChunkAck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{24}
+	return file_parley_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ChunkAck) GetMark() *RaftMark {
@@ -2354,7 +2699,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2711,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2724,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{25}
+	return file_parley_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ClientFrame) GetHello() *ClientHello {
@@ -2429,7 +2774,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2441,7 +2786,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2454,7 +2799,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{26}
+	return file_parley_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -2511,6 +2856,8 @@ type Call struct {
 	//	*Call_History
 	//	*Call_Whoami
 	//	*Call_ListBlocked
+	//	*Call_Set
+	//	*Call_Search
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2518,7 +2865,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2877,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2890,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{27}
+	return file_parley_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2785,6 +3132,24 @@ func (x *Call) GetListBlocked() *ListBlocked {
 	return nil
 }
 
+func (x *Call) GetSet() *Set {
+	if x != nil {
+		if x, ok := x.What.(*Call_Set); ok {
+			return x.Set
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSearch() *Search {
+	if x != nil {
+		if x, ok := x.What.(*Call_Search); ok {
+			return x.Search
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -2861,6 +3226,14 @@ type Call_ListBlocked struct {
 	ListBlocked *ListBlocked `protobuf:"bytes,51,opt,name=list_blocked,json=listBlocked,proto3,oneof"`
 }
 
+type Call_Set struct {
+	Set *Set `protobuf:"bytes,60,opt,name=set,proto3,oneof"`
+}
+
+type Call_Search struct {
+	Search *Search `protobuf:"bytes,61,opt,name=search,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -2897,6 +3270,10 @@ func (*Call_Whoami) isCall_What() {}
 
 func (*Call_ListBlocked) isCall_What() {}
 
+func (*Call_Set) isCall_What() {}
+
+func (*Call_Search) isCall_What() {}
+
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2908,7 +3285,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3297,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3310,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{28}
+	return file_parley_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Signup) GetName() string {
@@ -2968,7 +3345,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2980,7 +3357,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2993,7 +3370,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{29}
+	return file_parley_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Login) GetName() string {
@@ -3025,7 +3402,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3037,7 +3414,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3050,7 +3427,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{30}
+	return file_parley_proto_rawDescGZIP(), []int{36}
 }
 
 type Passwd struct {
@@ -3062,7 +3439,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3451,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3464,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{31}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -3105,7 +3482,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3494,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3507,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{32}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 type Send struct {
@@ -3145,7 +3522,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3534,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3547,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{33}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Send) GetTo() string {
@@ -3209,7 +3586,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3221,7 +3598,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3611,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{34}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 type List struct {
@@ -3248,7 +3625,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3637,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3650,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *List) GetPrefix() string {
@@ -3312,7 +3689,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3701,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3714,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *History) GetWith() string {
@@ -3397,7 +3774,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3409,7 +3786,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3422,7 +3799,249 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{43}
+}
+
+// Set changes a setting. It is for administrators, from feature level 5 on.
+type Set struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Set) Reset() {
+	*x = Set{}
+	mi := &file_parley_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Set) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Set) ProtoMessage() {}
+
+func (x *Set) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Set.ProtoReflect.Descriptor instead.
+func (*Set) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Set) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Set) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+type Search struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Words         string                 `protobuf:"bytes,1,opt,name=words,proto3" json:"words,omitempty"`
+	In            string                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"`          // a name or a #room; empty: everywhere
+	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"` // next of the page before
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Search) Reset() {
+	*x = Search{}
+	mi := &file_parley_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Search) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Search) ProtoMessage() {}
+
+func (x *Search) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Search.ProtoReflect.Descriptor instead.
+func (*Search) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *Search) GetWords() string {
+	if x != nil {
+		return x.Words
+	}
+	return ""
+}
+
+func (x *Search) GetIn() string {
+	if x != nil {
+		return x.In
+	}
+	return ""
+}
+
+func (x *Search) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *Search) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// Found is a page of what a Search finds, newest first.
+type Found struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hits          []*Hit                 `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`       // 0: no more
+	Indexed       uint64                 `protobuf:"varint,3,opt,name=indexed,proto3" json:"indexed,omitempty"` // the index knows the log up to here
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Found) Reset() {
+	*x = Found{}
+	mi := &file_parley_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Found) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Found) ProtoMessage() {}
+
+func (x *Found) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Found.ProtoReflect.Descriptor instead.
+func (*Found) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *Found) GetHits() []*Hit {
+	if x != nil {
+		return x.Hits
+	}
+	return nil
+}
+
+func (x *Found) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *Found) GetIndexed() uint64 {
+	if x != nil {
+		return x.Indexed
+	}
+	return 0
+}
+
+type Hit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Message       *Message               `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	In            string                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"`
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Hit) Reset() {
+	*x = Hit{}
+	mi := &file_parley_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hit) ProtoMessage() {}
+
+func (x *Hit) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hit.ProtoReflect.Descriptor instead.
+func (*Hit) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *Hit) GetMessage() *Message {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *Hit) GetIn() string {
+	if x != nil {
+		return x.In
+	}
+	return ""
+}
+
+func (x *Hit) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
 }
 
 // Block and what belongs to it came with feature level 3. A server whose status tells no level reads none of these.
@@ -3435,7 +4054,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3447,7 +4066,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3460,7 +4079,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Block) GetName() string {
@@ -3479,7 +4098,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3491,7 +4110,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3504,7 +4123,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Unblock) GetName() string {
@@ -3522,7 +4141,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3534,7 +4153,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +4166,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -3563,7 +4182,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3575,7 +4194,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3588,7 +4207,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -3629,7 +4248,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +4260,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3654,7 +4273,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetRole) GetName() string {
@@ -3680,7 +4299,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3692,7 +4311,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3705,7 +4324,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Suspend) GetName() string {
@@ -3724,7 +4343,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3736,7 +4355,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3749,7 +4368,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Resume) GetName() string {
@@ -3768,7 +4387,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3780,7 +4399,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3793,7 +4412,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -3819,7 +4438,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3831,7 +4450,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3844,7 +4463,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -3909,7 +4528,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3921,7 +4540,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3934,7 +4553,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -3974,7 +4593,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3986,7 +4605,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3999,7 +4618,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -4023,7 +4642,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4035,7 +4654,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4048,7 +4667,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -4104,7 +4723,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4116,7 +4735,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4129,7 +4748,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -4200,7 +4819,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4212,7 +4831,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4844,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Member) GetId() uint64 {
@@ -4264,7 +4883,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4276,7 +4895,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4289,7 +4908,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -4351,6 +4970,7 @@ type Reply struct {
 	Page          *Page                  `protobuf:"bytes,12,opt,name=page,proto3" json:"page,omitempty"`                      // List
 	Thread        *Thread                `protobuf:"bytes,13,opt,name=thread,proto3" json:"thread,omitempty"`                  // History
 	Identity      *Identity              `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`              // Whoami
+	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                    // Search
 	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                        // E_OLDER_SERVER: who is behind, for people
 	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                      // the account that a Send or Login named, if it is spelled otherwise
 	unknownFields protoimpl.UnknownFields
@@ -4359,7 +4979,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4371,7 +4991,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4384,7 +5004,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -4485,6 +5105,13 @@ func (x *Reply) GetIdentity() *Identity {
 	return nil
 }
 
+func (x *Reply) GetFound() *Found {
+	if x != nil {
+		return x.Found
+	}
+	return nil
+}
+
 func (x *Reply) GetWhy() string {
 	if x != nil {
 		return x.Why
@@ -4524,7 +5151,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4536,7 +5163,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4549,7 +5176,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Result) GetCode() string {
@@ -4675,7 +5302,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4687,7 +5314,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4700,7 +5327,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Page) GetNames() []string {
@@ -4733,7 +5360,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +5372,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +5385,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -4825,7 +5452,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +5464,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +5477,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -4920,7 +5547,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4932,7 +5559,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4945,7 +5572,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -5027,7 +5654,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5039,7 +5666,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5052,7 +5679,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -5119,7 +5746,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5131,7 +5758,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5144,7 +5771,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -5208,7 +5835,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5847,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5233,7 +5860,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -5320,7 +5947,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5332,7 +5959,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5345,7 +5972,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -5391,7 +6018,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +6030,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +6043,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 // StatusReply describes one replica, for operators.
@@ -5465,7 +6092,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5477,7 +6104,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5490,7 +6117,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -5773,7 +6400,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5785,7 +6412,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5798,7 +6425,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -5893,7 +6520,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5905,7 +6532,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5918,7 +6545,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 type UpgradeRequest struct {
@@ -5929,7 +6556,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5941,7 +6568,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5954,7 +6581,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 type UpgradeReply struct {
@@ -5966,7 +6593,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5978,7 +6605,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5991,7 +6618,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -6012,7 +6639,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6024,7 +6651,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6037,7 +6664,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -6067,7 +6694,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6079,7 +6706,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6092,7 +6719,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -6215,9 +6842,31 @@ const file_parley_proto_rawDesc = "" +
 	"\boperator\x18\v \x01(\v2\x1a.parley.v1.OperatorCommandH\x00R\boperator\x122\n" +
 	"\x06change\x18P \x01(\v2\x18.parley.v1.ChangeRequestH\x00R\x06change\x123\n" +
 	"\achanged\x18Q \x01(\v2\x17.parley.v1.ChangeAnswerH\x00R\achangedB\x06\n" +
-	"\x04part\"+\n" +
+	"\x04part\"N\n" +
 	"\x0fOperatorCommand\x12\x18\n" +
-	"\acommand\x18\x01 \x01(\fR\acommand\"\x1d\n" +
+	"\acommand\x18\x01 \x01(\fR\acommand\x12!\n" +
+	"\fnew_password\x18< \x01(\tR\vnewPassword\"\x11\n" +
+	"\x0fSettingsRequest\"?\n" +
+	"\rSettingsReply\x12.\n" +
+	"\bsettings\x18\x01 \x03(\v2\x12.parley.v1.SettingR\bsettings\"g\n" +
+	"\aSetting\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x18\n" +
+	"\aallowed\x18\x03 \x01(\tR\aallowed\x12\x18\n" +
+	"\ameaning\x18\x04 \x01(\tR\ameaning\"%\n" +
+	"\x0fAccountsRequest\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
+	"\rAccountsReply\x12.\n" +
+	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xad\x01\n" +
+	"\aAccount\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
+	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x1c\n" +
+	"\tsuspended\x18\x04 \x01(\bR\tsuspended\x12\x18\n" +
+	"\adevices\x18\x05 \x01(\rR\adevices\x12\x16\n" +
+	"\x06online\x18\x06 \x01(\bR\x06online\x12\x16\n" +
+	"\x06queued\x18\a \x01(\x04R\x06queued\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -6292,7 +6941,7 @@ const file_parley_proto_rawDesc = "" +
 	"\vClientHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\fR\acluster\"\xeb\b\n" +
+	"\acluster\x18\x03 \x01(\fR\acluster\"\xbc\t\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -6322,7 +6971,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x04list\x180 \x01(\v2\x0f.parley.v1.ListH\x00R\x04list\x12.\n" +
 	"\ahistory\x181 \x01(\v2\x12.parley.v1.HistoryH\x00R\ahistory\x12+\n" +
 	"\x06whoami\x182 \x01(\v2\x11.parley.v1.WhoamiH\x00R\x06whoami\x12;\n" +
-	"\flist_blocked\x183 \x01(\v2\x16.parley.v1.ListBlockedH\x00R\vlistBlockedB\x06\n" +
+	"\flist_blocked\x183 \x01(\v2\x16.parley.v1.ListBlockedH\x00R\vlistBlocked\x12\"\n" +
+	"\x03set\x18< \x01(\v2\x0e.parley.v1.SetH\x00R\x03set\x12+\n" +
+	"\x06search\x18= \x01(\v2\x11.parley.v1.SearchH\x00R\x06searchB\x06\n" +
 	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -6354,7 +7005,23 @@ const file_parley_proto_rawDesc = "" +
 	"\x06before\x18\x05 \x01(\x04R\x06before\x12\x16\n" +
 	"\x06latest\x18\x06 \x01(\bR\x06latest\x12\x14\n" +
 	"\x05limit\x18\a \x01(\rR\x05limit\"\b\n" +
-	"\x06Whoami\"\x1b\n" +
+	"\x06Whoami\"/\n" +
+	"\x03Set\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\\\n" +
+	"\x06Search\x12\x14\n" +
+	"\x05words\x18\x01 \x01(\tR\x05words\x12\x0e\n" +
+	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
+	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\"Y\n" +
+	"\x05Found\x12\"\n" +
+	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +
+	"\aindexed\x18\x03 \x01(\x04R\aindexed\"[\n" +
+	"\x03Hit\x12,\n" +
+	"\amessage\x18\x01 \x01(\v2\x12.parley.v1.MessageR\amessage\x12\x0e\n" +
+	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\"\x1b\n" +
 	"\x05Block\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1d\n" +
 	"\aUnblock\x12\x12\n" +
@@ -6417,7 +7084,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bmax_body\x18\x04 \x01(\x04R\amaxBody\x12!\n" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
-	"inviteOnly\"\xe3\x03\n" +
+	"inviteOnly\"\x8b\x04\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -6433,7 +7100,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06result\x18\v \x01(\v2\x11.parley.v1.ResultR\x06result\x12#\n" +
 	"\x04page\x18\f \x01(\v2\x0f.parley.v1.PageR\x04page\x12)\n" +
 	"\x06thread\x18\r \x01(\v2\x11.parley.v1.ThreadR\x06thread\x12/\n" +
-	"\bidentity\x18\x0e \x01(\v2\x13.parley.v1.IdentityR\bidentity\x12\x10\n" +
+	"\bidentity\x18\x0e \x01(\v2\x13.parley.v1.IdentityR\bidentity\x12&\n" +
+	"\x05found\x18< \x01(\v2\x10.parley.v1.FoundR\x05found\x12\x10\n" +
 	"\x03why\x18\x0f \x01(\tR\x03why\x12\x12\n" +
 	"\x04name\x18\x10 \x01(\tR\x04name\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
@@ -6633,9 +7301,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply2\x81\x01\n" +
 	"\x04Chat\x12=\n" +
 	"\aSession\x12\x16.parley.v1.ClientFrame\x1a\x16.parley.v1.ServerFrame(\x010\x01\x12:\n" +
-	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xf3\x01\n" +
+	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xf7\x02\n" +
 	"\x05Admin\x12;\n" +
-	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12=\n" +
+	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
+	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
+	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x12=\n" +
 	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReply\x127\n" +
 	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Reply\x125\n" +
 	"\x06Change\x12\x18.parley.v1.ChangeRequest\x1a\x11.parley.v1.Rosterb\x06proto3"
@@ -6653,7 +7323,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),           // 0: parley.v1.RaftKind
 	(Class)(0),              // 1: parley.v1.Class
@@ -6673,64 +7343,74 @@ var file_parley_proto_goTypes = []any{
 	(*PeerWelcome)(nil),     // 15: parley.v1.PeerWelcome
 	(*PeerMessage)(nil),     // 16: parley.v1.PeerMessage
 	(*OperatorCommand)(nil), // 17: parley.v1.OperatorCommand
-	(*Missing)(nil),         // 18: parley.v1.Missing
-	(*Entries)(nil),         // 19: parley.v1.Entries
-	(*Digests)(nil),         // 20: parley.v1.Digests
-	(*VoterDigest)(nil),     // 21: parley.v1.VoterDigest
-	(*Refill)(nil),          // 22: parley.v1.Refill
-	(*RaftMessage)(nil),     // 23: parley.v1.RaftMessage
-	(*RaftMark)(nil),        // 24: parley.v1.RaftMark
-	(*Presence)(nil),        // 25: parley.v1.Presence
-	(*HeardItem)(nil),       // 26: parley.v1.HeardItem
-	(*Mark)(nil),            // 27: parley.v1.Mark
-	(*Chunk)(nil),           // 28: parley.v1.Chunk
-	(*ChunkAck)(nil),        // 29: parley.v1.ChunkAck
-	(*ClientFrame)(nil),     // 30: parley.v1.ClientFrame
-	(*ClientHello)(nil),     // 31: parley.v1.ClientHello
-	(*Call)(nil),            // 32: parley.v1.Call
-	(*Signup)(nil),          // 33: parley.v1.Signup
-	(*Login)(nil),           // 34: parley.v1.Login
-	(*Logout)(nil),          // 35: parley.v1.Logout
-	(*Passwd)(nil),          // 36: parley.v1.Passwd
-	(*DeleteAccount)(nil),   // 37: parley.v1.DeleteAccount
-	(*Send)(nil),            // 38: parley.v1.Send
-	(*Void)(nil),            // 39: parley.v1.Void
-	(*List)(nil),            // 40: parley.v1.List
-	(*History)(nil),         // 41: parley.v1.History
-	(*Whoami)(nil),          // 42: parley.v1.Whoami
-	(*Block)(nil),           // 43: parley.v1.Block
-	(*Unblock)(nil),         // 44: parley.v1.Unblock
-	(*ListBlocked)(nil),     // 45: parley.v1.ListBlocked
-	(*CreateInvite)(nil),    // 46: parley.v1.CreateInvite
-	(*SetRole)(nil),         // 47: parley.v1.SetRole
-	(*Suspend)(nil),         // 48: parley.v1.Suspend
-	(*Resume)(nil),          // 49: parley.v1.Resume
-	(*ResetPassword)(nil),   // 50: parley.v1.ResetPassword
-	(*Attach)(nil),          // 51: parley.v1.Attach
-	(*Ack)(nil),             // 52: parley.v1.Ack
-	(*Detach)(nil),          // 53: parley.v1.Detach
-	(*ServerFrame)(nil),     // 54: parley.v1.ServerFrame
-	(*ServerHello)(nil),     // 55: parley.v1.ServerHello
-	(*Member)(nil),          // 56: parley.v1.Member
-	(*Policy)(nil),          // 57: parley.v1.Policy
-	(*Reply)(nil),           // 58: parley.v1.Reply
-	(*Result)(nil),          // 59: parley.v1.Result
-	(*Page)(nil),            // 60: parley.v1.Page
-	(*Thread)(nil),          // 61: parley.v1.Thread
-	(*Identity)(nil),        // 62: parley.v1.Identity
-	(*Message)(nil),         // 63: parley.v1.Message
-	(*Event)(nil),           // 64: parley.v1.Event
-	(*Attached)(nil),        // 65: parley.v1.Attached
-	(*Push)(nil),            // 66: parley.v1.Push
-	(*Closing)(nil),         // 67: parley.v1.Closing
-	(*StatusRequest)(nil),   // 68: parley.v1.StatusRequest
-	(*StatusReply)(nil),     // 69: parley.v1.StatusReply
-	(*MemberStatus)(nil),    // 70: parley.v1.MemberStatus
-	(*BackupRequest)(nil),   // 71: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),  // 72: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),    // 73: parley.v1.UpgradeReply
-	(*BackupPart)(nil),      // 74: parley.v1.BackupPart
-	(*BackupHead)(nil),      // 75: parley.v1.BackupHead
+	(*SettingsRequest)(nil), // 18: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),   // 19: parley.v1.SettingsReply
+	(*Setting)(nil),         // 20: parley.v1.Setting
+	(*AccountsRequest)(nil), // 21: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),   // 22: parley.v1.AccountsReply
+	(*Account)(nil),         // 23: parley.v1.Account
+	(*Missing)(nil),         // 24: parley.v1.Missing
+	(*Entries)(nil),         // 25: parley.v1.Entries
+	(*Digests)(nil),         // 26: parley.v1.Digests
+	(*VoterDigest)(nil),     // 27: parley.v1.VoterDigest
+	(*Refill)(nil),          // 28: parley.v1.Refill
+	(*RaftMessage)(nil),     // 29: parley.v1.RaftMessage
+	(*RaftMark)(nil),        // 30: parley.v1.RaftMark
+	(*Presence)(nil),        // 31: parley.v1.Presence
+	(*HeardItem)(nil),       // 32: parley.v1.HeardItem
+	(*Mark)(nil),            // 33: parley.v1.Mark
+	(*Chunk)(nil),           // 34: parley.v1.Chunk
+	(*ChunkAck)(nil),        // 35: parley.v1.ChunkAck
+	(*ClientFrame)(nil),     // 36: parley.v1.ClientFrame
+	(*ClientHello)(nil),     // 37: parley.v1.ClientHello
+	(*Call)(nil),            // 38: parley.v1.Call
+	(*Signup)(nil),          // 39: parley.v1.Signup
+	(*Login)(nil),           // 40: parley.v1.Login
+	(*Logout)(nil),          // 41: parley.v1.Logout
+	(*Passwd)(nil),          // 42: parley.v1.Passwd
+	(*DeleteAccount)(nil),   // 43: parley.v1.DeleteAccount
+	(*Send)(nil),            // 44: parley.v1.Send
+	(*Void)(nil),            // 45: parley.v1.Void
+	(*List)(nil),            // 46: parley.v1.List
+	(*History)(nil),         // 47: parley.v1.History
+	(*Whoami)(nil),          // 48: parley.v1.Whoami
+	(*Set)(nil),             // 49: parley.v1.Set
+	(*Search)(nil),          // 50: parley.v1.Search
+	(*Found)(nil),           // 51: parley.v1.Found
+	(*Hit)(nil),             // 52: parley.v1.Hit
+	(*Block)(nil),           // 53: parley.v1.Block
+	(*Unblock)(nil),         // 54: parley.v1.Unblock
+	(*ListBlocked)(nil),     // 55: parley.v1.ListBlocked
+	(*CreateInvite)(nil),    // 56: parley.v1.CreateInvite
+	(*SetRole)(nil),         // 57: parley.v1.SetRole
+	(*Suspend)(nil),         // 58: parley.v1.Suspend
+	(*Resume)(nil),          // 59: parley.v1.Resume
+	(*ResetPassword)(nil),   // 60: parley.v1.ResetPassword
+	(*Attach)(nil),          // 61: parley.v1.Attach
+	(*Ack)(nil),             // 62: parley.v1.Ack
+	(*Detach)(nil),          // 63: parley.v1.Detach
+	(*ServerFrame)(nil),     // 64: parley.v1.ServerFrame
+	(*ServerHello)(nil),     // 65: parley.v1.ServerHello
+	(*Member)(nil),          // 66: parley.v1.Member
+	(*Policy)(nil),          // 67: parley.v1.Policy
+	(*Reply)(nil),           // 68: parley.v1.Reply
+	(*Result)(nil),          // 69: parley.v1.Result
+	(*Page)(nil),            // 70: parley.v1.Page
+	(*Thread)(nil),          // 71: parley.v1.Thread
+	(*Identity)(nil),        // 72: parley.v1.Identity
+	(*Message)(nil),         // 73: parley.v1.Message
+	(*Event)(nil),           // 74: parley.v1.Event
+	(*Attached)(nil),        // 75: parley.v1.Attached
+	(*Push)(nil),            // 76: parley.v1.Push
+	(*Closing)(nil),         // 77: parley.v1.Closing
+	(*StatusRequest)(nil),   // 78: parley.v1.StatusRequest
+	(*StatusReply)(nil),     // 79: parley.v1.StatusReply
+	(*MemberStatus)(nil),    // 80: parley.v1.MemberStatus
+	(*BackupRequest)(nil),   // 81: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),  // 82: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),    // 83: parley.v1.UpgradeReply
+	(*BackupPart)(nil),      // 84: parley.v1.BackupPart
+	(*BackupHead)(nil),      // 85: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	6,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -6745,90 +7425,101 @@ var file_parley_proto_depIdxs = []int32{
 	14, // 9: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
 	13, // 10: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
 	8,  // 11: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	23, // 12: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	25, // 13: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	28, // 14: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	29, // 15: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	20, // 16: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	22, // 17: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	18, // 18: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	19, // 19: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	29, // 12: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	31, // 13: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	34, // 14: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	35, // 15: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	26, // 16: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	28, // 17: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	24, // 18: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	25, // 19: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
 	17, // 20: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	11, // 21: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	12, // 22: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	21, // 23: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,  // 24: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	26, // 25: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	27, // 26: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	24, // 27: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	24, // 28: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	31, // 29: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	32, // 30: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	51, // 31: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	52, // 32: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	53, // 33: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	33, // 34: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	34, // 35: parley.v1.Call.login:type_name -> parley.v1.Login
-	35, // 36: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	36, // 37: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	37, // 38: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	38, // 39: parley.v1.Call.send:type_name -> parley.v1.Send
-	39, // 40: parley.v1.Call.void:type_name -> parley.v1.Void
-	43, // 41: parley.v1.Call.block:type_name -> parley.v1.Block
-	44, // 42: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	46, // 43: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	47, // 44: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	48, // 45: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	49, // 46: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	50, // 47: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	40, // 48: parley.v1.Call.list:type_name -> parley.v1.List
-	41, // 49: parley.v1.Call.history:type_name -> parley.v1.History
-	42, // 50: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	45, // 51: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	27, // 52: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	55, // 53: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	65, // 54: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	66, // 55: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	58, // 56: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	67, // 57: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	56, // 58: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	57, // 59: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	1,  // 60: parley.v1.Reply.class:type_name -> parley.v1.Class
-	59, // 61: parley.v1.Reply.result:type_name -> parley.v1.Result
-	60, // 62: parley.v1.Reply.page:type_name -> parley.v1.Page
-	61, // 63: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	62, // 64: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	63, // 65: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,  // 66: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	64, // 67: parley.v1.Push.event:type_name -> parley.v1.Event
-	63, // 68: parley.v1.Push.message:type_name -> parley.v1.Message
-	3,  // 69: parley.v1.Closing.why:type_name -> parley.v1.Why
-	4,  // 70: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	70, // 71: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	57, // 72: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	75, // 73: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	24, // 74: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	5,  // 75: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	9,  // 76: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	30, // 77: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	68, // 78: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	71, // 79: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	72, // 80: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	17, // 81: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	11, // 82: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	5,  // 83: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	10, // 84: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	54, // 85: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	69, // 86: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	74, // 87: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	73, // 88: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	58, // 89: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	8,  // 90: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	83, // [83:91] is the sub-list for method output_type
-	75, // [75:83] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	20, // 23: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	23, // 24: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	27, // 25: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,  // 26: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	32, // 27: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	33, // 28: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	30, // 29: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	30, // 30: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	37, // 31: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	38, // 32: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	61, // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	62, // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	63, // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	39, // 36: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	40, // 37: parley.v1.Call.login:type_name -> parley.v1.Login
+	41, // 38: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	42, // 39: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	43, // 40: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	44, // 41: parley.v1.Call.send:type_name -> parley.v1.Send
+	45, // 42: parley.v1.Call.void:type_name -> parley.v1.Void
+	53, // 43: parley.v1.Call.block:type_name -> parley.v1.Block
+	54, // 44: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	56, // 45: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	57, // 46: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	58, // 47: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	59, // 48: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	60, // 49: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	46, // 50: parley.v1.Call.list:type_name -> parley.v1.List
+	47, // 51: parley.v1.Call.history:type_name -> parley.v1.History
+	48, // 52: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	55, // 53: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	49, // 54: parley.v1.Call.set:type_name -> parley.v1.Set
+	50, // 55: parley.v1.Call.search:type_name -> parley.v1.Search
+	52, // 56: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	73, // 57: parley.v1.Hit.message:type_name -> parley.v1.Message
+	33, // 58: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	65, // 59: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	75, // 60: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	76, // 61: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	68, // 62: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	77, // 63: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	66, // 64: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	67, // 65: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	1,  // 66: parley.v1.Reply.class:type_name -> parley.v1.Class
+	69, // 67: parley.v1.Reply.result:type_name -> parley.v1.Result
+	70, // 68: parley.v1.Reply.page:type_name -> parley.v1.Page
+	71, // 69: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	72, // 70: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	51, // 71: parley.v1.Reply.found:type_name -> parley.v1.Found
+	73, // 72: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,  // 73: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	74, // 74: parley.v1.Push.event:type_name -> parley.v1.Event
+	73, // 75: parley.v1.Push.message:type_name -> parley.v1.Message
+	3,  // 76: parley.v1.Closing.why:type_name -> parley.v1.Why
+	4,  // 77: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	80, // 78: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	67, // 79: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	85, // 80: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	30, // 81: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	5,  // 82: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	9,  // 83: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	36, // 84: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	78, // 85: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	81, // 86: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	18, // 87: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	21, // 88: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	82, // 89: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	17, // 90: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	11, // 91: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	5,  // 92: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	10, // 93: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	64, // 94: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	79, // 95: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	84, // 96: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	19, // 97: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	22, // 98: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	83, // 99: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	68, // 100: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	8,  // 101: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	92, // [92:102] is the sub-list for method output_type
+	82, // [82:92] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -6849,7 +7540,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Change)(nil),
 		(*PeerMessage_Changed)(nil),
 	}
-	file_parley_proto_msgTypes[27].OneofWrappers = []any{
+	file_parley_proto_msgTypes[33].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -6868,6 +7559,8 @@ func file_parley_proto_init() {
 		(*Call_History)(nil),
 		(*Call_Whoami)(nil),
 		(*Call_ListBlocked)(nil),
+		(*Call_Set)(nil),
+		(*Call_Search)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -6875,7 +7568,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   71,
+			NumMessages:   81,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

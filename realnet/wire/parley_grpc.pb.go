@@ -323,10 +323,12 @@ var Chat_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Admin_Backup_FullMethodName  = "/parley.v1.Admin/Backup"
-	Admin_Upgrade_FullMethodName = "/parley.v1.Admin/Upgrade"
-	Admin_Operate_FullMethodName = "/parley.v1.Admin/Operate"
-	Admin_Change_FullMethodName  = "/parley.v1.Admin/Change"
+	Admin_Backup_FullMethodName   = "/parley.v1.Admin/Backup"
+	Admin_Settings_FullMethodName = "/parley.v1.Admin/Settings"
+	Admin_Accounts_FullMethodName = "/parley.v1.Admin/Accounts"
+	Admin_Upgrade_FullMethodName  = "/parley.v1.Admin/Upgrade"
+	Admin_Operate_FullMethodName  = "/parley.v1.Admin/Operate"
+	Admin_Change_FullMethodName   = "/parley.v1.Admin/Change"
 )
 
 // AdminClient is the client API for Admin service.
@@ -338,6 +340,9 @@ type AdminClient interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
+	// Settings and Accounts read at or after everything acknowledged before the call.
+	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error)
+	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
@@ -372,6 +377,26 @@ func (c *adminClient) Backup(ctx context.Context, in *BackupRequest, opts ...grp
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Admin_BackupClient = grpc.ServerStreamingClient[BackupPart]
+
+func (c *adminClient) Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SettingsReply)
+	err := c.cc.Invoke(ctx, Admin_Settings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AccountsReply)
+	err := c.cc.Invoke(ctx, Admin_Accounts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *adminClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -412,6 +437,9 @@ type AdminServer interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error
+	// Settings and Accounts read at or after everything acknowledged before the call.
+	Settings(context.Context, *SettingsRequest) (*SettingsReply, error)
+	Accounts(context.Context, *AccountsRequest) (*AccountsReply, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
@@ -430,6 +458,12 @@ type UnimplementedAdminServer struct{}
 
 func (UnimplementedAdminServer) Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
+}
+func (UnimplementedAdminServer) Settings(context.Context, *SettingsRequest) (*SettingsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Settings not implemented")
+}
+func (UnimplementedAdminServer) Accounts(context.Context, *AccountsRequest) (*AccountsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Accounts not implemented")
 }
 func (UnimplementedAdminServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -471,6 +505,42 @@ func _Admin_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Admin_BackupServer = grpc.ServerStreamingServer[BackupPart]
+
+func _Admin_Settings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SettingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Settings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Settings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Settings(ctx, req.(*SettingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_Accounts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AccountsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Accounts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Accounts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Accounts(ctx, req.(*AccountsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Admin_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
@@ -533,6 +603,14 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "parley.v1.Admin",
 	HandlerType: (*AdminServer)(nil),
 	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Settings",
+			Handler:    _Admin_Settings_Handler,
+		},
+		{
+			MethodName: "Accounts",
+			Handler:    _Admin_Accounts_Handler,
+		},
 		{
 			MethodName: "Upgrade",
 			Handler:    _Admin_Upgrade_Handler,

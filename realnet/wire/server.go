@@ -23,6 +23,9 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	if r.Page != nil {
 		w.Page = &Page{Names: clone(r.Page.Names), More: r.Page.More}
 	}
+	if r.Found != nil {
+		w.Found = encodeFound(r.Found)
+	}
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}
@@ -57,6 +60,9 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	}
 	if err == nil && w.Page != nil {
 		r.Page, err = decodePage(w.Page)
+	}
+	if err == nil && w.Found != nil {
+		r.Found, err = decodeFound(w.Found)
 	}
 	if err == nil && w.Thread != nil {
 		r.Thread, err = decodeThread(w.Thread)

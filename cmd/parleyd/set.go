@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+type setFlags struct {
+	data string
+	json bool
+}
+
+func newSet(io stdio) *cobra.Command {
+	var f setFlags
+	cmd := &cobra.Command{
+		Use:   "set [NAME [VALUE]] --data DIR",
+		Short: "Show or change the cluster's settings",
+		Long: "set shows all settings, or the value of one. With a VALUE it changes that one in the whole cluster, and waits\n" +
+			"until the change is in force. It works on any server that runs, and can be repeated.\n\n" +
+			"A change puts feature level 5 in force. Older versions cannot take part afterwards.",
+		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) > 2 || f.data == "":
+				return usage("it is parleyd %s", cmd.Use)
+			case len(args) == 2:
+				return f.change(cmd.Context(), io, chat.Set{Name: args[0], Value: args[1]})
+			}
+			return f.show(cmd.Context(), io, args)
+		},
+	}
+	for _, s := range chat.DefaultSettings().Describe() {
+		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
+	}
+	cmd.Flags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	return cmd
+}
+
+func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
+	if _, err := chat.DefaultSettings().With(set.Name, set.Value); err != nil {
+		return f.misuse(err)
+	}
+	if err := operate(ctx, f.data, set); err != nil {
+		return err
+	}
+	if f.json {
+		return f.show(ctx, io, []string{set.Name})
+	}
+	fmt.Fprintf(io.out, "%s is %s\n", set.Name, set.Value)
+	switch set.Value {
+	case "exclusive":
+		fmt.Fprintln(io.err, "people who were logged in on several devices log in again on one")
+	case "invite":
+		fmt.Fprintf(io.err, "new people need an invite: parleyd invite --data %s\n", f.data)
+	}
+	return nil
+}
+
+func (f *setFlags) misuse(err error) error {
+	return &exitError{exitUsage, err, "parleyd set --data " + f.data + " shows all settings"}
+}
+
+// show prints the setting that is named, or all.
+func (f *setFlags) show(ctx context.Context, io stdio, named []string) error {
+	var list []chat.Setting
+	err := askServer(ctx, f.data, func(ctx context.Context) (err error) {
+		list, err = realnet.ReadSettings(ctx, f.data)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if len(named) > 0 {
+		if list = slices.DeleteFunc(list, func(s chat.Setting) bool { return s.Name != named[0] }); len(list) == 0 {
+			return f.misuse(fmt.Errorf("there is no setting %.40q", named[0]))
+		}
+	}
+	switch {
+	case f.json:
+		return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, "settings": list})
+	case len(named) > 0:
+		_, err := fmt.Fprintln(io.out, list[0].Value)
+		return err
+	}
+	t := tabwriter.NewWriter(io.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tVALUE\tALLOWED\tMEANING")
+	for _, s := range list {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, s.Value, s.Allowed, s.Meaning)
+	}
+	return t.Flush()
+}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// serverView is what one server says of itself: status --only.
+type serverView struct {
+	Version int        `json:"v"`
+	Cluster string     `json:"cluster"`
+	Leader  string     `json:"leader"` // whom it follows; empty: nobody
+	Health  string     `json:"health"` // ok, degraded, no leader, down
+	Server  memberView `json:"server"`
+	Wrong   []string   `json:"problems"`
+}
+
+func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *serverView {
+	replies, errs := askAll(ctx, []string{address}, map[string]bool{}, keys)
+	if len(replies) == 0 {
+		why := "no server answers at " + address
+		if errors.As(errs[0], new(*realnet.TLSError)) {
+			why = errs[0].Error()
+		}
+		return &serverView{Version: 1, Health: "down", Server: memberView{Address: address, State: "down"}, Wrong: []string{why}}
+	}
+	r := replies[0]
+	self := &wire.MemberStatus{Id: r.GetId(), Address: address}
+	for _, m := range r.GetMembers() {
+		if m.GetId() == r.GetId() {
+			self = m
+		}
+	}
+	v := &serverView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
+	v.Wrong = append([]string{}, v.Server.problems(v.Server.State == "leader")...)
+	if r.GetLeader() == 0 {
+		v.Health, v.Wrong = "no leader", append(v.Wrong, v.Server.ID+" knows no leader")
+	} else {
+		v.Health, v.Leader = either(len(v.Wrong) > 0, "degraded", "ok"), realnet.NodeName(raft.ID(r.GetLeader()))
+	}
+	return v
+}
+
+func (v *serverView) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return json.NewEncoder(w).Encode(v)
+	}
+	if v.Health == "down" {
+		return nil
+	}
+	m := v.Server
+	_, err := fmt.Fprintf(w, "%s at %s   cluster %s   %s, %s   %s, term %d   applied %d   free %s   version %s\n", m.ID, m.Address, v.Cluster,
+		m.Role, m.State, either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied, freeText(m), m.Build)
+	return err
+}
+
+func (v *serverView) verdict() error {
+	err := errors.New(strings.Join(v.Wrong, "; "))
+	switch v.Health {
+	case "ok":
+		return nil
+	case "degraded":
+		return err
+	}
+	return &exitError{exitNoQuorum, err, "without --only, status asks all servers"}
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+)
+
+// terminalOf gives the descriptor of standard input, if that is a terminal.
+func terminalOf(io stdio) (fd int, ok bool) {
+	f, ok := io.in.(*os.File)
+	if !ok {
+		return 0, false
+	}
+	return int(f.Fd()), term.IsTerminal(int(f.Fd()))
+}
+
+// promptLine reads a line of standard input. At a terminal it shows the prompt, and hides a secret.
+func promptLine(ctx context.Context, io stdio, prompt string, secret bool) (string, error) {
+	read := func() ([]byte, error) {
+		lines := bufio.NewScanner(io.in)
+		lines.Scan()
+		return lines.Bytes(), lines.Err()
+	}
+	if fd, ok := terminalOf(io); ok {
+		fmt.Fprint(io.err, prompt)
+		if secret {
+			state, err := term.GetState(fd)
+			if err != nil {
+				return "", err
+			}
+			defer fmt.Fprintln(io.err)
+			defer term.Restore(fd, state) // after Ctrl+C, too
+			read = func() ([]byte, error) { return term.ReadPassword(fd) }
+		}
+	}
+	var line []byte
+	done := make(chan error, 1)
+	go func() { // ends with the process at the latest
+		var err error
+		line, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if err != nil {
+			return "", fmt.Errorf("read standard input: %w", err)
+		}
+		return string(line), nil
+	case <-ctx.Done():
+		return "", errors.New("interrupted: nothing was changed")
+	}
+}
+
+// newPassword asks twice at a terminal, and else takes the first line of standard input.
+func newPassword(ctx context.Context, io stdio, name string) (string, error) {
+	password, err := promptLine(ctx, io, "New password for "+name+": ", true)
+	if _, typed := terminalOf(io); err != nil || !typed {
+		return password, err
+	}
+	again, err := promptLine(ctx, io, "Again: ", true)
+	if err == nil && again != password {
+		err = errors.New("the passwords differ: nothing was changed")
+	}
+	return password, err
+}
+
+func confirmDeletion(ctx context.Context, io stdio, name string) error {
+	if _, typed := terminalOf(io); !typed {
+		return &exitError{exitUsage, errors.New("deleting an account cannot be undone"), "add --yes to do it; parleyd user suspend can be undone"}
+	}
+	answer, err := promptLine(ctx, io, "This cannot be undone. Type the name to delete "+name+": ", false)
+	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), name) {
+		err = errors.New("that is not the name: nothing was changed")
+	}
+	return err
+}

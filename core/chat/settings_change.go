@@ -1,0 +1,174 @@
+package chat
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Set changes a setting, for an administrator or an operator. Name and Value are those of Settings.With.
+type Set struct{ Name, Value string }
+
+func (Set) isCommand() {}
+
+// BadSetting refuses a Set. Settings.With says why.
+const BadSetting Code = "E_BAD_SETTING"
+
+// Setting is one setting as people read and write it.
+type Setting struct {
+	Name    string `json:"name"`
+	Value   string `json:"value"`
+	Allowed string `json:"allowed"`
+	Meaning string `json:"meaning"`
+}
+
+// option ties a name that people use to fields of Settings. It is a choice of words, or a number.
+// Names and ranges decide what an entry does, so another one needs a feature level.
+type option struct {
+	name, meaning string
+
+	words []string // the first stands for no flag, each other for its own
+	flags []*bool
+
+	number setting
+	unit   int64 // of the stored number
+}
+
+// minLeaseNs outlasts two renewals, so a device that is attached keeps its lease.
+const minLeaseNs = 2 * RenewNs
+
+func (s *Settings) options() []option {
+	stored := s.list()
+	number := func(name, row, meaning string) option {
+		i := slices.IndexFunc(stored, func(f setting) bool { return f.name == row })
+		return option{name: name, meaning: meaning, number: stored[i], unit: 1}
+	}
+	lease := number("lease", "lease_ns", "seconds for which a silent device counts as in use")
+	lease.unit, lease.number.min = second, minLeaseNs
+	return []option{
+		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"}, flags: []*bool{&s.OpenAuth}},
+		{name: "login-policy", meaning: "one device at a time, or several", words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
+		{name: "registration", meaning: "who can sign up", words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
+		number("send-rate", "send_per_sec", "messages per second and account; 0: unlimited"),
+		number("send-burst", "send_burst", "messages at once, before the rate counts"),
+		number("max-body", "max_body", "bytes of a message"),
+		number("max-queue", "max_queue", "undelivered events per account"),
+		number("max-devices", "max_devices", "devices per account"),
+		number("page-accounts", "page_accounts", "names in one answer"),
+		number("page-messages", "page_messages", "messages in one answer"),
+		lease,
+	}
+}
+
+func (o *option) describe() Setting {
+	d := Setting{Name: o.name, Meaning: o.meaning}
+	if last := len(o.words) - 1; last > 0 {
+		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
+		d.Allowed = strings.Join(o.words[:last], ", ") + " or " + o.words[last]
+	} else {
+		d.Value = strconv.FormatInt(o.number.value()/o.unit, 10)
+		d.Allowed = fmt.Sprintf("%d to %d", o.number.min/o.unit, o.number.max/o.unit)
+	}
+	return d
+}
+
+// set takes a value, if it is allowed.
+func (o *option) set(value string) bool {
+	if chosen := slices.Index(o.words, value); chosen >= 0 {
+		for i, flag := range o.flags {
+			*flag = i+1 == chosen
+		}
+		return true
+	}
+	n, err := strconv.ParseInt(value, 10, 64)
+	if o.words != nil || err != nil || n < o.number.min/o.unit || n > o.number.max/o.unit {
+		return false
+	}
+	o.number.set(n * o.unit)
+	return true
+}
+
+// Describe lists the settings for people.
+func (s Settings) Describe() (list []Setting) {
+	for _, o := range s.options() {
+		list = append(list, o.describe())
+	}
+	return list
+}
+
+// With gives the settings with one of them changed. The error depends only on name and value.
+func (s Settings) With(name, value string) (Settings, error) {
+	options := s.options()
+	switch i := slices.IndexFunc(options, func(o option) bool { return o.name == name }); {
+	case i < 0:
+		return s, fmt.Errorf("there is no setting %.40q", name)
+	case name == "auth":
+		return s, errors.New("auth is fixed when a cluster is made: accounts of an open cluster have no passwords")
+	case !options[i].set(value):
+		return s, fmt.Errorf("%s cannot be %.40q, want %s", name, value, options[i].describe().Allowed)
+	}
+	return s, nil
+}
+
+// LongestBody is the highest MaxBody that was ever in force. A read must have memory for messages of that size.
+func (s *State) LongestBody() int { return max(s.longestBody, s.settings.MaxBody) }
+
+// set changes a setting, and whatever in the state the new value would not allow.
+func (s *State) set(at Stamp, c Set, out *Outcome) {
+	was := s.settings
+	next, err := was.With(c.Name, c.Value)
+	if err != nil {
+		out.Result.Code = BadSetting
+		return
+	}
+	if next.MaxBody < was.MaxBody {
+		s.longestBody = s.LongestBody()
+		s.change(settingRow(longestBodyName, int64(s.longestBody)))
+	}
+	s.settings = next
+	for _, r := range listedRows(next) {
+		s.change(r)
+	}
+	if next.InviteOnly != was.InviteOnly {
+		s.change(settingRow(inviteOnlyName, setting{flag: &next.InviteOnly}.value()))
+	}
+	for _, a := range s.byKey {
+		switch {
+		case next.MultiLogin && !was.MultiLogin:
+			s.allowSeveral(a, out)
+		case was.MultiLogin && !next.MultiLogin && len(a.devices) > 1:
+			s.fenceAll(a, out)
+		case next.MaxQueue > was.MaxQueue:
+			s.catchUp(at, a, out)
+		}
+	}
+	for d := s.leases.last; d != nil && d.lease.until > at.Time+next.LeaseNs; d = d.lease.prev {
+		d.lease.until = at.Time + next.LeaseNs
+		s.touchMailbox(d.owner)
+	}
+}
+
+// allowSeveral takes an account to the policy multi, where each device has its own cursor and none is fenced. Fenced devices are
+// closed: one that was taken over must not come back without the password.
+func (s *State) allowSeveral(a *account, out *Outcome) {
+	for _, d := range slices.Clone(a.devices) {
+		if d.epoch != a.epoch {
+			s.remove(d, out)
+			continue
+		}
+		d.cursor = a.cursor
+		s.touchDevice(d)
+	}
+}
+
+// fenceAll takes an account with several devices to the policy exclusive. Its owner chooses one by logging in there.
+func (s *State) fenceAll(a *account, out *Outcome) {
+	for _, d := range a.devices {
+		s.release(d)
+		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: TakenOver, By: "a change of the login policy"})
+	}
+	a.epoch++
+	s.touch(a)
+}

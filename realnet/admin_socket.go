@@ -1,0 +1,91 @@
+package realnet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+)
+
+const adminName = "admin.sock"
+
+// maxSocketPath is what fits into a socket's address everywhere.
+const maxSocketPath = 100
+
+// withSocketPath calls use with a short path to the socket in dir. The socket itself is always in dir, whose rights guard it.
+func withSocketPath(dir string, use func(path string) error) error {
+	if path := filepath.Join(dir, adminName); len(path) <= maxSocketPath {
+		return use(path)
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	short := fmt.Sprintf("/proc/self/fd/%d", d.Fd())
+	if _, err := os.Stat(short); err == nil {
+		return use(filepath.Join(short, adminName))
+	}
+	return withLinkTo(dir, use)
+}
+
+// withLinkTo is withSocketPath for systems without /proc.
+func withLinkTo(dir string, use func(path string) error) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	private, err := os.MkdirTemp("", "parley")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(private)
+	link := filepath.Join(private, "d")
+	if err := os.Symlink(dir, link); err != nil {
+		return err
+	}
+	return use(filepath.Join(link, adminName))
+}
+
+// socketListener removes its socket by the long path: the short one is gone by then.
+type socketListener struct {
+	*net.UnixListener
+	path string
+}
+
+func (l socketListener) Close() error {
+	if err := l.UnixListener.Close(); err != nil {
+		return err
+	}
+	return os.Remove(l.path)
+}
+
+func listenSocket(dir string) (net.Listener, error) {
+	l := socketListener{path: filepath.Join(dir, adminName)}
+	// What an earlier life left behind; the store's lock says that nobody else is alive.
+	if err := os.Remove(l.path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	err := withSocketPath(dir, func(path string) (err error) {
+		l.UnixListener, err = net.ListenUnix("unix", &net.UnixAddr{Name: path})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	l.SetUnlinkOnClose(false)
+	if err := os.Chmod(l.path, 0o600); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
+
+func dialSocket(ctx context.Context, dir string) (conn net.Conn, err error) {
+	err = withSocketPath(dir, func(path string) error {
+		conn, err = new(net.Dialer).DialContext(ctx, "unix", path)
+		return err
+	})
+	return conn, err
+}
