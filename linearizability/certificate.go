@@ -68,6 +68,8 @@ func (ev *evidence) certify(budget int, r *Report) *ledger {
 		return c.ledger()
 	case c.spent:
 		r.add(Finding{Unknown, RuleBudget, nil, 0, "certificate: too many places for unknown commands"})
+	case c.sp.guessedID:
+		r.add(Finding{Unknown, RuleNotJudged, nil, 0, "certificate: no answer says which conversation an id stands for"})
 	default:
 		o := c.order[c.stopped]
 		r.add(Finding{PositionContract, RuleReplay, ids(o), o.place(), c.why})
@@ -101,7 +103,7 @@ func (ev *evidence) newCertificate(budget int, r *Report) *certificate {
 	for _, e := range ev.expires {
 		expires = append(expires, ev.expire(e))
 	}
-	c.record, c.sp = ev.record, c.spec(ev.meta.Rules, known, loose, expires)
+	c.record, c.sp = ev.record, c.spec(ev.record, known, loose, expires)
 	c.s = c.sp.initial()
 	all := each(known, loose, expires)
 	for o := range all {

@@ -110,6 +110,7 @@ const (
 	RuleFeedEnd       = "feed past the end"
 	RuleFeedComplete  = "feed incomplete"
 	RuleFeedBlocked   = "feed of the blocked"
+	RuleFeedOutsider  = "feed of outsider"
 	RuleCursor        = "cursor"
 )
 

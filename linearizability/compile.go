@@ -30,6 +30,10 @@ type spec struct {
 	// imprecise is set when two accounts of unknown signups could have had the same uid and one
 	// was picked: what follows is a guess, and no verdict may rest on it.
 	imprecise bool
+	guessedID bool // the same happened with the id of a conversation
+
+	rooms   roomFacts
+	roomNos map[roomKey]int32
 
 	room []message // for those to come
 }
@@ -69,7 +73,7 @@ func (n *smallNumbers) at(i int32) *int32 {
 
 // compile numbers what the operations mention. The answers' positions are not looked at.
 func (c *compiler) compile(r *record, ops []*operation) (*spec, []step) {
-	sp := c.spec(r.meta.Rules, ops)
+	sp := c.spec(r, ops)
 	if sp.expiry == ExpiryLogged {
 		sp.lapsing = make([]bool, len(sp.devices))
 		for _, e := range r.expires {
@@ -92,10 +96,12 @@ func (c *compiler) compile(r *record, ops []*operation) (*spec, []step) {
 }
 
 // spec numbers what the operations mention.
-func (c *compiler) spec(rules Rules, lists ...[]*operation) *spec {
+func (c *compiler) spec(r *record, lists ...[]*operation) *spec {
 	sp := &spec{
-		exclusive: rules.Login == LoginExclusive,
-		expiry:    rules.Expiry,
+		exclusive: r.meta.Rules.Login == LoginExclusive,
+		expiry:    r.meta.Rules.Expiry,
+		rooms:     r.rooms,
+		roomNos:   map[roomKey]int32{},
 		accountOf: map[*operation]int32{},
 		owner:     map[uint64]int32{},
 		pairs:     map[[2]int32]int32{},
@@ -195,7 +201,11 @@ func (sp *spec) page(prefix, after string) (from, to int32) {
 }
 
 func (sp *spec) initial() *state {
-	return newState(len(sp.keys), len(sp.signups), len(sp.devices))
+	s := newState(len(sp.keys), len(sp.signups), len(sp.devices))
+	if sp.rooms.used {
+		s.setRoom(room{name: general})
+	}
+	return s
 }
 
 // convNo numbers the conversation of two accounts.

@@ -129,6 +129,14 @@ func (c *reduction) told(st *step, out outcome) *Event {
 		if e.UID == 0 {
 			return nil
 		}
+	case opBlock, opUnblock:
+		if e.UID = uid(out.account); e.UID == 0 {
+			return nil
+		}
+	case opRoom:
+		if *e = out.room.answer(); e.Room == 0 || out.room.concerned != nobody && e.UID == 0 {
+			return nil
+		}
 	case opSend:
 		a, b := uid(out.author), uid(out.account)
 		if min(a, b) == 0 {

@@ -61,6 +61,8 @@ func (o *operation) deed() string {
 		return fmt.Sprintf("%ss %s", ops[o.op], o.userName())
 	case opAdmin:
 		return o.adminDeed()
+	case opRoom:
+		return o.roomDeed()
 	case opVoid:
 		return fmt.Sprintf("voids number %d", o.Dseq)
 	case opSend:

@@ -46,6 +46,8 @@
 //	compile.go, state.go   names as small numbers; a state that is cheap to copy, compare and undo
 //	model.go, uid.go       the specification, written from the chat semantics, not from the code
 //	admin.go               what administrators do in it
+//	room_history.go, room_state.go,
+//	room_model.go, room_feed.go   rooms, edits and read marks: in a file, in a state, in the specification, in feeds
 //	certificate.go, entries.go   the claimed order verified
 //	feed.go                what a feed delivered and what was acknowledged, packed
 //	lease.go               when a lease may end

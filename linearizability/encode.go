@@ -115,6 +115,10 @@ func isZero(at any) bool {
 		return *v == ""
 	case *bool:
 		return !*v
+	case *[]Row:
+		return len(*v) == 0
+	case *[]string:
+		return len(*v) == 0
 	}
 	return false
 }

@@ -115,7 +115,7 @@ func (ev *evidence) sendersOf(body uint32) iter.Seq[*operation] {
 	}
 }
 
-// eachSighting calls f for every message that was shown.
+// eachSighting calls f for every direct message that was shown with its first text.
 func (ev *evidence) eachSighting(f func(*sighting)) {
 	var s sighting
 	for _, o := range ev.ops {
@@ -127,7 +127,7 @@ func (ev *evidence) eachSighting(f func(*sighting)) {
 	ev.eachRow(f)
 	for _, fd := range ev.feeds {
 		for e := range fd.pushes() {
-			if e.variant == pushMessage {
+			if e.variant == pushMessage && !e.Edited {
 				s = sighting{e.Seq, e.From, e.Pos, ev.later(e.T), nil, e.conv, e.body}
 				f(&s)
 			}
@@ -143,7 +143,9 @@ func (ev *evidence) eachRow(f func(*sighting)) {
 		}
 		for i := range o.ans.Rows {
 			row := &o.ans.Rows[i]
-			f(&sighting{row.Seq, row.From, row.Pos, o.ret, o, o.conv, o.ans.words[i]})
+			if !row.Edited {
+				f(&sighting{row.Seq, row.From, row.Pos, o.ret, o, o.conv, o.ans.words[i]})
+			}
 		}
 	}
 }

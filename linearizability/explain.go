@@ -20,6 +20,8 @@ func (o *operation) name() string {
 		return fmt.Sprintf("%s's read of %v after %d", o.who(), o.Conv, o.After)
 	case opList:
 		return fmt.Sprintf("%s's list of %q", o.who(), o.Prefix)
+	case opRoom:
+		return fmt.Sprintf("%s's %s in %s", o.who(), o.verb, o.roomName())
 	}
 	return fmt.Sprintf("%s's %s", o.who(), ops[o.op])
 }
@@ -90,6 +92,8 @@ func (o *operation) answer() string {
 		return fmt.Sprintf("%s last %d", rowsText(o.ans.Rows), o.ans.Last)
 	case opList:
 		return namesText(o.ans.Names, o.ans.More)
+	case opRoom:
+		return o.roomAnswerText(o.ans.event(o))
 	}
 	return "ok"
 }
@@ -125,7 +129,12 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 		a, b := s.accounts[out.author].uid, s.accounts[out.account].uid
 		return fmt.Sprintf("%v seq %d", convBetween(a, b).uids(), out.last.seq)
 	case opHistory:
-		return fmt.Sprintf("%s last %d", sp.rowsExpected(s, st, out.last), out.last.count())
+		r := sp.edited(s, out.last)
+		return fmt.Sprintf("%s last %d", rowsText(rowsExpected(s, &r, st.After)), out.last.count())
+	case opRoom:
+		if out.room != nil {
+			return st.roomAnswerText(out.room.answer())
+		}
 	case opList:
 		return namesText(sp.namesExpected(s, st))
 	}
@@ -138,13 +147,18 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 // shown is how many items a text names.
 const shown = 5
 
-func (sp *spec) rowsExpected(s *state, st *step, last *message) string {
-	var rows []Row
-	for seq := st.After + 1; seq <= last.count() && len(rows) <= shown; seq++ {
-		m := last.at(seq)
-		rows = append(rows, Row{uint64(m.seq), m.pos, s.accounts[m.author].uid, m.op.text()})
+func rowsExpected(s *state, r *room, after uint64) (rows []Row) {
+	for seq := after + 1; seq <= r.last.count() && len(rows) <= shown; seq++ {
+		m := r.last.at(seq)
+		row := Row{Seq: seq, Pos: m.pos, From: s.accounts[m.author].uid, Body: m.op.text()}
+		if e := r.edited(seq); e != nil {
+			row.Body, row.Edited = m.op.in.words.at(e.body), true
+		} else if m.op.makesNotice() {
+			row.Body = "(notice)"
+		}
+		rows = append(rows, row)
 	}
-	return rowsText(rows)
+	return rows
 }
 
 func (sp *spec) namesExpected(s *state, st *step) (names []string, more bool) {
@@ -171,6 +185,9 @@ func rowsText(rows []Row) string {
 			break
 		}
 		fmt.Fprintf(&b, "%d:%d:%s", r.Seq, r.From, cut(r.Body, 16))
+		if r.Edited {
+			b.WriteString("(edited)")
+		}
 	}
 	return b.String() + "]"
 }

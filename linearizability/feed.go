@@ -32,7 +32,8 @@ type feed struct {
 type push struct {
 	T, N, Pos, Seq, From uint64
 	Kind                 string
-	ToSeq                uint64
+	ToSeq, Room          uint64
+	Edited               bool
 	conv, body, kind     uint32 // numbers
 	variant              head
 }
@@ -73,7 +74,20 @@ func (f *feed) event(l *line, h head) bool {
 const (
 	pushMessage head = 1
 	pushCatchUp head = 2
+	pushRoom    head = 3
 )
+
+func pushVariant(kind string) head {
+	switch kind {
+	case PushMessage:
+		return pushMessage
+	case PushCatchUp:
+		return pushCatchUp
+	case PushRoomMessage, PushRoomEdit, PushEdit, PushRoomCatchUp, PushJoined, PushLeft:
+		return pushRoom
+	}
+	return 0
+}
 
 func (f *feed) push(l *line, variant head) {
 	var room [9 * binary.MaxVarintLen64]byte
@@ -87,7 +101,7 @@ func (f *feed) push(l *line, variant head) {
 	f.catchUps = f.catchUps || variant == pushCatchUp
 	f.count, f.low, f.high = f.count+1, min(f.low, l.N), max(f.high, l.N)
 	f.last.T, f.last.N, f.last.Pos = l.T, l.N, l.Pos
-	b = append(b, byte(variant))
+	b = append(b, byte(variant)<<1|bit(l.Edited))
 	switch variant {
 	case pushMessage:
 		b = binary.AppendUvarint(b, uint64(l.no[cConv]))
@@ -98,6 +112,10 @@ func (f *feed) push(l *line, variant head) {
 		b = binary.AppendUvarint(b, uint64(l.no[cConv]))
 		b = binary.AppendUvarint(b, l.Seq)
 		b = binary.AppendUvarint(b, l.ToSeq)
+	case pushRoom:
+		for _, v := range [...]uint64{uint64(l.no[cKind]), l.Room, l.Seq, l.ToSeq, l.From, uint64(l.no[cBody])} {
+			b = binary.AppendUvarint(b, v)
+		}
 	default:
 		b = binary.AppendUvarint(b, uint64(l.no[cKind]))
 	}
@@ -122,7 +140,7 @@ func (f *feed) pushes() iter.Seq[*push] {
 // unpack makes a push of the one before it.
 func (p *push) unpack(in *unpacker, words *words) {
 	*p = push{T: p.T + in.uint(), N: p.N + in.int(), Pos: p.Pos + in.int()}
-	p.variant = head(in.b[in.at])
+	p.variant, p.Edited = head(in.b[in.at]>>1), in.b[in.at]&1 == 1
 	switch in.at++; p.variant {
 	case pushMessage:
 		p.Kind = PushMessage
@@ -130,6 +148,9 @@ func (p *push) unpack(in *unpacker, words *words) {
 	case pushCatchUp:
 		p.Kind = PushCatchUp
 		p.conv, p.Seq, p.ToSeq = uint32(in.uint()), in.uint(), in.uint()
+	case pushRoom:
+		p.kind, p.Room, p.Seq, p.ToSeq, p.From, p.body = uint32(in.uint()), in.uint(), in.uint(), in.uint(), in.uint(), uint32(in.uint())
+		p.Kind = words.at(p.kind)
 	default:
 		p.kind = uint32(in.uint())
 		p.Kind = words.at(p.kind)
@@ -182,7 +203,7 @@ func (c *feedCursor) next(l *line) {
 	}
 	p, words := &c.push, c.f.tape.words
 	p.unpack(c.pushed.next(), words)
-	l.T, l.N, l.Pos, l.Kind = p.T, p.N, p.Pos, p.Kind
+	l.T, l.N, l.Pos, l.Kind, l.Room, l.Edited = p.T, p.N, p.Pos, p.Kind, p.Room, p.Edited
 	l.Seq, l.From, l.ToSeq, l.Body, l.Conv = p.Seq, p.From, p.ToSeq, words.at(p.body), c.f.tape.convs[p.conv]
 	l.no[cConv], l.no[cBody], l.no[cKind] = p.conv, p.body, p.kind
 }

@@ -24,6 +24,8 @@ type feedCheck struct {
 	blocked map[[2]uint64][]blocking // by uid of who blocks, and whom; in order of position
 	unsure  map[uint64]bool          // uids of those who may have blocked somebody or ended that, nobody knows when; 0: of anybody
 
+	commands roomCommands
+
 	reached []reachedSeq // by number of the conversation
 	round   uint32       // which of them count
 }
@@ -59,7 +61,7 @@ func (ev *evidence) checkFeeds(l *ledger, r *Report) {
 		return // not recorded
 	}
 	c := &feedCheck{evidence: ev, l: l, r: r, byUID: map[uint64]*feedAccount{}, logins: map[int32][]*operation{},
-		reached: make([]reachedSeq, len(ev.convs))}
+		reached: make([]reachedSeq, len(ev.convs)), commands: ev.roomCommands()}
 	for _, o := range ev.ops {
 		if o.op == opLogin && o.code() == "" {
 			c.logins[o.device] = append(c.logins[o.device], o)
@@ -150,7 +152,7 @@ func (c *feedCheck) agreeing(a *feedAccount) {
 			continue
 		}
 		for e := range f.pushes() {
-			if e.Kind != PushSkipped && a.events.isAsked(e.N) {
+			if e.Kind != PushSkipped && e.Kind != PushUpgrade && a.events.isAsked(e.N) {
 				c.same(f, &a.events, e)
 			}
 			if e.variant == pushCatchUp {
@@ -194,7 +196,11 @@ func askedTwice(list []*feed) []span {
 }
 
 func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
-	now := firstEvent{e.hash(), e.Pos, f.sub}
+	shown := *e
+	if len(c.commands.edits[e.Seq]) > 0 { // the text may have changed between two pushes
+		shown.body = 0
+	}
+	now := firstEvent{shown.hash(), e.Pos, f.sub}
 	i, seen := events.at.get(e.N)
 	if !seen {
 		events.at.put(e.N, uint32(events.list.len()))
@@ -212,7 +218,7 @@ func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
 // hash is over what an event is, without its number and position.
 func (e *push) hash() uint64 {
 	h := mix(mix(uint64(e.conv), uint64(e.body)), e.Seq)
-	h = mix(mix(h, e.From), e.ToSeq)
+	h = mix(mix(mix(h, e.From), e.ToSeq), e.Room)
 	return mix(h, uint64(e.kind)<<8|uint64(e.variant))
 }
 

@@ -17,6 +17,8 @@ type feedProof struct {
 	other *feed        // that shows another event under the number
 	end   uint64       // position at which the session had ended, or 0
 	had   uint64       // the last event that the device had when the feed began
+
+	inRoom bool // it rests on the commands of all members, so no excerpt shows it
 }
 
 // tellsMoreThan says that q, found before, is the same fault: what is missing is found out last.
@@ -162,6 +164,9 @@ func describePush(e *Event, dev string) string {
 		text += fmt.Sprintf(": messages %d to %d of %v, late", e.Seq, e.ToSeq, e.Conv)
 	default:
 		text += ", " + e.Kind
+		if e.Room != 0 {
+			text += fmt.Sprintf(" in conversation %d, seq %d", e.Room, e.Seq)
+		}
 	}
 	if e.Pos > 0 {
 		text += fmt.Sprintf(", from position %d", e.Pos)
@@ -172,7 +177,7 @@ func describePush(e *Event, dev string) string {
 // feedExcerpt is a history of the feed's last steps and of the accounts concerned that breaks the same rule, or nil.
 // To leave out what others did makes no command's answer untrue, unless it named them.
 func (ev *evidence) feedExcerpt(h *History, p *feedProof, core *Core) *History {
-	if len(core.Pushes) == 0 {
+	if len(core.Pushes) == 0 || p.inRoom {
 		return nil
 	}
 	uids := map[uint64]bool{ev.deviceUID[p.f.device]: true}

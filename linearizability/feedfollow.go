@@ -18,10 +18,13 @@ type follower struct {
 	whole  bool   // every conversation is seen from its start
 	last   uint64 // position up to which nothing is missing, if
 	known  bool   // it is known
+
+	progress map[uint64]roomProgress // by room
+	upgrade  bool                    // an event went to a device that does not know rooms, so nobody knows what the feed has of them
 }
 
 func (c *feedCheck) follow(a *feedAccount) {
-	w := &follower{feedCheck: c, feedAccount: a, whole: true, known: true}
+	w := &follower{feedCheck: c, feedAccount: a, whole: true, known: true, progress: map[uint64]roomProgress{}}
 	if c.l != nil {
 		w.due = c.l.messages[a.uid]
 	}
@@ -113,11 +116,15 @@ func (w *follower) stream(f *feed) {
 		w.numbers(f, e, number)
 		w.agreement(f, e, m)
 		w.early(f, e, m)
+		if e.variant == pushRoom || e.Edited {
+			w.caused(f, e)
+		}
 		if w.l != nil {
 			w.pastEnd(f, e, pos)
 		}
 		if e.N > w.number {
 			w.order(f, e, pos)
+			w.roomOrder(f, e)
 			if w.l != nil {
 				w.gaps(f, e, pos)
 			}
@@ -236,6 +243,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 	}
 	again := w.bodies[e.body]&sentAgain != 0 // by several, of which the log may have left this one out
 	switch {
+	case e.Edited: // see editShown
 	case w.l == nil && w.sent(e.conv, e.Seq) != nil && w.sent(e.conv, e.Seq).body != e.body:
 		o := w.sent(e.conv, e.Seq)
 		w.add(Illegal, RuleFeedAgreement, f, e, "event %d shows %s as message %d of %v, but that is %s",
@@ -264,7 +272,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 // early demands that the send had begun.
 func (w *follower) early(f *feed, e *push, m *message) {
 	t := w.later(e.T)
-	if e.variant != pushMessage || m != nil && m.op.body == e.body && m.op.call <= t {
+	if e.variant != pushMessage || e.Edited || m != nil && m.op.body == e.body && m.op.call <= t {
 		return
 	}
 	for o := range w.sendersOf(e.body) {
@@ -340,6 +348,7 @@ func (w *follower) complete() {
 	if w.rest == nil {
 		return
 	}
+	w.roomsComplete()
 	furthest := w.rest
 	for _, f := range w.streams {
 		if f.high > furthest.high && f.last.T <= w.drained {

@@ -225,7 +225,7 @@ func TestReadRefuses(t *testing.T) {
 		{"a push to no feed", meta + "\n" + `{"e":"push","sub":1,"t":1,"n":1,"pos":1,"kind":"read"}`, `line 2: field "sub": no feed 1`},
 		{"more stored than pushed", meta + "\n" + sub + "\n" + `{"e":"ack","sub":1,"t":2,"n":1}`, `line 3: field "n": stored 1, but feed 1 reached 0`},
 		{"a push to a closed feed", meta + "\n" + sub + "\n" + `{"e":"close","sub":1,"t":2,"why":""}` + "\n" + `{"e":"ack","sub":1,"t":3,"n":0}`, `line 4: field "sub": feed 1 is closed`},
-		{"a room", meta + "\n" + `{"e":"inv","id":1,"p":1,"t":1,"op":"history","dev":"d1","conv":[1,2,3],"after":0,"limit":1}`, `line 2: field "conv": more than two members: rooms cannot be judged yet`},
+		{"a room", meta + "\n" + `{"e":"inv","id":1,"p":1,"t":1,"op":"history","dev":"d1","conv":[1,2,3],"after":0,"limit":1}`, `line 2: field "conv": more than two members: a room is named by its id`},
 		{"an unsorted conversation", meta + "\n" + `{"e":"inv","id":1,"p":1,"t":1,"op":"history","dev":"d1","conv":[2,1],"after":0,"limit":1}`, `line 2: field "conv": not sorted`},
 		{"an entry of an unknown kind", meta + "\n" + `{"e":"entry","pos":1,"op":"send","dev":"d1"}`, `line 2: field "op": unknown operation "send"`},
 		{"an event after the end", meta + "\n" + `{"e":"end","t":1,"lines":1}` + "\n" + `{"e":"phase","t":2,"name":"late"}`, `line 3: field "e": event after the end`},

@@ -133,7 +133,7 @@ const (
 // An Op names an operation.
 type Op string
 
-// The operations, with arguments and results. All but history and list also have Dseq.
+// The operations, with arguments and results. All but reads also have Dseq.
 const (
 	OpSignup  Op = "signup"  // Dev Name → UID
 	OpLogin   Op = "login"   // Dev Name Takeover → UID Epoch Cursor
@@ -147,13 +147,14 @@ const (
 	OpHistory Op = "history" // Dev Conv After Limit → Rows Last
 	OpList    Op = "list"    // Dev Prefix AfterKey Limit → Names More
 	OpAdmin   Op = "admin"   // Dev Kind Name: a command of an administrator; Kind is AdminInvite or the like
+	OpRoom    Op = "room"    // Dev Kind To Room, then by Kind, which is RoomCreate or the like
 	OpExpire  Op = "expire"  // Dev; only in entries, and only where it ended a lease
 	OpRenew   Op = "renew"   // Dev Epoch; only in entries: the device, logged in at that epoch, is attached to a server
 )
 
 // What the kind of a push, and the name of a phase, may be; others are allowed and only numbered.
 const (
-	PushMessage = "message"  // Conv Seq From Body
+	PushMessage = "message"  // Conv Seq From Body Edited
 	PushCatchUp = "catch-up" // Conv Seq ToSeq: messages Seq to ToSeq, deferred earlier
 	PushSkipped = "skipped"  // under multi, the one announced gap: the next number may be any higher
 
@@ -200,7 +201,7 @@ type Event struct {
 
 	Sub   uint64 // of the feed; unique
 	N     uint64
-	Kind  string // of push, fault and admin
+	Kind  string // of push, fault, admin and room
 	From  uint64 // author's uid
 	ToSeq uint64 // catch-up; "to" in the file
 
@@ -210,6 +211,10 @@ type Event struct {
 
 	TimeMs      uint64 // entry: its cluster time; 0 where none was given
 	CloseOthers bool   // passwd: it closes the account's other devices
+
+	Room   uint64 // id of a room, or of a direct conversation
+	Unread uint64
+	Edited bool // push: Body is that of an edit; empty if the message was taken back
 }
 
 // A Row is one message of a page of history.
@@ -218,4 +223,6 @@ type Row struct {
 	Pos  uint64 // 0 where none was given
 	From uint64
 	Body string
+
+	Edited bool // as in Event
 }

@@ -8,7 +8,7 @@ func (c *reduction) mattering() map[*step]bool {
 	kept, changing := map[*step]bool{}, map[*step]bool{}
 	c.replay(func(_ int, st *step, out outcome, changed bool) {
 		changing[st] = changed
-		kept[st] = changed && m.made(c, st, out)
+		kept[st] = changed && (m.all || m.made(c, st, out))
 	})
 	s := c.sp.initial()
 	for _, st := range c.order {
@@ -29,6 +29,7 @@ type matter struct {
 	sp                      *spec
 	keys, accounts, devices []bool
 	convs                   map[[2]int32]bool
+	all                     bool // the rest touches rooms or edits, which anybody may have changed
 }
 
 func both(a, b int32) [2]int32 { return [2]int32{min(a, b), max(a, b)} }
@@ -40,6 +41,7 @@ func newMatter(c *reduction) *matter {
 	}
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
+		m.all = m.all || st.op == opRoom || st.op == opHistory && c.sp.rooms.edited
 		if st.op == opLogin && st.in.meta.MaxDevices > 0 { // it counts the others
 			for _, dev := range c.sp.users[st.key] {
 				m.devices[dev] = true
@@ -131,6 +133,9 @@ func (m *matter) made(c *reduction, st *step, out outcome) bool {
 
 // same compares what matters. The last number of a device does not: a lower one allows more.
 func (m *matter) same(s, t *state) bool {
+	if m.all {
+		return s.equal(t)
+	}
 	for k, matters := range m.keys {
 		if matters && s.names[k] != t.names[k] {
 			return false

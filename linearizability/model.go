@@ -12,6 +12,7 @@ type outcome struct {
 	author  int32 // send
 	epoch   uint64
 	last    *message // send: the message; history: the last of the conversation
+	room    *roomStep
 }
 
 // step lets the operation happen now, in place, and says whether what was recorded can be its
@@ -83,6 +84,11 @@ func (sp *spec) execute(s *state, st *step) outcome {
 		return sp.history(s, st)
 	case opList:
 		return outcome{}
+	case opRoom:
+		if !st.reads() {
+			sp.takeLease(s, st)
+		}
+		return sp.inRoom(s, st)
 	}
 	sp.takeLease(s, st)
 	switch st.op {
@@ -100,6 +106,7 @@ func (sp *spec) execute(s *state, st *step) outcome {
 		if s.names[st.key] == nobody {
 			return outcome{code: codeNoSuchUser}
 		}
+		sp.block(s, st)
 		return outcome{account: s.names[st.key]}
 	}
 	return outcome{} // passwd, void
@@ -134,6 +141,7 @@ func (sp *spec) signup(s *state, st *step) outcome {
 	s.setAccount(st.account, account{life: alive, uid: uid, epoch: 1, lease: st.dev})
 	s.setName(st.key, st.account)
 	sp.open(s, st, st.account)
+	sp.joinGeneral(s, st.account)
 	return outcome{account: st.account}
 }
 
@@ -316,7 +324,10 @@ func (sp *spec) fits(s *state, st *step, out outcome) bool {
 	case opSend:
 		return uint64(out.last.seq) == st.ans.Seq && sp.isConv(s, out.author, out.account, st.ans.Conv)
 	case opHistory:
-		return sp.rowsFit(s, st, out.last)
+		r := sp.edited(s, out.last)
+		return sp.rowsFit(s, st, &r, st.After)
+	case opRoom:
+		return out.room.fits()
 	case opList:
 		return sp.namesFit(s, st)
 	}
@@ -334,9 +345,9 @@ func fullPage(n, limit, own uint64) bool {
 	return n == limit || n < limit && n >= own || limit == 0
 }
 
-func (sp *spec) rowsFit(s *state, st *step, last *message) bool {
-	rows, count := st.ans.Rows, last.count()
-	end := st.After + uint64(len(rows))
+func (sp *spec) rowsFit(s *state, st *step, r *room, after uint64) bool {
+	rows, count := st.ans.Rows, r.last.count()
+	end := after + uint64(len(rows))
 	if st.ans.Last != count || len(rows) > 0 && end > count ||
 		end < count && !fullPage(uint64(len(rows)), st.Limit, rowsPerPage) {
 		return false
@@ -344,10 +355,10 @@ func (sp *spec) rowsFit(s *state, st *step, last *message) bool {
 	if st.Limit > 0 && uint64(len(rows)) > st.Limit {
 		return false
 	}
-	m := last.at(end)
+	m := r.last.at(end)
 	for i := len(rows) - 1; i >= 0; i, m = i-1, m.prev {
 		row := &rows[i]
-		if row.Seq != uint64(m.seq) || st.ans.words[i] != m.op.body || !sp.isUID(s, m.author, row.From) {
+		if row.Seq != uint64(m.seq) || !r.shows(m, row, st.ans.words[i]) || !sp.isUID(s, m.author, row.From) {
 			return false
 		}
 		if st.at != 0 && row.Pos != 0 && m.pos != 0 && row.Pos != m.pos {

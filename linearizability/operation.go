@@ -39,6 +39,7 @@ type operation struct {
 
 // callDetails are what a call may share with others; never changed.
 type callDetails struct {
+	roomCall
 	Conv     []uint64
 	After    uint64
 	Prefix   string
@@ -71,6 +72,7 @@ type answerDetails struct {
 	Last               uint64
 	Names              []string
 	More               bool
+	Room, Unread       uint64
 
 	words []uint32 // numbers of the rows' bodies
 }
@@ -82,6 +84,9 @@ func (o *operation) event() Event {
 		Limit: o.Limit, CloseOthers: o.CloseOthers, Kind: o.adminKind()}
 	if o.op == opSend {
 		e.Name, e.To = "", e.Name
+	}
+	if o.op == opRoom {
+		e.Kind, e.To, e.Room, e.Seq = o.verb, o.where, o.roomID, o.seq
 	}
 	return e
 }
@@ -95,7 +100,7 @@ func (o *operation) text() string { return o.in.words.at(o.body) }
 // event is the answer to o as it was recorded, but for its time.
 func (a *answer) event(o *operation) Event {
 	e := Event{E: OK, ID: o.ID, T: o.ret, Pos: a.Pos, Code: a.Code, Seq: a.Seq, Conv: a.Conv, UID: a.UID, Epoch: a.Epoch,
-		Cursor: a.Cursor, Rows: a.Rows, Last: a.Last, Names: a.Names, More: a.More}
+		Cursor: a.Cursor, Rows: a.Rows, Last: a.Last, Names: a.Names, More: a.More, Room: a.Room, Unread: a.Unread}
 	if a.refused {
 		e.E = Err
 	}
@@ -114,7 +119,9 @@ func (o *operation) code() string {
 // pos is the position that the answer claims, or 0.
 func (o *operation) pos() uint64 { return o.ans.Pos }
 
-func (o *operation) isRead() bool { return o.op == opHistory || o.op == opList }
+func (o *operation) isRead() bool {
+	return o.op == opHistory || o.op == opList || o.op == opRoom && o.reads()
+}
 
 // changesNothing says that o reads, or was turned away before its number counted. Such an answer
 // may share its position with a command, and stands behind it.
@@ -127,7 +134,7 @@ func (o *operation) onlyCounts() bool {
 
 // outside says that o was refused for a reason that the specification lacks.
 func (o *operation) outside() bool {
-	return o.ans.refused && !inTable(o.ans.Code) && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
+	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
 }
 
 // request names a command whatever became of it.
@@ -167,6 +174,8 @@ type record struct {
 	times    []logTime // of entries, where it changes
 
 	process map[*operation]uint64 // under a skew only: who called
+
+	rooms roomFacts
 
 	sought *sought // what the search found, once it was asked
 
@@ -254,6 +263,7 @@ func newRecord(h *History) *record {
 	}
 	slices.SortStableFunc(r.expires, func(a, b lapse) int { return compare(a.pos, b.pos) })
 	r.keep(w.all, w.gone)
+	r.rooms = newRoomFacts(r.ops)
 	return r
 }
 
@@ -342,6 +352,8 @@ func (w *recordWriter) inv(l *line) {
 		o.callDetails = &callDetails{Conv: l.Conv, After: l.After, Limit: l.Limit, conv: l.no[cConv], in: w.r}
 	case opList:
 		o.callDetails = w.list(l)
+	case opRoom:
+		w.roomCall(o, l)
 	}
 	if w.r.meta.Skew > 0 {
 		w.r.process[o] = l.P
@@ -387,6 +399,8 @@ func (w *recordWriter) details(o *operation, l *line) *answerDetails {
 		return &answerDetails{UID: l.UID, Epoch: l.Epoch, Cursor: l.Cursor}
 	case o.op == opHistory:
 		return &answerDetails{Rows: l.Rows, Last: l.Last, words: l.rowWords}
+	case o.op == opRoom:
+		return &answerDetails{Room: l.Room, UID: l.UID, Rows: l.Rows, Last: l.Last, Unread: l.Unread, Names: l.Names, words: l.rowWords}
 	case o.op == opList:
 		if last := w.page; last == nil || last.More != l.More || !slices.Equal(last.Names, l.Names) { // pages repeat
 			w.page = &answerDetails{Names: l.Names, More: l.More}

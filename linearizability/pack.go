@@ -92,8 +92,8 @@ type line struct {
 type head uint8
 
 const (
-	variantPlain   = 3 // of a logout
-	variantRefusal = 14
+	variantPlain   = 3  // of a logout
+	variantRefusal = 10 // the places of expire and renew, which have no answers
 	variantNever   = 15
 )
 
@@ -116,12 +116,7 @@ func (e *Event) head(op Op) head {
 			variant = opNo(op)
 		}
 	case Push:
-		switch e.Kind {
-		case PushMessage:
-			variant = 1
-		case PushCatchUp:
-			variant = 2
-		}
+		variant = pushVariant(e.Kind)
 	}
 	return kindNo(e.E)<<4 | variant
 }
@@ -143,7 +138,7 @@ const (
 
 func kindNo(k Kind) head { return head(slices.Index(kinds[:], k)) }
 
-var ops = [...]Op{"", OpSignup, OpLogin, OpLogout, OpDelete, OpPasswd, OpVoid, OpSend, OpHistory, OpList, OpExpire, OpBlock, OpUnblock, OpAdmin, OpRenew}
+var ops = [...]Op{"", OpSignup, OpLogin, OpLogout, OpDelete, OpPasswd, OpVoid, OpSend, OpHistory, OpList, OpExpire, OpBlock, OpUnblock, OpAdmin, OpRoom, OpRenew}
 
 // Places in ops.
 const (
@@ -159,7 +154,8 @@ const (
 	opExpire
 	opBlock
 	opUnblock
-	opAdmin // the last place for a call: those from variantRefusal on are only for entries
+	opAdmin
+	opRoom // the last place for a call
 )
 
 func opNo(op Op) head { return head(slices.Index(ops[:], op)) }
@@ -184,6 +180,8 @@ var lineHeads = func() (list [256]struct {
 				h.e.Kind = PushMessage
 			case kind == Push && v == 2:
 				h.e.Kind = PushCatchUp
+			case kind == Push && v == 3:
+				h.e.Kind = PushRoomMessage
 			case v == variantNever:
 				h.e.Never = true
 			}
@@ -296,7 +294,7 @@ func (t *tape) fields(b []byte, l *line, h head) []byte {
 				b = binary.AppendUvarint(b, r.Seq)
 				b = binary.AppendVarint(b, int64(r.Pos-pos))
 				b = binary.AppendUvarint(b, r.From)
-				b = binary.AppendUvarint(b, uint64(l.rowWords[i]))
+				b = binary.AppendUvarint(b, uint64(l.rowWords[i])<<1|uint64(bit(r.Edited)))
 				pos = r.Pos
 			}
 		case c == cNames:
@@ -481,7 +479,8 @@ func (t *tape) unpackRows(in *unpacker, l *line) {
 		pos += in.int()
 		r.Pos = pos
 		r.From = in.uint()
-		l.rowWords[i] = uint32(in.uint())
+		body := in.uint()
+		l.rowWords[i], r.Edited = uint32(body>>1), body&1 == 1
 		r.Body = t.words.at(l.rowWords[i])
 	}
 }

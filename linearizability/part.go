@@ -34,7 +34,7 @@ func (ev *evidence) missing() string {
 	unknown := func(uid uint64) bool { return !unsure && ev.signupOf[uid] == nil && strange(uid) }
 	for _, o := range ev.ops {
 		switch {
-		case (o.code() == codeNameTaken || o.code() == codeElsewhere) && !made[fold(o.userName())] && strange(0):
+		case (o.code() == codeNameTaken && o.op != opRoom || o.code() == codeElsewhere) && !made[fold(o.userName())] && strange(0):
 			return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
 		case o.ok() && !opened[o.device], inTable(o.code()) && o.code() != codeNoSession && !begun[o.device] && strange(0):
 			return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
@@ -71,10 +71,13 @@ func (ev *evidence) missing() string {
 			return fmt.Sprintf("device %s has a feed, but it never signed up or logged in here", shortened(f.dev))
 		}
 		for e := range f.pushes() {
-			if e.variant == pushMessage && unknown(e.From) {
+			if (e.variant == pushMessage || e.Kind == PushRoomMessage) && unknown(e.From) {
 				return fmt.Sprintf("%s is shown a message by account %d, %s", shortened(f.dev), e.From, nobodyHere)
 			}
 		}
 	}
-	return ""
+	if ev.whole {
+		return ""
+	}
+	return ev.missingRooms(made)
 }

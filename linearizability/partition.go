@@ -97,6 +97,9 @@ func (p *parts) newNode() int32 {
 	return n
 }
 
+// allRooms is a uid that no file can hold. Its node stands for all rooms.
+const allRooms = 1 << 63
+
 // touch joins what an operation touches.
 func (p *parts) touch(o *operation) {
 	dev := p.node(&p.devices, o.device)
@@ -116,6 +119,11 @@ func (p *parts) touch(o *operation) {
 		p.union(dev, p.conv(o, o.conv))
 	case opList:
 		p.union(dev, p.page(o))
+	case opRoom:
+		p.union(dev, p.uid(allRooms))
+		if o.verb == RoomMembers || len(p.keys) > maxMembers { // any signup may change who is in #general
+			p.union(dev, p.page(o))
+		}
 	}
 }
 

@@ -26,7 +26,7 @@ func (s *scanner) scan(b []byte, l *line, v *validator) (h head, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	l.E, l.Pos, l.N, l.TimeMs, l.CloseOthers, l.Rows = kinds[kind], 0, 0, 0, false, nil // what else counts is in the shape
+	l.E, l.Pos, l.Edited, l.Rows = kinds[kind], 0, false, nil // what else counts is in the shape
 	switch start := s.at; {
 	case kind == kindAck:
 		h, ok = kindAck<<4, s.mark(l)
@@ -52,6 +52,7 @@ func (s *scanner) fields(kind head, l *line, v *validator) (h head, ok bool) {
 		f := &lineHeads[h].shape[i]
 		if !s.literal(f.key) {
 			if f.optional {
+				l.clear(f.code)
 				continue
 			}
 			return 0, false
@@ -77,6 +78,22 @@ func (s *scanner) fields(kind head, l *line, v *validator) (h head, ok bool) {
 		}
 	}
 	return h, true
+}
+
+// clear empties a field, which may hold what an earlier line had.
+func (l *line) clear(c code) {
+	switch {
+	case c.isNumber():
+		*l.num(c) = 0
+	case c.isString():
+		*l.text(c), l.no[c] = "", 0
+	case c == cNames:
+		l.Names, l.nameNo = nil, nil
+	case c == cRows:
+		l.Rows = nil
+	default:
+		*l.flag(c) = false
+	}
 }
 
 // mark reads what acknowledgements and pushes have in common. These two are most of a long history,

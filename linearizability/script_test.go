@@ -112,6 +112,8 @@ func (s *scripter) line(w []string) {
 func (s *scripter) push(w []string) {
 	e := Event{E: Push, Sub: num(w[1]), N: num(w[2]), Pos: num(w[3]), Kind: w[4]}
 	switch {
+	case pushVariant(w[4]) == pushRoom:
+		roomFields(&e, w[5:])
 	case w[4] == PushCatchUp:
 		e.Conv, e.Seq = message1(w[5])
 		e.ToSeq = num(w[6])
@@ -119,7 +121,8 @@ func (s *scripter) push(w []string) {
 		e.Kind = PushMessage
 		e.Conv, e.Seq = message1(w[4])
 		from, body, _ := strings.Cut(w[5], ":")
-		e.From, e.Body = num(from), body
+		e.From = num(from)
+		e.Body, e.Edited = strings.CutSuffix(body, "*")
 	}
 	s.emit(e)
 }
@@ -157,6 +160,9 @@ func (s *scripter) call(label string, w []string) {
 		e.Name = w[2]
 	case OpAdmin:
 		e.Kind, e.Name = w[2], word(w[3])
+	case OpRoom:
+		e.Kind = w[2]
+		roomFields(&e, w[3:])
 	case OpPasswd:
 		e.Takeover, e.CloseOthers = false, takeover
 	case OpSend:
@@ -166,7 +172,7 @@ func (s *scripter) call(label string, w []string) {
 	case OpList:
 		e.Prefix, e.AfterKey, e.Limit = word(w[2]), word(w[3]), num(w[4])
 	}
-	if e.Op != OpHistory && e.Op != OpList {
+	if !e.IsRead() {
 		s.dseq[e.Dev]++
 		e.Dseq = s.dseq[e.Dev]
 	}
@@ -207,6 +213,8 @@ func (s *scripter) result(op Op, w []string, e *Event) {
 	switch op {
 	case OpSignup, OpBlock, OpUnblock:
 		e.UID = num(w[0])
+	case OpRoom:
+		roomFields(e, w)
 	case OpLogin:
 		e.UID, e.Epoch, e.Cursor = num(w[0]), num(w[1]), num(w[2])
 	case OpSend:
@@ -216,6 +224,7 @@ func (s *scripter) result(op Op, w []string, e *Event) {
 			text, pos, _ := strings.Cut(w[0], "@")
 			part := strings.Split(text, ":")
 			row := Row{Seq: num(part[0]), From: num(part[1]), Body: part[2]}
+			row.Body, row.Edited = strings.CutSuffix(row.Body, "*")
 			if pos != "" {
 				row.Pos = num(pos)
 			}

@@ -72,6 +72,9 @@ func (ev *evidence) relevant(loose []*operation) []*operation {
 	if len(loose) == 0 {
 		return nil
 	}
+	if ev.rooms.used { // a send may show in an unread count, and a block in an invitation
+		return slices.DeleteFunc(slices.Clone(loose), func(o *operation) bool { return o.place() == 0 && o.onlyCounts() })
+	}
 	seen, room := ev.sightings(), map[uint64]bool{} // uid → in one of its conversations; 0: in any
 	for conv, top := range seen.top {
 		if seen.filled[conv] < top {

@@ -42,6 +42,7 @@ var arguments = map[Op]shape[Event]{
 	OpSend:    shapeOf("e id p t op dev dseq to body"),
 	OpHistory: shapeOf("e id p t op dev conv after limit"),
 	OpList:    shapeOf("e id p t op dev prefix after:key limit"),
+	OpRoom:    shapeOf("e id p t op dev dseq? kind to? room? name? seq? body? after? limit?"),
 }
 
 var results = map[Op]shape[Event]{
@@ -57,13 +58,15 @@ var results = map[Op]shape[Event]{
 	OpSend:    shapeOf("e id t pos? conv seq"),
 	OpHistory: shapeOf("e id t pos? rows last"),
 	OpList:    shapeOf("e id t pos? names more"),
+	OpRoom:    shapeOf("e id t pos? room uid? seq? rows? last? unread? names?"),
 }
 
 var (
 	refusal = shapeOf("e id t pos? code")
 	never   = shapeOf("e id t never")
 
-	messagePush = shapeOf("e sub t n pos? kind conv seq from body")
+	messagePush = shapeOf("e sub t n pos? kind conv seq from body edited?")
+	roomPush    = shapeOf("e sub t n pos? kind room seq to:seq? from? body? edited?")
 	catchUpPush = shapeOf("e sub t n pos? kind conv seq to:seq")
 	otherPush   = shapeOf("e sub t n pos? kind")
 
@@ -102,13 +105,7 @@ func (e *Event) shape(op Op) shape[Event] {
 		}
 		return results[op]
 	case Push:
-		switch e.Kind {
-		case PushMessage:
-			return messagePush
-		case PushCatchUp:
-			return catchUpPush
-		}
-		return otherPush
+		return [...]shape[Event]{otherPush, pushMessage: messagePush, pushCatchUp: catchUpPush, pushRoom: roomPush}[pushVariant(e.Kind)]
 	case Entry:
 		switch e.Op {
 		case "":
@@ -128,6 +125,7 @@ var rowShape = shape[Row]{
 	{name: "pos", optional: true, at: func(r *Row) any { return &r.Pos }},
 	{name: "from", at: func(r *Row) any { return &r.From }},
 	{name: "body", at: func(r *Row) any { return &r.Body }},
+	{name: "edited", optional: true, at: func(r *Row) any { return &r.Edited }},
 }
 
 var rulesShape = shape[Rules]{
@@ -179,6 +177,8 @@ const (
 	cToSeq
 	cUntil
 	cTimeMs
+	cRoom
+	cUnread
 	cLines
 
 	cE
@@ -197,6 +197,7 @@ const (
 	cTakeover
 	cMore
 	cCloseOthers
+	cEdited
 	cNever
 
 	cConv
@@ -210,10 +211,10 @@ const (
 var codeOf = map[string]code{
 	"id": cID, "p": cP, "t": cT, "pos": cPos, "dseq": cDseq, "after": cAfter, "limit": cLimit, "uid": cUID,
 	"epoch": cEpoch, "cursor": cCursor, "seq": cSeq, "last": cLast, "sub": cSub, "n": cN, "from": cFrom,
-	"to:seq": cToSeq, "until": cUntil, "time_ms": cTimeMs, "lines": cLines,
+	"to:seq": cToSeq, "until": cUntil, "time_ms": cTimeMs, "room": cRoom, "unread": cUnread, "lines": cLines,
 	"e": cE, "op": cOp, "dev": cDev, "name": cName, "to": cTo, "body": cBody, "after:key": cAfterKey,
 	"prefix": cPrefix, "code": cCode, "why": cWhy, "kind": cKind, "on": cOn,
-	"takeover": cTakeover, "more": cMore, "close_others": cCloseOthers, "never": cNever,
+	"takeover": cTakeover, "more": cMore, "close_others": cCloseOthers, "edited": cEdited, "never": cNever,
 	"conv": cConv, "rows": cRows, "names": cNames,
 }
 
@@ -273,6 +274,10 @@ func (e *Event) num(c code) *uint64 {
 		return &e.ToSeq
 	case cTimeMs:
 		return &e.TimeMs
+	case cRoom:
+		return &e.Room
+	case cUnread:
+		return &e.Unread
 	case cUntil:
 		return &e.Until
 	}
@@ -313,6 +318,8 @@ func (e *Event) flag(c code) *bool {
 		return &e.Takeover
 	case cCloseOthers:
 		return &e.CloseOthers
+	case cEdited:
+		return &e.Edited
 	case cMore:
 		return &e.More
 	}

@@ -3,7 +3,7 @@ package linearizability
 import "slices"
 
 // A state is the object of the specification at one instant. Everything in it has a small number
-// that compile gave it, so that it is four flat slices: cheap to copy, to compare and to undo.
+// that compile gave it, so that it is five flat slices: cheap to copy, to compare and to undo.
 //
 // Every change goes through a set function, which keeps the hash, the journal and the sharing of
 // slices between copies right.
@@ -12,6 +12,7 @@ type state struct {
 	accounts []account
 	devices  []device
 	convs    []*message // the last message of each conversation
+	rooms    []*room    // compared by their hashes
 
 	hash    key // of all cells, whatever the order of changes was
 	journal *journal
@@ -102,6 +103,7 @@ const (
 	accountCell
 	deviceCell
 	convCell
+	roomCell
 )
 
 // A journal remembers what the cells held before, newest last.
@@ -114,6 +116,7 @@ type change struct {
 	account account
 	device  device
 	last    *message
+	room    *room
 }
 
 func newState(names, accounts, devices int) *state {
@@ -121,7 +124,7 @@ func newState(names, accounts, devices int) *state {
 		names:    make([]int32, names),
 		accounts: make([]account, accounts),
 		devices:  make([]device, devices),
-		owned:    1<<nameCell | 1<<accountCell | 1<<deviceCell | 1<<convCell,
+		owned:    1<<nameCell | 1<<accountCell | 1<<deviceCell | 1<<convCell | 1<<roomCell,
 	}
 	for i := range s.names {
 		s.names[i] = nobody
@@ -238,6 +241,8 @@ func (s *state) undo(n int) {
 			s.setDevice(c.at, c.device)
 		case convCell:
 			s.setConv(c.at, c.last)
+		case roomCell:
+			s.replaceRoom(c.at, c.room)
 		}
 	}
 	*kept = j[:n]

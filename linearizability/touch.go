@@ -19,6 +19,7 @@ const (
 	sessionResource                     // a: key; epoch, lease, cursor and devices of the account
 	deviceResource                      // a: device
 	convResource                        // a, b: keys; the messages between two accounts, nobody for any
+	roomsResource                       // all rooms, edits, read marks and blocks
 )
 
 func (t touched) conflicts(u touched) bool {
@@ -93,7 +94,22 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 			t.reads = append(t.reads, resource{nameResource, k, 0})
 		}
 	}
+	if sp.rooms.used {
+		t.addRooms(st)
+	}
 	return t
+}
+
+func (t *touched) addRooms(st *step) {
+	if st.op == opRoom && st.worksInDirect() && !isRoomName(st.where) {
+		t.reads = append(t.reads, resource{convResource, nobody, nobody})
+	}
+	switch {
+	case st.isRead():
+		t.reads = append(t.reads, resource{kind: roomsResource})
+	case slices.Contains([]head{opRoom, opSignup, opDelete, opAdmin, opBlock, opUnblock}, st.op):
+		t.writes = append(t.writes, resource{kind: roomsResource})
+	}
 }
 
 // keyOf is the name of the account with a uid, or nobody.

@@ -141,7 +141,7 @@ func (v *validator) values(e *Event) problem {
 		return problem{"pos", "missing"}
 	}
 	if len(e.Conv) > 2 {
-		return problem{"conv", "more than two members: rooms cannot be judged yet"}
+		return problem{"conv", "more than two members: a room is named by its id"}
 	}
 	for i, uid := range e.Conv {
 		if i > 0 && uid <= e.Conv[i-1] {
@@ -156,6 +156,9 @@ func (v *validator) values(e *Event) problem {
 	}
 	if e.E == Inv && e.Op == OpAdmin && adminKindNo(e.Kind) == 0 {
 		return problem{"kind", fmt.Sprintf("%q is none of %v", e.Kind, adminKinds[1:])}
+	}
+	if e.E == Inv && e.Op == OpRoom && !slices.Contains(roomKinds, e.Kind) {
+		return problem{"kind", fmt.Sprintf("%q is none of %v", e.Kind, roomKinds)}
 	}
 	if e.E == Err && e.Code == "" {
 		return problem{"code", "empty"}

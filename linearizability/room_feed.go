@@ -1,0 +1,300 @@
+package linearizability
+
+import (
+	"maps"
+	"slices"
+)
+
+// The rules for rooms and edits in feeds. The answer to a join or leave says after which message it came, so they need neither
+// positions nor an order. A command without an answer excuses what it could have caused, and demands nothing.
+
+// roomCommands are the commands that may have succeeded, by what they did.
+type roomCommands struct {
+	messages    map[roomPlace]*operation
+	edits       map[uint64][]*operation    // by number of the message, in any conversation
+	memberships map[[2]uint64][]*operation // joins, invitations, leaves and removals, by room and uid
+	newest      map[uint64]*operation      // by room: its last message before all came to rest
+	unanswered  []*operation
+	shown       map[roomPlace]push // the first push of each message whose command has no answer
+	blocks      map[uint64]bool    // uids of those who may have blocked somebody; 0: of anybody
+}
+
+type roomPlace struct{ room, seq uint64 }
+
+func (ev *evidence) roomCommands() roomCommands {
+	c := roomCommands{messages: map[roomPlace]*operation{}, edits: map[uint64][]*operation{}, memberships: map[[2]uint64][]*operation{},
+		newest: map[uint64]*operation{}, shown: map[roomPlace]push{}, blocks: map[uint64]bool{}}
+	if !ev.rooms.used {
+		return c
+	}
+	for _, o := range ev.ops {
+		switch {
+		case o.code() != "":
+		case o.op == opBlock:
+			c.blocks[ev.deviceUID[o.device]] = true
+		case o.op != opRoom:
+		case o.edits():
+			c.edits[o.seq] = append(c.edits[o.seq], o)
+		case o.unknown():
+			c.unanswered = append(c.unanswered, o)
+		case o.makesMessage():
+			c.messages[roomPlace{o.ans.Room, o.ans.Seq}] = o
+			if last := c.newest[o.ans.Room]; o.ret < ev.drained && (last == nil || last.ans.Seq < o.ans.Seq) {
+				c.newest[o.ans.Room] = o
+			}
+		case o.joins() || o.leaves():
+			at := [2]uint64{o.ans.Room, o.ans.UID}
+			c.memberships[at] = append(c.memberships[at], o)
+		}
+	}
+	return c
+}
+
+func (c roomCall) joins() bool  { return c.is(RoomJoin, RoomInvite) }
+func (c roomCall) leaves() bool { return c.is(RoomLeave, RoomRemove) }
+
+// roomProgress is where a feed stands in a room, if it is of the follower's round.
+type roomProgress struct {
+	round  uint32
+	member bool
+	seq    uint64 // the last message shown, or that before the join or leave
+}
+
+// precedes says that a surely took effect before b: by the clock or, if they are certified, by the positions.
+func (w *follower) precedes(a, b *operation) bool {
+	return before(a, b) || w.l != nil && a.pos() != 0 && a.pos() < b.pos()
+}
+
+// mayBeBy says whether the caller of o may have that uid.
+func (w *follower) mayBeBy(o *operation, uid uint64) bool {
+	return uid == 0 || w.deviceUID[o.device] == 0 || w.deviceUID[o.device] == uid
+}
+
+// mayBeIn says whether o may be about the conversation with that id.
+func (w *follower) mayBeIn(o *operation, id uint64) bool {
+	switch name := w.rooms.names[id]; {
+	case o.ok():
+		return o.ans.Room == id
+	case o.roomID != 0:
+		return o.roomID == id
+	default:
+		return name == "" || name == o.where
+	}
+}
+
+// mayHave says whether an unanswered command may have made the account join a room, or leave it.
+func (w *follower) mayHave(does func(roomCall) bool, id uint64) bool {
+	signup := w.signupOf[w.uid]
+	return w.uid == 0 || slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
+		mine := w.mayBeBy(o, w.uid)
+		if o.namesMember() {
+			mine = signup == nil || signup.key == o.key
+		}
+		return does(o.roomCall) && mine && w.mayBeIn(o, id)
+	})
+}
+
+func (w *follower) membership(id uint64) []*operation {
+	return w.commands.memberships[[2]uint64{id, w.uid}]
+}
+
+// mayBeFounder and mayBeGeneral name the two ways to become a member without an event.
+func (w *follower) mayBeFounder(id uint64) bool {
+	if o := w.rooms.began[id]; o != nil {
+		return w.mayBeBy(o, w.uid)
+	}
+	return w.mayHave(roomCall.creates, id)
+}
+
+func (w *follower) mayBeGeneral(id uint64) bool {
+	return (w.rooms.names[id] == general || w.rooms.names[id] == "") && !w.isPrivate(id)
+}
+
+func (w *follower) isPrivate(id uint64) bool {
+	return w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate
+}
+
+// wrong reports a push that no server may show. o, unless nil, stands against it.
+func (w *follower) wrong(rule string, f *feed, e *push, o *operation, text string, args ...any) {
+	p := w.add(Illegal, rule, f, e, text, args...)
+	p.inRoom = true
+	p.against(o)
+}
+
+// caused demands that a command has caused what a push shows of a room or an edit.
+func (w *follower) caused(f *feed, e *push) {
+	switch e.Kind {
+	case PushJoined:
+		w.memberChanged(f, e, roomCall.joins)
+	case PushLeft:
+		w.memberChanged(f, e, roomCall.leaves)
+	case PushRoomCatchUp:
+		w.memberAt(f, e, e.Seq)
+		w.memberAt(f, e, e.ToSeq)
+		w.roomMessage(f, e, e.ToSeq)
+	case PushRoomMessage:
+		w.memberAt(f, e, e.Seq)
+		w.roomMessage(f, e, e.Seq)
+	case PushRoomEdit:
+		if w.isPrivate(e.Room) {
+			w.memberAt(f, e, e.Seq)
+		}
+		w.roomMessage(f, e, e.Seq)
+	case PushEdit:
+		if o := w.rooms.began[e.Room]; o != nil && w.uid != 0 && !w.convs[o.ans.conv].has(w.uid) {
+			w.wrong(RuleFeedOutsider, f, e, o, "event %d is an edit in a conversation that %d is not in", e.N, w.uid)
+		}
+	}
+	if e.Edited || e.Kind == PushEdit || e.Kind == PushRoomEdit {
+		w.editShown(f, e)
+	}
+}
+
+func (w *follower) memberChanged(f *feed, e *push, does func(roomCall) bool) {
+	did := func(o *operation) bool { return does(o.roomCall) && o.ans.Seq == e.Seq && o.call <= w.later(e.T) }
+	if !slices.ContainsFunc(w.membership(e.Room), did) && !w.mayHave(does, e.Room) {
+		w.wrong(RuleFeedAgreement, f, e, nil, "event %d says that %d %s %s after message %d, and no command did that", e.N, w.uid, e.Kind, w.roomName(e.Room), e.Seq)
+	}
+}
+
+// memberAt demands that the account may have been a member when message seq was sent.
+func (w *follower) memberAt(f *feed, e *push, seq uint64) {
+	var left *operation // last before the message
+	for _, o := range w.membership(e.Room) {
+		if o.leaves() && o.ans.Seq < seq && (left == nil || left.ans.Seq <= o.ans.Seq) {
+			left = o
+		}
+	}
+	joined := slices.ContainsFunc(w.membership(e.Room), func(o *operation) bool {
+		return o.joins() && o.ans.Seq < seq && (left == nil || o.ans.Seq >= left.ans.Seq && !w.precedes(o, left))
+	})
+	switch {
+	case joined || w.mayHave(roomCall.joins, e.Room):
+	case left != nil:
+		w.wrong(RuleFeedOutsider, f, e, left, "message %d of %s is shown to %d, who was out after message %d", seq, w.roomName(e.Room), w.uid, left.ans.Seq)
+	case !w.mayBeFounder(e.Room) && !w.mayBeGeneral(e.Room):
+		w.wrong(RuleFeedOutsider, f, e, w.commands.messages[roomPlace{e.Room, seq}], "message %d of %s is shown to %d, who had not joined by then", seq, w.roomName(e.Room), w.uid)
+	}
+}
+
+// roomMessage demands that message seq was sent, and is the same for everybody.
+func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
+	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited
+	sent := func(o *operation) bool {
+		return o.makesMessage() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
+	}
+	sentBefore := func(o *operation) bool { return sent(o) && o.call <= w.later(e.T) }
+	first, seen := w.commands.shown[at]
+	switch o := w.commands.messages[at]; {
+	case o != nil && !sent(o), seen && hasText && (first.body != e.body || first.From != e.From):
+		w.wrong(RuleFeedAgreement, f, e, o, "event %d shows %d:%s as message %d of %s, which is another one for others", e.N, e.From, quoted(f.body(e)), seq, w.roomName(e.Room))
+	case o != nil && !sentBefore(o), o == nil && !slices.ContainsFunc(w.commands.unanswered, sentBefore):
+		w.wrong(RuleFeedEarly, f, e, o, "event %d has message %d of %s, which nobody had sent", e.N, seq, w.roomName(e.Room))
+	case o == nil && hasText:
+		w.commands.shown[at] = *e
+	case o != nil && e.Kind == PushRoomMessage && e.Pos != o.pos():
+		w.add(PositionContract, RuleFeedAgreement, f, e, "event %d stands at %d in the log", e.N, o.pos()).against(o)
+	}
+}
+
+// editShown demands that the author has made the edit, and that the reader had not left the private room by then. A push has the
+// text of the moment at which it is sent, so it may be that of a later edit.
+func (w *follower) editShown(f *feed, e *push) {
+	var left *operation
+	for _, o := range w.commands.edits[e.Seq] {
+		if e.Edited && o.body != e.body || !w.mayBeBy(o, e.From) || o.call > w.later(e.T) || e.Room != 0 && !w.mayBeIn(o, e.Room) {
+			continue
+		}
+		i := slices.IndexFunc(w.membership(e.Room), func(l *operation) bool { return l.leaves() && l.ans.Seq >= e.Seq && w.precedes(l, o) })
+		if i < 0 || o.verb == RoomUnsend || !w.isPrivate(e.Room) {
+			return
+		}
+		left = w.membership(e.Room)[i]
+	}
+	if left != nil {
+		w.wrong(RuleFeedOutsider, f, e, left, "event %d shows an edit in %s from after %d was out", e.N, w.roomName(e.Room), w.uid)
+	} else {
+		w.wrong(RuleFeedAgreement, f, e, nil, "event %d shows message %d changed to %s, and its author made no such edit", e.N, e.Seq, quoted(f.body(e)))
+	}
+}
+
+// roomOrder demands that from a join to a leave each message comes once and in order, itself or in a catch-up, and none otherwise.
+func (w *follower) roomOrder(f *feed, e *push) {
+	if e.Kind == PushUpgrade {
+		w.upgrade = true
+	}
+	if e.variant != pushRoom || e.Kind == PushEdit || w.upgrade {
+		return
+	}
+	at, known := w.progressIn(e.Room)
+	before := e.Seq - 1 // what the feed must have come to
+	if e.Kind == PushLeft {
+		before = e.Seq
+	}
+	switch {
+	case !known:
+		if e.Kind != PushJoined && e.Kind != PushRoomEdit && w.owedSinceSignup(w.commands.messages[roomPlace{e.Room, before}]) {
+			w.roomGap(f, e, before)
+		}
+	case e.Kind == PushJoined:
+		if at.member {
+			w.wrong(RuleFeedRepeat, f, e, nil, "event %d joins %s, which the account has not left", e.N, w.roomName(e.Room))
+		}
+	case !at.member:
+		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
+	case e.Kind == PushRoomEdit:
+	case before > at.seq:
+		w.roomGap(f, e, at.seq+1)
+	case before < at.seq:
+		w.wrong(RuleFeedRepeat, f, e, nil, "event %d goes back to message %d of %s, after message %d", e.N, e.Seq, w.roomName(e.Room), at.seq)
+	}
+	if e.Kind != PushRoomEdit {
+		w.progress[e.Room] = roomProgress{w.round, e.Kind != PushLeft, max(e.Seq, e.ToSeq)}
+	}
+}
+
+func (w *follower) roomGap(f *feed, e *push, seq uint64) {
+	w.wrong(RuleFeedGap, f, e, w.commands.messages[roomPlace{e.Room, seq}], "message %d of %s is missing before event %d", seq, w.roomName(e.Room), e.N)
+}
+
+// progressIn says where the feed stands in a room, if that is known.
+func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
+	if at := w.progress[id]; at.round == w.round {
+		return at, true
+	}
+	if o := w.rooms.began[id]; o != nil && w.uid != 0 && w.deviceUID[o.device] == w.uid {
+		return roomProgress{member: true}, w.whole
+	}
+	return roomProgress{}, w.whole && !w.mayBeFounder(id) && !w.mayBeGeneral(id)
+}
+
+// owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the account left.
+func (w *follower) owedSinceSignup(o *operation) bool {
+	signup := w.signupOf[w.uid]
+	return o != nil && signup != nil && w.whole && w.precedes(signup, o) && w.keys <= maxMembers &&
+		w.rooms.names[o.ans.Room] == general && w.rooms.began[o.ans.Room] == nil &&
+		!slices.ContainsFunc(w.commands.unanswered, func(c *operation) bool { return c.creates() && c.where == general })
+}
+
+// roomsComplete demands that a feed at rest has the last message of each room that the account is in.
+func (w *follower) roomsComplete() {
+	if w.upgrade {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
+		last := w.commands.newest[id]
+		at, known := w.progressIn(id)
+		if known && at.seq < last.ans.Seq && (at.member || w.stays(id, last.ans.Seq)) || !known && w.owedSinceSignup(last) {
+			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.ans.Seq, w.roomName(id))
+		}
+	}
+}
+
+// stays says that by the answers the account surely joined a room before message seq, and never left it.
+func (w *follower) stays(id, seq uint64) bool {
+	list, blocks := w.membership(id), w.commands.blocks[w.uid] || w.commands.blocks[0]
+	return !w.mayHave(roomCall.leaves, id) && slices.ContainsFunc(list, func(o *operation) bool {
+		return o.ans.Seq < seq && (o.verb == RoomJoin || o.verb == RoomInvite && !blocks) &&
+			!slices.ContainsFunc(list, func(l *operation) bool { return l.leaves() && l.ans.Seq >= o.ans.Seq })
+	})
+}

@@ -1,0 +1,290 @@
+package linearizability
+
+import "slices"
+
+// The specification of rooms, edits and read marks, written from docs/rooms.md. It has no clock, so E_TOO_LATE is outside it.
+
+const (
+	general    = "#general" // is there from the start: before the cluster has rooms, nobody can tell
+	maxMembers = 1000
+	keptOwn    = 32 // so many of one's own messages behind the read mark are not counted as unread
+)
+
+// A roomStep is an OpRoom while it is executed, and then its outcome.
+type roomStep struct {
+	sp    *spec
+	s     *state
+	st    *step
+	admin bool // the caller is taken for an administrator
+
+	room     room // a copy
+	me       member
+	isMember bool
+	manager  bool
+
+	concerned   int32 // the account whose membership it is about, or nobody
+	seq, unread uint64
+}
+
+// inRoom executes an OpRoom. No history says who is an administrator, so the caller is one if only that explains the answer.
+func (sp *spec) inRoom(s *state, st *step) (out outcome) {
+	for _, admin := range []bool{false, true} {
+		out.room = &roomStep{sp: sp, s: s, st: st, admin: admin, me: member{account: s.devices[st.dev].account}, concerned: nobody}
+		if out.code = out.room.execute(); out.code == "" || out.code == st.code() {
+			break
+		}
+	}
+	if out.code == "" && !st.reads() {
+		s.setRoom(out.room.room)
+	}
+	return out
+}
+
+func (x *roomStep) execute() string {
+	st := x.st
+	if st.creates() {
+		return x.create()
+	}
+	switch code := x.find(); {
+	case code != "" && st.verb == RoomMessages && st.roomID != 0: // a catch-up that comes too late is empty
+		x.room = room{id: st.roomID}
+	case code != "":
+		return code
+	case st.verb == RoomSummary && x.isMember:
+		x.seq, x.unread = x.readMark()
+	case st.reads():
+	case st.verb == RoomJoin:
+		return x.add(x.me.account)
+	case st.namesMember() && x.s.names[st.key] == nobody:
+		return codeNoSuchUser
+	case !x.isMember && !x.manager:
+		return codeNotMember
+	default:
+		return x.change()
+	}
+	return ""
+}
+
+// find looks up the conversation and the caller's rights in it.
+func (x *roomStep) find() string {
+	st, r, found := x.st, &x.room, true
+	switch {
+	case st.namesPartner():
+		if x.s.names[st.key] == nobody {
+			return codeNoSuchUser
+		}
+		if *r = x.sp.direct(x.s, x.me.account, x.s.names[st.key]); r.last == nil {
+			return codeNoSuchMessage
+		}
+	case st.roomID != 0:
+		*r, found = x.sp.byID(x.s, st)
+		found = found && (st.where == "" || st.where == r.name)
+	default:
+		named := x.s.roomNamed(st.where)
+		if found = named != nil; found {
+			*r = *named
+		}
+	}
+	x.me, x.isMember = r.member(x.me.account)
+	if st.manages() || st.verb == RoomMembers {
+		x.manager = x.me.owner || x.admin && !slices.ContainsFunc(r.living(x.s), func(m member) bool { return m.owner })
+	}
+	worksInArchive := st.reads() || st.marks() || st.is(RoomLeave, RoomUnsend)
+	if !found || r.isDirect() && !st.worksInDirect() || r.private && !x.isMember && !x.manager || !worksInArchive && !r.isLive(x.s) {
+		return codeNoSuchRoom
+	}
+	return ""
+}
+
+func (x *roomStep) create() string {
+	st := x.st
+	switch {
+	case !isRoomName(st.where):
+		return "E_BAD_NAME"
+	case x.s.roomNamed(st.where) != nil:
+		return codeNameTaken
+	case st.where == general && !x.admin:
+		return codeNotAllowed
+	}
+	x.room = room{no: x.sp.roomNo(roomKey{call: st.ID}), name: st.where, id: st.at, private: st.verb == RoomCreatePrivate}
+	x.room.put(member{account: x.me.account, owner: true})
+	x.say()
+	return ""
+}
+
+// change executes a command of a member or manager.
+func (x *roomStep) change() string {
+	switch st := x.st; {
+	case st.edits():
+		return x.edit()
+	case st.marks():
+		x.mark()
+	case st.verb == RoomInvite:
+		return x.add(x.s.names[st.key])
+	case st.verb == RoomLeave:
+		return x.changeMember(x.me.account)
+	case st.namesMember():
+		return x.changeMember(x.s.names[st.key])
+	case st.manages() && !x.manager:
+		return codeNotAllowed
+	default:
+		x.room.archived = st.verb == RoomArchive
+		x.say()
+	}
+	return ""
+}
+
+func (x *roomStep) say() {
+	x.room.last = x.room.last.then(x.sp.message(message{pos: x.st.at, author: x.me.account, op: x.st.operation}))
+	x.seq = x.room.last.count()
+	if x.st.makesNotice() { // it cannot be edited, so it differs from a message with the same text
+		x.room.last.hash = x.room.last.hash.with(x.st.ID)
+	}
+}
+
+// add makes an account a member. If that blocks the caller, nothing happens and nothing says so.
+func (x *roomStep) add(acct int32) string {
+	x.concerned, x.seq = acct, x.room.last.count()
+	between := x.sp.direct(x.s, x.me.account, acct)
+	invited, _ := between.member(acct)
+	switch _, already := x.room.member(acct); {
+	case already:
+	case x.room.isFull(x.s):
+		return codeRoomFull
+	case !invited.blocks:
+		x.room.admit(acct)
+	}
+	return ""
+}
+
+func (r *room) isFull(s *state) bool {
+	return len(r.members) >= maxMembers && len(r.living(s)) >= maxMembers
+}
+
+func (r *room) admit(acct int32) {
+	last := r.last.count()
+	r.put(member{account: acct, joined: last, mark: last, marked: last})
+}
+
+func (sp *spec) joinGeneral(s *state, acct int32) {
+	if named := s.roomNamed(general); named != nil && !named.private && !named.isFull(s) {
+		r := *named
+		r.admit(acct)
+		s.setRoom(r)
+	}
+}
+
+// block keeps who blocks whom, for invitations.
+func (sp *spec) block(s *state, st *step) {
+	if me := s.devices[st.dev].account; sp.rooms.used && me != s.names[st.key] {
+		r := sp.direct(s, me, s.names[st.key])
+		if m, _ := r.member(me); m.blocks != (st.op == opBlock) {
+			m.blocks = !m.blocks
+			r.put(m)
+			s.setRoom(r)
+		}
+	}
+}
+
+func (x *roomStep) changeMember(acct int32) string {
+	x.concerned, x.seq = acct, x.room.last.count()
+	switch m, isMember := x.room.member(acct); {
+	case !isMember:
+		return codeNotMember
+	case x.st.manages() && !x.manager:
+		return codeNotAllowed
+	case x.st.is(RoomLeave, RoomRemove):
+		x.room.remove(acct)
+	default:
+		m.owner = x.st.verb == RoomPromote
+		x.room.put(m)
+	}
+	return ""
+}
+
+func (x *roomStep) edit() string {
+	r := &x.room
+	if x.seq = x.st.seq; x.seq <= r.hidden(x.me) || x.seq > r.last.count() {
+		return codeNoSuchMessage
+	}
+	if m := r.last.at(x.seq); m.author != x.me.account || m.op.makesNotice() {
+		return codeNotAllowed
+	}
+	if e := r.edited(x.seq); e != nil && e.body == 0 {
+		return codeUnsent
+	}
+	r.edit(x.seq, x.st.body)
+	return ""
+}
+
+func (x *roomStep) mark() {
+	was, _ := x.readMark()
+	to := min(max(x.st.seq, x.room.hidden(x.me)), x.room.last.count())
+	if x.seq = max(was, to); x.st.verb == RoomMarkUnread {
+		x.seq = min(was, to)
+	}
+	x.me.mark, x.me.marked = x.seq, x.room.last.count()
+	x.room.put(x.me)
+}
+
+// readMark returns the caller's mark and counts the unread. Each own message moves the mark to the own one keptOwn before it.
+func (x *roomStep) readMark() (mark, unread uint64) {
+	var own []uint64 // newest first
+	mark = x.me.mark
+	for m := x.room.last; m.count() > max(mark, x.me.joined) && len(own) <= keptOwn; m = m.prev {
+		if m.author == x.me.account {
+			own = append(own, m.count())
+		}
+	}
+	if len(own) > keptOwn && own[0] > x.me.marked {
+		mark = own[keptOwn]
+	}
+	return mark, x.room.last.count() - mark - uint64(min(len(own), keptOwn))
+}
+
+// fits compares the outcome with the recorded answer.
+func (x *roomStep) fits() bool {
+	st, ans, last := x.st, &x.st.ans, x.room.last.count()
+	switch {
+	case st.roomID != 0 && st.roomID != ans.Room, !x.sp.isID(x.s, x.room, ans.Room):
+		return false
+	case st.verb == RoomMessages:
+		return x.sp.rowsFit(x.s, st, &x.room, x.after())
+	case st.verb == RoomMembers:
+		return slices.Equal(ans.Names, x.names())
+	case st.verb == RoomSummary && ans.Last != last:
+		return false
+	case !st.edits() && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
+		// What was said before the cluster had read marks counts as read, and no history says when that was.
+		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > keptOwn)
+	}
+	return ans.Seq == x.seq && ans.Unread == x.unread && (x.concerned == nobody || x.sp.isUID(x.s, x.concerned, ans.UID))
+}
+
+// after is the number behind which a page begins.
+func (x *roomStep) after() uint64 { return max(x.st.After, x.room.hidden(x.me)) }
+
+func (x *roomStep) names() (names []string) {
+	list := x.room.living(x.s)
+	slices.SortFunc(list, func(a, b member) int { return int(x.sp.signups[a.account].key - x.sp.signups[b.account].key) })
+	for _, m := range list {
+		name := x.sp.signups[m.account].userName()
+		if m.owner {
+			name = "@" + name
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// answer is the outcome as an event, with the first rows only. Ids that nothing has shown are 0.
+func (x *roomStep) answer() Event {
+	e := Event{Room: x.room.id, Seq: x.seq, Unread: x.unread}
+	switch {
+	case x.concerned != nobody:
+		e.UID = x.s.accounts[x.concerned].uid
+	case x.st.reads():
+		e.Last, e.Names, e.Rows = x.room.last.count(), x.names(), rowsExpected(x.s, &x.room, x.after())
+	}
+	return e
+}
