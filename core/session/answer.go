@@ -23,11 +23,14 @@ func (c *Client) answered(from int, r Reply, out *ClientOutput) {
 	if from < 0 || from >= len(c.route.servers) || r.ID > c.route.attempt {
 		return
 	}
+	if c.cfg.FollowRestore && c.otherEpoch(from, r, out) {
+		return
+	}
 	c.route.servers[from] = server{}
 	switch {
-	case r.Code == otherHistory:
+	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
 		c.foreign = r.Pos
-	case r.Pos.After(c.pos):
+	case r.Pos.After(c.pos) && c.crossing == notCrossing:
 		c.pos = r.Pos
 	}
 	if r.DSeq == 0 || r.DSeq == probeNumber {
@@ -35,7 +38,7 @@ func (c *Client) answered(from int, r Reply, out *ClientOutput) {
 		return
 	}
 	i := c.find(r.DSeq)
-	if i < 0 || c.numbers[i].settled || r.ID <= c.numbers[i].from {
+	if i < 0 || c.numbers[i].settled || r.ID <= c.numbers[i].from || c.crossing == probing {
 		return
 	}
 	a, open := c.numbers[i].answered(r.ID)

@@ -38,7 +38,7 @@ func (c *Client) ask(in Ask) {
 func (c *Client) dispatchAsks(out *ClientOutput) {
 	for i := range c.asks {
 		a := &c.asks[i]
-		if !a.due || a.hold > c.now {
+		if !a.due || a.hold > c.now || c.crossing == probing && !a.probe {
 			continue
 		}
 		c.route.attempt++
@@ -47,7 +47,7 @@ func (c *Client) dispatchAsks(out *ClientOutput) {
 		}
 		a.attempts = append(a.attempts, c.route.attempt)
 		a.due, a.at = false, c.now
-		s := ClientSend{Server: c.route.server, ID: c.route.attempt, For: a.id, MinPos: c.pos, Query: a.query}
+		s := ClientSend{Server: c.route.server, ID: c.route.attempt, For: a.id, MinPos: c.shown(), Query: a.query}
 		if a.probe {
 			s.DSeq, s.Command = probeNumber, c.cfg.Void
 		}

@@ -47,6 +47,10 @@ func (c *Client) fallBehind(dseq uint64) {
 
 // probed takes in which number is free, or that the device has none any more.
 func (c *Client) probed(from int, r Reply, out *ClientOutput) {
+	if c.crossing == probing {
+		c.cross(from, r, out)
+		return
+	}
 	first := c.behind
 	c.behind = 0
 	if r.Code != string(SeqGap) {

@@ -32,6 +32,7 @@ func (c *Client) Hash() uint64 {
 	h.text(c.stopped)
 	h.flag(c.greeted, c.current)
 	h.word(c.behind)
+	h.word(uint64(c.crossing))
 	for i := range c.numbers {
 		c.numbers[i].hash(&h, c.now)
 	}
@@ -81,7 +82,7 @@ func (a *ask) hash(h *hasher, now time.Duration) {
 
 func (b *outbox) hash(h *hasher, now time.Duration) {
 	h.word(b.seq)
-	h.flag(b.saving)
+	h.flag(b.saving, b.crossed)
 	h.time(b.settleAt, now)
 	for _, d := range b.gone {
 		h.word(d)

@@ -26,6 +26,8 @@ type Client struct {
 	ahead   uint64 // while stopped, numbers up to here are sent all the same
 	foreign Pos    // E_OTHER_HISTORY: where that history is
 
+	crossing crossing // to a restored cluster: epoch.go
+
 	// An outbox may come from a backup: behind.go.
 	current bool   // the cluster was seen to know no number above those of this outbox
 	behind  uint64 // this number was used already. Nothing is sent until it is known which are free; 0: none
@@ -109,7 +111,9 @@ func (c *Client) Step(now time.Duration, in ClientInput, out *ClientOutput) {
 	case ServerUp:
 		c.serverUp(in.Server)
 	}
-	c.expire(out)
+	if !c.outbox.crossed || c.outbox.saving { // the Save that changes the epoch gives nothing up: its shell could not tell
+		c.expire(out)
+	}
 	c.save(out)
 	c.dispatch(out)
 }

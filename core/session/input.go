@@ -106,6 +106,9 @@ type ClientConfig struct {
 	BackoffMin  time.Duration // 0: 20 ms
 	BackoffMax  time.Duration // 0: 2 s
 	SettleDelay time.Duration // a Save that only settles waits so long for company, 0: 10 ms
+
+	// FollowRestore has the client go on with a cluster that was restored: epoch.go. Without, it stops with E_OTHER_HISTORY.
+	FollowRestore bool
 }
 
 // ClientRecovered is what an outbox holds when it is opened. The zero value is a new device's.
@@ -199,8 +202,9 @@ type ClientNote struct {
 	Server int    // ServerLost, ServerFound
 	Trying []int  // ServerLost: who is asked next, in this order
 	Kept   int    // NoMajority, Halted: commands without an answer
-	DSeq   uint64 // NeedsSecret
+	DSeq   uint64 // NeedsSecret, Renumbered
 	Code   string // Halted
+	To     uint64 // Renumbered
 }
 
 // ClientNoteKind says what a ClientNote tells.
@@ -212,6 +216,8 @@ const (
 	NoMajority                            // all were tried; none could
 	NeedsSecret                           // this number waits for a Retry, or a Void
 	Halted                                // see Client.Stopped
+	Restored                              // the client goes on in a new epoch, once the next Save is stored
+	Renumbered                            // … and there the command of number DSeq has number To
 )
 
 // ClientOutput is what a Step asks of the shell, which owns it. All of it may be done at once.

@@ -50,6 +50,9 @@ func (w *world) judgeOne(a *asked) error {
 		}
 		return fmt.Errorf("never reported; took effect %d times", effects)
 	}
+	if w.tookBack(a.final) {
+		return nil
+	}
 	return w.judgeFinal(a.final, effects, last)
 }
 
@@ -79,7 +82,7 @@ func (w *world) judgeFinal(o *Outcome, effects int, last *run) error {
 }
 
 func (w *world) judgeVoid(a *asked) error {
-	if a.final == nil || a.of == nil {
+	if a.final == nil || a.of == nil || w.tookBack(a.final) {
 		return nil
 	}
 	_, last := w.runs(a.of.payload)

@@ -19,6 +19,7 @@ type outbox struct {
 	gone     []uint64 // numbers whose lines must go although no number needs settling
 	told     []told   // outcomes that must not be known before a Save is
 	settleAt time.Duration
+	crossed  bool // the next Save is the first of a new epoch
 }
 
 // told is an outcome that waits for the Save of its Seq; 0: for the next one.
@@ -192,7 +193,7 @@ func (c *Client) save(out *ClientOutput) {
 	slices.Sort(s.Settle)
 	s.Settle = slices.Compact(s.Settle)
 	b.seq++
-	b.gone, b.saving, b.settleAt = nil, true, Never
+	b.gone, b.saving, b.settleAt, b.crossed = nil, true, Never, false
 	for i := range b.told {
 		b.told[i].seq = b.seq
 	}
@@ -202,7 +203,7 @@ func (c *Client) save(out *ClientOutput) {
 
 // unsaved tells whether there is something to save now.
 func (c *Client) unsaved() bool {
-	if len(c.outbox.gone) > 0 {
+	if len(c.outbox.gone) > 0 || c.outbox.crossed {
 		return true
 	}
 	settled := 0

@@ -33,7 +33,7 @@ func (c *Client) dispatch(out *ClientOutput) {
 		return
 	}
 	c.dispatchAsks(out)
-	if c.route.hold > c.now || c.behind != 0 {
+	if c.route.hold > c.now || c.behind != 0 || c.crossing == probing {
 		return
 	}
 	limit := c.through() + uint64(c.cfg.Window)
@@ -65,7 +65,7 @@ func (c *Client) send(n *number, out *ClientOutput) {
 	c.route.attempt++
 	s := ClientSend{
 		Server: c.route.server, ID: c.route.attempt, For: n.id, DSeq: n.DSeq, Through: c.through(),
-		MinPos: c.pos, First: n.First, Secret: n.Secret, Command: n.Command,
+		MinPos: c.shown(), First: n.First, Secret: n.Secret, Command: n.Command,
 	}
 	if n.voidFrom != 0 {
 		s.For, s.Secret, s.Command = n.void, false, c.cfg.Void

@@ -28,6 +28,11 @@ type world struct {
 	fenced    bool
 	ran       []run // every execution, in log order
 
+	epoch         uint64
+	outdated      int // a server of the epoch before, or -1
+	clusterBackup clusterBackup
+	takenBack     []run
+
 	// the client and its shell
 	mutate  func(c *Client)         // a planted bug
 	swap    func(c *Client) *Client // another client that must be just like this one
@@ -55,8 +60,8 @@ type decider interface {
 
 // faults is what a seed draws once: chances out of 100, and switches.
 type faults struct {
-	drop, dupReply, dupRequest, busy, crash, leader, down, fence, reject, retry, password, restore int
-	reorder, persist, timeouts, stale                                                              bool
+	drop, dupReply, dupRequest, busy, crash, leader, down, fence, reject, retry, password, restore, epochs int
+	reorder, persist, timeouts, stale                                                                      bool
 }
 
 // asked is something that the person asked for.
@@ -78,6 +83,7 @@ type run struct {
 	code    string
 	dseq    uint64
 	pos     uint64
+	epoch   uint64
 }
 
 type proposal struct {
@@ -118,7 +124,7 @@ const voidCommand = "void"
 func newWorld(seed uint64, d decider) *world {
 	w := &world{
 		rng: rand.New(rand.NewPCG(seed, 7)), decide: d, up: [3]bool{true, true, true},
-		byID: map[uint64]*asked{},
+		byID: map[uint64]*asked{}, epoch: 1, outdated: -1,
 	}
 	some := func(most int) int { // half of all seeds do without
 		if w.rng.IntN(2) == 0 {
@@ -232,6 +238,9 @@ func (w *world) heal() {
 
 // mischief is what goes wrong in a tenth of a second.
 func (w *world) mischief() {
+	if w.faults.epochs > 0 && w.ranSignup() && w.chance(w.faults.epochs) {
+		w.backUpOrRestore()
+	}
 	if w.chance(w.faults.leader) {
 		w.changeLeader()
 	}
@@ -283,6 +292,10 @@ func (w *world) arrive(life int, s ClientSend) {
 		return
 	}
 	switch {
+	case s.Server == w.outdated && s.Server != w.leader && s.MinPos.Epoch == w.epoch:
+		w.reply(s.Server, life, s, Reply{Class: NotApplied, Code: otherHistory, Pos: Pos{w.epoch - 1, w.pos}})
+	case s.MinPos.Epoch != 0 && s.MinPos.Epoch != w.epoch:
+		w.reply(s.Server, life, s, Reply{Class: NotApplied, Code: otherHistory, Pos: Pos{w.epoch, w.pos}})
 	case s.Server != w.leader:
 		hint := w.leader
 		if w.chance(30) {
@@ -295,7 +308,7 @@ func (w *world) arrive(life int, s ClientSend) {
 	case s.Secret && w.chance(w.faults.password):
 		w.reply(s.Server, life, s, Reply{Class: NotApplied, Code: badPassword})
 	case s.Query != nil:
-		w.reply(s.Server, life, s, Reply{Class: Applied, Pos: Pos{1, w.pos}, Body: s.Query})
+		w.reply(s.Server, life, s, Reply{Class: Applied, Pos: Pos{w.epoch, w.pos}, Body: s.Query})
 	default:
 		w.propose(life, s)
 	}
@@ -339,7 +352,7 @@ func (w *world) apply(p *proposal, answer bool) {
 			w.decide.Record(p.request, result, w.pos)
 		}
 		r = w.result(result)
-		r.Pos = Pos{1, w.pos}
+		r.Pos = Pos{w.epoch, w.pos}
 	default:
 		r = w.settled(v)
 	}
@@ -361,7 +374,7 @@ func (w *world) execute(p *proposal) string {
 	case strings.HasPrefix(cmd, "send") && w.chance(w.faults.reject):
 		code = "E_NO_SUCH_USER"
 	}
-	w.ran = append(w.ran, run{cmd, code, p.send.DSeq, w.pos})
+	w.ran = append(w.ran, run{cmd, code, p.send.DSeq, w.pos, w.epoch})
 	w.log("  log %d: %d %q %s", w.pos, p.send.DSeq, cmd, code)
 	return code
 }
@@ -377,10 +390,10 @@ func (w *world) result(b []byte) Reply {
 
 func (w *world) settled(v Verdict) Reply {
 	if v.Decision != Replay {
-		return Reply{Class: NotApplied, Code: string(v.Code), Expected: v.Expected, Pos: Pos{1, w.pos}}
+		return Reply{Class: NotApplied, Code: string(v.Code), Expected: v.Expected, Pos: Pos{w.epoch, w.pos}}
 	}
 	r := w.result(v.Result)
-	r.Replayed, r.Pos = true, Pos{1, v.Pos}
+	r.Replayed, r.Pos = true, Pos{w.epoch, v.Pos}
 	if v.Code != OK {
 		r.Class, r.Code = Rejected, string(v.Code)
 	}
@@ -409,7 +422,7 @@ func (w *world) restart() {
 	w.life++
 	cfg := ClientConfig{
 		Servers: 3, Seed: w.rng.Uint64(), Void: []byte(voidCommand), Window: 1 + w.rng.IntN(8),
-		Silence: 200 * time.Millisecond, BackoffMax: 500 * time.Millisecond,
+		Silence: 200 * time.Millisecond, BackoffMax: 500 * time.Millisecond, FollowRestore: w.faults.epochs > 0,
 	}
 	w.client = NewClient(cfg, w.journal.Recovered(), w.now)
 	w.writing = nil
