@@ -44,6 +44,14 @@ type ClientConfig struct {
 
 	// Keys are those of the cluster's servers, from an Invitation or from last time. Clients of one cluster may share them.
 	Keys *Keyring
+
+	// FollowRestore has the client go on with a cluster that was restored or recovered. Without, it stops with E_OTHER_HISTORY.
+	// A Restored note tells of it. Pending commands may get other numbers, and feeds go on from the restored cursor: the number
+	// of an event counts only together with Push.Pos.Epoch.
+	FollowRestore bool
+
+	// MembersChanged is told the servers' addresses when they change, on the goroutine that owns the client.
+	MembersChanged func(addresses []string)
 }
 
 // Request is one thing asked of a cluster: one of Command, Query, Void and Retry is set.
@@ -290,6 +298,8 @@ type Note struct {
 
 	Unreachable []Unreachable // NoMajority: all servers, if there is a connection to none
 	Cause       error         // NoMajority: a *TLSError or *LeaderError, if there may well be a majority
+
+	Command chat.Command // Settled
 }
 
 // NoteKind says what a Note tells.
@@ -302,6 +312,7 @@ const (
 	NeedsPassword                     // this number waits for a Retry with its password, or a Void
 	Halted                            // no commands are sent any more: see Stopped
 	Settled                           // this number, for which nobody waits, got its answer: Reply
+	Restored                          // the client has followed a restore: what was acknowledged before may be gone
 )
 
 // Events gives the news. News that nobody reads is dropped.

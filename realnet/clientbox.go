@@ -82,6 +82,9 @@ func (b *outboxState) step(s *session.Save, answers map[uint64][]byte, names map
 			p = append(p, b.bind(key, line)...)
 		}
 	}
+	if s.Pos.Epoch > b.pos.Epoch {
+		b.through = 0 // numbers go back with a restore
+	}
 	b.next, b.through = next, max(b.through, s.Through)
 	if s.Pos.After(b.pos) {
 		b.pos = s.Pos
@@ -91,6 +94,7 @@ func (b *outboxState) step(s *session.Save, answers map[uint64][]byte, names map
 
 func (b *outboxState) put(line session.Line) {
 	b.replaced(line)
+	delete(b.answers, line.DSeq) // of an earlier epoch
 	b.lines[line.DSeq] = line
 }
 

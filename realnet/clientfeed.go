@@ -26,6 +26,8 @@ type WatchFrom struct {
 	Rooms bool
 	// Reads asks for pushes with Read, which are no events. One with ID 0 follows each change of server: others may have been missed.
 	Reads bool
+
+	Epoch uint64 // of event After, for ClientConfig.FollowRestore; 0: that of the client
 }
 
 // GapError says that a feed left out an event: the one thing a feed never does. (Exit code 70.)
@@ -88,6 +90,9 @@ type Feed struct {
 	tries    int
 	deadline time.Duration // ask elsewhere then; 0: never
 	ended    bool
+
+	pos     replica.Pos // the highest seen, in the epoch of reader
+	crossed bool        // it has followed a restore
 }
 
 // The things that happen to a feed.
@@ -195,7 +200,7 @@ func (f *Feed) Settle(ctx context.Context, n uint64) error {
 			return err
 		case reply.Identity == nil:
 			return fmt.Errorf("settle the feed: %s", reply.Code)
-		case reply.Identity.Cursor >= n:
+		case reply.Identity.Cursor >= n, reply.Identity.Queued == 0 && f.client.cfg.FollowRestore: // n may be of an older epoch
 			return nil
 		}
 		select {
@@ -225,6 +230,10 @@ func (e feedStarted) happen(c *Client) {
 	c.feeds = append(c.feeds, f)
 	f.reader.Cursor = f.from.After
 	f.server = c.feedServer()
+	if f.pos.Epoch = f.from.Epoch; c.cfg.FollowRestore && f.pos.Epoch != 0 && f.pos.Epoch < c.pos.Epoch {
+		f.cross(c.pos)
+		return
+	}
 	f.attach()
 }
 
@@ -241,7 +250,7 @@ func (e feedStopped) happen(c *Client) {
 
 func (e feedAcked) happen(c *Client) {
 	f := e.feed
-	if f.ended {
+	if f.ended || f.ofOlderEpoch(e.ack.N) {
 		return
 	}
 	f.acked.N = max(f.acked.N, e.ack.N)
@@ -254,6 +263,9 @@ func (e feedAcked) happen(c *Client) {
 
 func (e feedSettling) happen(*Client) {
 	f := e.feed
+	if f.ofOlderEpoch(e.n) {
+		return
+	}
 	f.acked.N, f.acked.Now = max(f.acked.N, e.n), true
 	if f.granted {
 		f.sendAck()
@@ -293,7 +305,10 @@ func (f *Feed) attach() {
 	c.subs++
 	f.sub, f.granted = l.name(c.subs), false
 	f.deadline = clock() + attachPatience
-	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: c.pos}
+	if !c.cfg.FollowRestore || f.pos.Epoch == 0 || f.pos.Epoch == c.pos.Epoch && f.pos.Index < c.pos.Index {
+		f.pos = c.pos
+	}
+	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos}
 	if f.from.Cursor && !f.everAt {
 		a.FromCursor, a.After = true, 0
 	}
@@ -305,6 +320,7 @@ func (f *Feed) attach() {
 func (f *Feed) attached(a replica.Attached) {
 	c := f.client
 	c.saw(a.Pos)
+	f.pos = a.Pos
 	if !f.everAt && f.from.Cursor {
 		f.reader.Cursor = a.After
 	}
@@ -335,6 +351,7 @@ func (f *Feed) push(p replica.Push) {
 		f.end(err)
 	case fresh:
 		f.client.saw(p.Pos)
+		f.pos.Index = max(f.pos.Index, p.Pos.Index)
 		f.client.record(Observation{Kind: Pushed, Feed: f.id, N: p.Event.N, Push: &p})
 		f.hand(p)
 	}
@@ -355,6 +372,9 @@ func (f *Feed) hand(p replica.Push) {
 // closing is the server's end of it.
 func (f *Feed) closing(cl replica.Closing) {
 	f.sub, f.granted = 0, false
+	if f.otherEpoch(cl) {
+		return
+	}
 	if cl.Why != replica.Resume {
 		f.client.saw(cl.Pos)
 		f.end(&FeedEndedError{cl.Why, cl.By, cl.Pos})

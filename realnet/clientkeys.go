@@ -165,7 +165,9 @@ func (s *OutboxFile) named(key string, command []byte) (k keyed, open, ok bool, 
 		if k, ok = s.box.keys[key]; !ok {
 			return nil
 		}
-		if _, open = s.box.lines[k.dseq]; !open && k.answer == nil {
+		_, open = s.box.lines[k.dseq]
+		open = open && k.answer == nil // after a restore the number may be another command's
+		if !open && k.answer == nil {
 			k.answer = s.box.answers[k.dseq]
 		}
 		if r, err := decodeAnswer(k.answer); !open && err == nil && r.Code != "" {
@@ -193,7 +195,7 @@ func (s *OutboxFile) InheritKeys(path string) error {
 		}
 		var p []byte
 		for _, k := range slices.SortedFunc(maps.Values(old.keys), func(a, b keyed) int { return cmp.Compare(a.age, b.age) }) {
-			if _, open := old.lines[k.dseq]; open {
+			if _, open := old.lines[k.dseq]; open && k.answer == nil {
 				k.answer = doubt
 			}
 			if _, taken := s.box.keys[k.key]; taken || k.answer == nil {

@@ -64,7 +64,7 @@ func (e linkGreeted) happen(c *Client) {
 // openLink gives the client a lane to a server.
 func openLink(c *Client, server int) *clientLink {
 	l := &clientLink{client: c, server: server}
-	c.owner.trunk(c.pool, trunkKey{c.connKey(c.servers[server].address), c.cfg.Agent}).join(l)
+	c.owner.trunk(c.pool, trunkKey{c.connKey(c.servers[server].address), c.cfg.Agent}, helloOrigin(c.hello)).join(l)
 	return l
 }
 
@@ -192,11 +192,8 @@ func (c *Client) dropLink(l *clientLink, err error) {
 	}
 	s := &c.servers[l.server]
 	s.link, s.lost, s.trouble = nil, true, err
-	if len(c.spare) > 0 {
-		c.spare = append(c.spare, s.address)
-		s.address, c.spare = c.spare[0], c.spare[1:]
-		c.unlearn(l.server)
-	}
+	c.replace(l.server)
+	c.redialLater()
 	c.step(down)
 	for i := len(c.feeds) - 1; i >= 0; i-- {
 		if f := c.feeds[i]; f.server == l.server && f.sub != 0 {
@@ -211,27 +208,18 @@ func (c *Client) greet(l *clientLink, h *wire.ServerHello) error {
 	if h.GetProtocol() != wire.Protocol {
 		return fmt.Errorf("it speaks protocol %d, this is %d", h.GetProtocol(), wire.Protocol)
 	}
-	c.nodes[raft.ID(h.GetId())], c.servers[l.server].trouble = l.server, nil
+	if c.hello != nil && helloOrigin(h) != helloOrigin(c.hello) {
+		c.dropLink(l, &VersionError{l.trunk.key.address, fmt.Sprintf("another cluster answers there, %q", h.GetClusterName())})
+		return nil
+	}
+	c.servers[l.server].trouble = nil
 	delete(c.reach.failed, l.trunk.key.address)
-	c.members = c.members[:0]
-	for _, m := range h.GetMembers() {
-		c.member(raft.ID(m.GetId()), m.GetAddress())
-		if m.GetAddress() != "" {
-			c.members = append(c.members, m.GetAddress())
-		}
+	c.learnMembers(l, h)
+	if h.GetEpoch() == 0 || h.GetEpoch() >= c.pos.Epoch {
+		c.redials = 0
+		c.step(session.ServerUp{Server: l.server})
 	}
-	c.step(session.ServerUp{Server: l.server})
 	return nil
-}
-
-// member learns of a server of the cluster. One that is in no place is kept for when a place is free.
-func (c *Client) member(node raft.ID, address string) {
-	if i := c.placeOf(address); i >= 0 {
-		c.nodes[node] = i
-	}
-	if _, ok := c.nodes[node]; !ok && address != "" && !slices.Contains(c.spare, address) {
-		c.spare = append(c.spare, address)
-	}
 }
 
 // placeOf finds the place of an address, -1: it has none.
@@ -274,6 +262,14 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 	c.current = &r
 	c.step(session.Answered{Server: l.server, Reply: in})
 	c.current = nil
+	switch {
+	case l.closed || len(l.sent) > 0: // an attempt without an answer would stay in doubt
+	case c.cfg.FollowRestore && r.Code == string(replica.WrongEpoch) && r.Pos.Epoch < c.pos.Epoch:
+		c.passOver(l)
+	case r.Code == string(replica.Unavailable) && len(c.spare) > 0: // it may be cut off, and the others well
+		c.dropLink(l, errRedirected)
+		c.servers[l.server].trouble = nil
+	}
 	return nil
 }
 
@@ -283,7 +279,7 @@ func (c *Client) leader(l *clientLink, node raft.ID, address string) int {
 	if i := c.placeOf(address); i >= 0 {
 		return i
 	}
-	if i, ok := c.nodes[node]; ok {
+	if i, ok := c.nodes[node]; ok && (address == "" || address == addressIn(c.hello, node)) { // else it has moved
 		return i
 	}
 	if node == 0 || address == "" || c.strangers() > 0 {

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -29,6 +30,12 @@ type clientState struct {
 	nodes   map[raft.ID]int // in which place a node is, as far as they have said
 	ops     map[uint64]*op  // by their name in the machine
 	nextOp  uint64
+
+	hello      *wire.ServerHello // the one with the newest members
+	former     []string          // addresses that members had, and have no more
+	redialAt   time.Duration     // 0: never
+	redials    int               // since the last hello
+	renumbered map[uint64]uint64 // by the Save that is about to be made
 
 	current *replica.Reply    // the reply that is being stepped
 	answers map[uint64][]byte // settled, not yet dropped from the outbox file: by number
@@ -76,7 +83,7 @@ func (c *Client) birth() error {
 	for _, address := range c.cfg.Servers {
 		c.servers = append(c.servers, place{address: address})
 	}
-	c.born = time.Now()
+	c.born, c.renumbered = time.Now(), map[uint64]uint64{}
 	c.nodes, c.ops, c.answers = map[raft.ID]int{}, map[uint64]*op{}, map[uint64][]byte{}
 	return c.load(c.cfg.Hold)
 }
@@ -101,7 +108,7 @@ func (c *Client) load(hold bool) error {
 	c.saw(replica.Pos{Epoch: rec.Pos.Epoch, Index: raft.Index(rec.Pos.Index)})
 	c.machine = session.NewClient(session.ClientConfig{
 		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window,
-		Void: chat.EncodeCommand(chat.Void{}), Hold: hold,
+		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore,
 	}, rec, clock())
 	return nil
 }
@@ -199,6 +206,7 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 }
 
 func (c *Client) tick(now time.Duration) {
+	c.redial(now)
 	if at := c.machine.Deadline(); at <= now {
 		c.step(session.Tick{})
 	}
@@ -212,7 +220,7 @@ func (c *Client) deadline() time.Duration {
 	if c.dead {
 		return 0
 	}
-	at := c.machine.Deadline()
+	at := min(c.machine.Deadline(), cmp.Or(c.redialAt, session.Never))
 	for _, f := range c.feeds {
 		if f.deadline != 0 {
 			at = min(at, f.deadline)
@@ -253,7 +261,10 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 			c.cfg.Store.(*OutboxFile).name(line.DSeq, o.request.Key) // startNamed has seen that it is one
 		}
 	}
-	err := c.cfg.Store.Save(save, c.answers)
+	var err error
+	if c.cfg.Store != nil { // a new epoch is saved in any case
+		err = c.cfg.Store.Save(save, c.answers)
+	}
 	if errors.Is(err, ErrOutboxMoved) {
 		err = c.reload()
 		if err == nil {
@@ -263,6 +274,9 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 	if err != nil {
 		c.shut(err) // nobody can be told any more that a command is safe
 		return nil
+	}
+	if c.crosses(save.Pos) {
+		c.crossed(save.Pos)
 	}
 	for _, dseq := range save.Settle {
 		delete(c.answers, dseq)
@@ -292,6 +306,11 @@ func (c *Client) reload() error {
 	if err := c.load(false); err != nil {
 		return err
 	}
+	clear(c.renumbered)
+	crossed := c.crosses(c.machine.Pos())
+	if crossed {
+		c.crossed(c.machine.Pos())
+	}
 	open := map[uint64]bool{}
 	for _, line := range c.machine.Outbox() {
 		open[line.DSeq] = true
@@ -305,6 +324,11 @@ func (c *Client) reload() error {
 		switch {
 		case n == 0:
 			fresh = append(fresh, o)
+			continue
+		case crossed: // another process has numbered the lines anew
+			out := Outcome{DSeq: n, Err: &UnknownError{n, string(replica.WrongEpoch), nil}}
+			c.observeDone(o, &out)
+			o.request.done(out)
 			continue
 		case !open[n]:
 			out := Outcome{DSeq: n, Err: &UnknownError{n, string(session.Window), nil}}
@@ -423,14 +447,15 @@ func answerToCommand(o *op, r replica.Reply) *replica.Reply {
 
 // late is an answer for which nobody waits.
 func (c *Client) late(d *session.Outcome, out *Outcome) {
+	cmd, _ := chat.DecodeCommand(d.Command) // it was sent, so it can be read
 	if out.Err != nil {
 		if d.Reply.Code == string(session.Window) { // there is none, and will be none: the outbox was restored from a backup
-			c.tell(Note{Kind: Settled, DSeq: d.DSeq, Reply: &out.Reply})
+			c.tell(Note{Kind: Settled, DSeq: d.DSeq, Reply: &out.Reply, Command: cmd})
 		}
 		return
 	}
 	c.record(Observation{Kind: LateAnswer, DSeq: d.DSeq, Reply: out.Reply})
-	c.tell(Note{Kind: Settled, DSeq: d.DSeq, Reply: &out.Reply})
+	c.tell(Note{Kind: Settled, DSeq: d.DSeq, Reply: &out.Reply, Command: cmd})
 }
 
 // reply is the answer in full: the machine sees only what it needs.
@@ -484,6 +509,13 @@ func (c *Client) observeDone(o *op, out *Outcome) {
 
 // note is the machine's news in words for people.
 func (c *Client) note(n *session.ClientNote) {
+	switch n.Kind { // they count once they are saved
+	case session.Renumbered:
+		c.renumbered[n.DSeq] = n.To
+		return
+	case session.Restored:
+		return
+	}
 	kinds := map[session.ClientNoteKind]NoteKind{
 		session.ServerLost: ServerLost, session.ServerFound: ServerBack, session.NoMajority: NoMajority,
 		session.NeedsSecret: NeedsPassword, session.Halted: Halted,
@@ -521,7 +553,7 @@ func (c *Client) pending() (list []PendingLine) {
 }
 
 func (c *Client) saw(p replica.Pos) {
-	if p.Epoch > c.pos.Epoch || p.Epoch == c.pos.Epoch && p.Index > c.pos.Index {
+	if p.Epoch > c.pos.Epoch && (c.pos.Epoch == 0 || !c.cfg.FollowRestore) || p.Epoch == c.pos.Epoch && p.Index > c.pos.Index {
 		c.pos = p
 	}
 }

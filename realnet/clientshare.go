@@ -3,6 +3,7 @@ package realnet
 import (
 	"io"
 	"maps"
+	"slices"
 
 	"parley/core/session"
 )
@@ -68,4 +69,9 @@ func (b *outboxState) lastLine(limit uint64) (last uint64) {
 		}
 	}
 	return last
+}
+
+// answeredElsewhere tells whether another process has the answer to a line that a Save drops.
+func (s *OutboxFile) answeredElsewhere(save *session.Save) bool {
+	return slices.ContainsFunc(save.Settle, func(n uint64) bool { return s.box.awaited[n] != nil })
 }

@@ -59,6 +59,7 @@ type OutboxFile struct {
 	box  outboxState
 
 	seen    uint64 // the highest number drawn, as far as this process's machine knows
+	epoch   uint64 // of the position, likewise
 	adopted bool   // another process has loaded lines since this one did
 
 	// See clientshare.go.
@@ -127,7 +128,7 @@ func (s *OutboxFile) Load() (session.ClientRecovered, error) {
 			return err
 		}
 		rec = s.box.recovered()
-		s.seen, s.adopted = s.box.next-1, false
+		s.seen, s.epoch, s.adopted = s.box.next-1, rec.Pos.Epoch, false
 		s.await(rec.Lines)
 		if len(rec.Lines) == 0 {
 			return nil
@@ -155,7 +156,12 @@ func (s *OutboxFile) Save(save *session.Save, answers map[uint64][]byte) error {
 			return err
 		}
 		moved := s.box.next-1 != s.seen
-		if (moved || s.adopted) && s.box.claims(save, answers, s.seen, moved) {
+		switch crosses := s.epoch != 0 && save.Pos.Epoch > s.epoch; {
+		case s.epoch != 0 && s.box.pos.Epoch > s.epoch, crosses && (moved || s.answeredElsewhere(save)):
+			return ErrOutboxMoved
+		case crosses: // what others have loaded they cannot send to the new cluster
+			s.carryKeys(save, answers)
+		case (moved || s.adopted) && s.box.claims(save, answers, s.seen, moved):
 			return ErrOutboxMoved
 		}
 		next := save.Next
@@ -166,7 +172,7 @@ func (s *OutboxFile) Save(save *session.Save, answers map[uint64][]byte) error {
 			s.forget()
 			return err
 		}
-		s.seen = save.Next - 1
+		s.seen, s.epoch = save.Next-1, save.Pos.Epoch
 		for _, n := range save.Settle {
 			delete(s.box.awaited, n)
 		}

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,10 @@ import (
 // all of them have to say after a batch leaves in one frame, and comes back in few. It belongs to the owner; only run is a
 // goroutine of its own, and it touches nothing but the stream.
 type trunk struct {
-	owner  *owner
-	key    trunkKey
-	cancel context.CancelFunc
+	owner   *owner
+	key     trunkKey
+	cancel  context.CancelFunc
+	cluster string // the one that its clients mean: see Birth.origin. Empty: any
 
 	stream  grpc.BidiStreamingClient[wire.ClientFrame, wire.ServerFrame] // nil until it is open
 	greeted bool                                                         // our hello is sent
@@ -67,14 +69,14 @@ type (
 
 // trunk finds one with room for another client, or starts one. That does not wait: a server that cannot be reached is lost a
 // little later.
-func (o *owner) trunk(pool *ClientPool, key trunkKey) *trunk {
+func (o *owner) trunk(pool *ClientPool, key trunkKey, cluster string) *trunk {
 	for _, t := range o.trunks[key] {
-		if len(t.links) < pool.perConn && t.lanes < 1<<laneBits {
+		if len(t.links) < pool.perConn && t.lanes < 1<<laneBits && (cluster == "" || cluster == cmp.Or(t.cluster, helloOrigin(t.hello))) {
 			return t
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	t := &trunk{owner: o, key: key, cancel: cancel, links: map[uint64]*clientLink{}}
+	t := &trunk{owner: o, key: key, cancel: cancel, cluster: cluster, links: map[uint64]*clientLink{}}
 	t.unwritten.Drained = func() { o.post(nil, trunkDrained{t}) }
 	o.trunks[key] = append(o.trunks[key], t)
 	pool.running.Go(func() {
@@ -106,7 +108,9 @@ func (t *trunk) run(ctx context.Context, pool *ClientPool) error {
 		}
 		if h := frame.GetHello(); h != nil {
 			server, _ := grpcpeer.FromContext(stream.Context())
-			t.key.keys.learn(t.key.address, shownKey(server), keysTold(t.key.address, h.GetCluster(), h.GetId(), h.GetMembers()))
+			told := keysTold(t.key.address, h.GetCluster(), h.GetId(), h.GetMembers())
+			told.Epoch, told.Index = h.GetEpoch(), h.GetMembersIndex()
+			t.key.keys.learn(t.key.address, shownKey(server), told)
 		}
 		t.owner.post(nil, trunkFrame{t, frame})
 	}
@@ -201,7 +205,7 @@ func (t *trunk) flush() error {
 	}
 	if !t.greeted {
 		t.greeted = true
-		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent}
+		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent, Cluster: []byte(t.cluster)}
 	}
 	for t.unwritten.Unwritten() < wire.AtOnce { // if not, it tells us when
 		n := t.ready()

@@ -36,6 +36,8 @@ type Birth struct {
 	Backup   string // restored clusters: the SHA-256 of the backup that all founders begin with
 	Level    uint8  // the feature level that comes into force once all founders know it; 0: the first
 	TLS      bool   // all founders have keys from the start, so they dial each other with TLS before they know them
+
+	Ancestors []Ancestor // restored clusters: oldest first
 }
 
 // Member is a founder and the address at which the others, and clients, reach it.
@@ -177,12 +179,14 @@ type birthFile struct {
 	Backup   string            `json:"backup,omitempty"`
 	Level    uint8             `json:"level,omitempty"`
 	TLS      bool              `json:"tls,omitempty"`
+
+	Ancestors []Ancestor `json:"ancestors,omitempty"`
 }
 
 func (b *Birth) file() birthFile {
 	f := birthFile{
 		Cluster: hex.EncodeToString(b.Cluster[:]), Name: b.Name, Epoch: b.Epoch, Secret: b.Secret,
-		Members: map[string]string{}, Settings: b.Settings, Backup: b.Backup, Level: b.Level, TLS: b.TLS,
+		Members: map[string]string{}, Settings: b.Settings, Backup: b.Backup, Level: b.Level, TLS: b.TLS, Ancestors: b.Ancestors,
 	}
 	for _, m := range b.Members {
 		f.Members[NodeName(m.ID)] = m.Address
@@ -191,7 +195,7 @@ func (b *Birth) file() birthFile {
 }
 
 func (f *birthFile) birth() (Birth, error) {
-	b := Birth{Name: f.Name, Epoch: f.Epoch, Secret: f.Secret, Settings: f.Settings, Backup: f.Backup, Level: f.Level, TLS: f.TLS}
+	b := Birth{Name: f.Name, Epoch: f.Epoch, Secret: f.Secret, Settings: f.Settings, Backup: f.Backup, Level: f.Level, TLS: f.TLS, Ancestors: f.Ancestors}
 	if n, err := hex.Decode(b.Cluster[:], []byte(f.Cluster)); err != nil || n != len(b.Cluster) || len(f.Cluster) != 32 {
 		return Birth{}, fmt.Errorf("cluster id %q: want 32 hexadecimal digits", f.Cluster)
 	}
@@ -231,6 +235,9 @@ func LoadHome(dir string) (*Home, error) {
 	path := filepath.Join(dir, homeName)
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
+		if halfReplaced(dir) {
+			return nil, fmt.Errorf("the recovery of %s did not finish: run parleyd recover again", dir)
+		}
 		if _, err := os.Stat(filepath.Join(dir, draftName)); err == nil {
 			return nil, fmt.Errorf("%s holds no server: making it did not finish. Run the same parleyd init or backup restore again", dir)
 		}

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/hex"
@@ -20,6 +21,9 @@ type ClusterKeys struct {
 	// Chosen says that a person gave or confirmed the first key. If not, another cluster may take the place of this one on
 	// loopback, where clusters are made and thrown away, and no key is asked about.
 	Chosen bool `json:"chosen,omitempty"`
+	// Epoch and Index say how new the list of servers is; 0: not known.
+	Epoch uint64 `json:"epoch,omitempty"`
+	Index uint64 `json:"index,omitempty"`
 }
 
 func (k ClusterKeys) clone() ClusterKeys {
@@ -156,9 +160,15 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k, before := &r.keys, r.saved
+	age := cmp.Or(cmp.Compare(told.Epoch, k.Epoch), cmp.Compare(told.Index, k.Index))
+	recovered := shown.known() && told.Epoch > max(k.Epoch, 1)               // the same key in a new cluster
 	if shown.known() && (!k.Has(shown) || shown != told.Servers[address]) || // a proxy, behind which the keys are never seen
-		!shown.known() && k.Required || k.Cluster != "" && k.Cluster != told.Cluster {
+		!shown.known() && k.Required || k.Cluster != "" && k.Cluster != told.Cluster && !recovered || told.Epoch != 0 && age < 0 {
 		return
+	}
+	if age > 0 && told.Required && shown.known() { // a server that was removed is not trusted any more
+		maps.DeleteFunc(k.Servers, func(_ string, key Key) bool { return !told.Has(key) })
+		k.Epoch, k.Index = told.Epoch, told.Index
 	}
 	for address, key := range told.Servers {
 		if !k.Servers[address].known() || k.Required && key.known() { // as long as first keys may be taken, none is changed
@@ -166,7 +176,7 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 		}
 	}
 	k.Cluster, k.Required = told.Cluster, k.Required || told.Required
-	if r.save != nil && (k.Cluster != before.Cluster || k.Required != before.Required || !maps.Equal(k.Servers, before.Servers)) {
+	if r.save != nil && (k.Cluster != before.Cluster || k.Index != before.Index || k.Required != before.Required || !maps.Equal(k.Servers, before.Servers)) {
 		r.saved = k.clone()
 		r.save(k.clone())
 	}

@@ -254,7 +254,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 		return status.Errorf(codes.FailedPrecondition, "%s speaks protocol %d, the client %d: upgrade the older one",
 			NodeName(s.home.ID), wire.Protocol, hello.GetProtocol())
 	}
-	if want := hello.GetCluster(); len(want) > 0 && !bytes.Equal(want, s.home.Cluster[:]) {
+	if want := hello.GetCluster(); len(want) > 0 && !bytes.Equal(want, s.home.Cluster[:]) && !bytes.Equal(want, s.home.origin()) {
 		return status.Errorf(codes.FailedPrecondition, "%s is of cluster %s (%x), the client wants %.32x",
 			NodeName(s.home.ID), s.home.Name, s.home.Cluster[:2], want)
 	}
@@ -273,6 +273,7 @@ func (s *Server) hello() *wire.ServerHello {
 	for _, m := range s.home.Members {
 		h.Members = append(h.Members, &wire.Member{Id: uint64(m.ID), Address: m.Address, Key: s.keys.of(m.ID).bytes()})
 	}
+	s.home.tellAncestors(h)
 	return h
 }
 

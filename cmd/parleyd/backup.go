@@ -316,7 +316,7 @@ func newBackupRestore(io stdio) *cobra.Command {
 	var f founder
 	var scratch string
 	cmd := &cobra.Command{
-		Use:   "restore FILE --name n1",
+		Use:   "restore FILE --name n1 --peers n1=HOST:PORT",
 		Short: "Make a server of a new cluster that begins with a backup",
 		Long: "restore makes the directory of one founder of a new cluster, with a new id and secret. All founders\n" +
 			"begin with the same backup: the first prints a token, the others are made with it.\n\n" +
@@ -341,7 +341,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 		return f.found(cmd, io, founding{
 			command: "parleyd backup restore FILE",
 			birth: func(members []realnet.Member) (realnet.Birth, error) {
-				birth, err := b.Birth(cmp.Or(f.cluster, b.Head.Name), members)
+				birth, err := b.BirthAt(cmp.Or(f.cluster, b.Head.Name), members, time.Now())
 				if err != nil {
 					return birth, usage("--peers: %v", err)
 				}
@@ -352,6 +352,13 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 					return notMade(dir, err, "restore never touches existing data; nothing was changed")
 				}
 				fmt.Fprintf(io.err, "restored index %d of %s\n", b.Head.Index, file)
+				if f.token == "" && !cmd.Flags().Changed("peers") {
+					fmt.Fprintf(io.err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
+						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, dir, f.name)
+				}
+				if f.token == "" {
+					fmt.Fprintln(io.err, "the servers have new keys: people give  parley join  what  parleyd invite --no-code  prints, and stay logged in")
+				}
 				return nil
 			},
 		})

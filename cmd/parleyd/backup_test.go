@@ -149,8 +149,8 @@ func checkRestored(t *testing.T, b *ledger, next *servers, acknowledged int) {
 		t.Errorf("one who has seen the old cluster's future asks the new one: %q %v, want %s", r.Code, err, replica.WrongEpoch)
 	}
 	said, err := again.Command(patient(t), chat.Send{To: "ada", Body: "we are back"})
-	if err != nil || said.Code != "" || said.Pos.Epoch != 2 {
-		t.Errorf("the first message of the new cluster: %q at %+v, %v; want epoch 2", said.Code, said.Pos, err)
+	if err != nil || said.Code != "" || said.Pos.Epoch < 1e12 {
+		t.Errorf("the first message of the new cluster: %q at %+v, %v; want the date as its epoch", said.Code, said.Pos, err)
 	}
 }
 

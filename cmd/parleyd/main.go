@@ -124,7 +124,7 @@ func newRoot(io stdio) *cobra.Command {
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}
-	root.AddCommand(newBackup(io), newLog(io), newUser(io), newSet(io))
+	root.AddCommand(newBackup(io), newRecover(io), newLog(io), newUser(io), newSet(io))
 	return root
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -36,6 +37,12 @@ type Head struct {
 	Whole    string        `json:"sha256"` // of the snapshot, as its trailer has it
 }
 
+// fileHead is the head as it is stored. The settings in it are those of the cluster's birth; Read puts those of the rows there.
+type fileHead struct {
+	Head
+	Ancestors []realnet.Ancestor `json:"ancestors,omitempty"`
+}
+
 // Backup is a file that was read and found good. Its rows stay there.
 type Backup struct {
 	Head     Head
@@ -43,8 +50,9 @@ type Backup struct {
 	Sum      string // the SHA-256 of the file: it names the backup
 	Rows     []int  // of each table, in the catalogue's order
 
-	file  io.ReaderAt
-	start int64 // of the snapshot
+	ancestors []realnet.Ancestor // of the cluster it was taken from
+	file      io.ReaderAt
+	start     int64 // of the snapshot
 }
 
 const (
@@ -65,14 +73,14 @@ func headOf(h *realnet.Home, s replica.Snapshot, taken time.Time) Head {
 
 // Write writes a backup of a snapshot that a server of h gives, while it is read.
 func Write(w io.Writer, h *realnet.Home, s replica.Snapshot, from io.Reader, taken time.Time) error {
-	if err := write(w, headOf(h, s, taken), from); err != nil {
+	if err := write(w, headOf(h, s, taken), from, h.Ancestors...); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
 }
 
-func write(w io.Writer, h Head, from io.Reader) error {
-	head, err := json.Marshal(h)
+func write(w io.Writer, h Head, from io.Reader, ancestors ...realnet.Ancestor) error {
+	head, err := json.Marshal(fileHead{h, ancestors})
 	if err != nil {
 		return err
 	}
@@ -124,7 +132,9 @@ func (b *Backup) read(size int64) error {
 		return err
 	}
 	b.start = int64(len(start)) + int64(length)
-	bad := json.Unmarshal(text, &b.Head) // said only if the sum is right: else it is damage
+	var head fileHead
+	bad := json.Unmarshal(text, &head) // said only if the sum is right: else it is damage
+	b.Head, b.ancestors = head.Head, head.Ancestors
 	if bad == nil {
 		switch end := size - b.start - sha256.Size; {
 		case end < 0 || b.Head.Size > uint64(end):
@@ -191,16 +201,25 @@ func (b *Backup) check() error {
 		}
 		copy(f.to, bytes)
 	}
+	for _, a := range b.ancestors {
+		if id, err := hex.DecodeString(a.Cluster); err != nil || len(id) != len(cluster) {
+			return fmt.Errorf("its head: ancestor %q", a.Cluster)
+		}
+	}
 	tables := replica.Catalogue()
 	b.Rows = make([]int, len(tables))
 	at := 0
-	return replica.ReadSnapshot(*s, b.Load, tables, func(r row.Row) error {
+	var settings chat.Settings
+	err := replica.ReadSnapshot(*s, b.Load, tables, func(r row.Row) error {
 		for tables[at] != r.Table {
 			at++
 		}
 		b.Rows[at]++
+		settings.Take(r)
 		return nil
 	})
+	h.Settings = cmp.Or(settings, h.Settings)
+	return err
 }
 
 // Load reads bytes of the snapshot.

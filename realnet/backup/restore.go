@@ -5,16 +5,27 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"parley/realnet"
 )
 
 // Birth is that of a new cluster which begins with the backup: another id and secret, and the epoch
-// after.
+// after. Two of them have the same epoch: BirthAt is better for a cluster that has devices.
 func (b *Backup) Birth(name string, members []realnet.Member) (realnet.Birth, error) {
 	birth, err := realnet.NewBirth(name, members, b.Head.Settings)
 	birth.Epoch, birth.Backup = b.Head.Epoch+1, b.Sum
 	birth.Level = 0 // it keeps the backup's
+	birth.Ancestors = append(slices.Clone(b.ancestors), realnet.Ancestor{Cluster: b.Head.Cluster, Epoch: b.Head.Epoch, Index: b.Head.Index})
+	return birth, err
+}
+
+// BirthAt is Birth with the date in milliseconds as its epoch, if that is higher. So devices can tell two restores of one backup
+// apart, and know which is the later one.
+func (b *Backup) BirthAt(name string, members []realnet.Member, now time.Time) (realnet.Birth, error) {
+	birth, err := b.Birth(name, members)
+	birth.Epoch = max(birth.Epoch, uint64(max(now.UnixMilli(), 0)))
 	return birth, err
 }
 

@@ -4717,6 +4717,9 @@ type ServerHello struct {
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Members       []*Member              `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
 	Policy        *Policy                `protobuf:"bytes,8,opt,name=policy,proto3" json:"policy,omitempty"`
+	MembersIndex  uint64                 `protobuf:"varint,50,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"` // the log entry that members are of. A server says hello again when they change
+	Origin        []byte                 `protobuf:"bytes,51,opt,name=origin,proto3" json:"origin,omitempty"`                                  // a restored cluster: the id of its first ancestor. ClientHello.cluster may name that
+	Ancestors     []*Ancestor            `protobuf:"bytes,52,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4807,6 +4810,80 @@ func (x *ServerHello) GetPolicy() *Policy {
 	return nil
 }
 
+func (x *ServerHello) GetMembersIndex() uint64 {
+	if x != nil {
+		return x.MembersIndex
+	}
+	return 0
+}
+
+func (x *ServerHello) GetOrigin() []byte {
+	if x != nil {
+		return x.Origin
+	}
+	return nil
+}
+
+func (x *ServerHello) GetAncestors() []*Ancestor {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
+}
+
+// Ancestor is a cluster that this one was restored from, directly or not.
+type Ancestor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"` // the two have the same history up to this entry
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ancestor) Reset() {
+	*x = Ancestor{}
+	mi := &file_parley_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ancestor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ancestor) ProtoMessage() {}
+
+func (x *Ancestor) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
+func (*Ancestor) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *Ancestor) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *Ancestor) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 // Member is a server of the cluster.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4819,7 +4896,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4831,7 +4908,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4844,7 +4921,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Member) GetId() uint64 {
@@ -4883,7 +4960,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4895,7 +4972,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4908,7 +4985,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -4979,7 +5056,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4991,7 +5068,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5004,7 +5081,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -5151,7 +5228,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5163,7 +5240,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5176,7 +5253,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Result) GetCode() string {
@@ -5302,7 +5379,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5314,7 +5391,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5327,7 +5404,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Page) GetNames() []string {
@@ -5360,7 +5437,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5372,7 +5449,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5385,7 +5462,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -5452,7 +5529,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5464,7 +5541,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5477,7 +5554,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -5547,7 +5624,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5559,7 +5636,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +5649,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -5654,7 +5731,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5666,7 +5743,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5679,7 +5756,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -5746,7 +5823,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5758,7 +5835,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5771,7 +5848,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -5835,7 +5912,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5847,7 +5924,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5860,7 +5937,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -5947,7 +6024,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6036,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6049,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -6018,7 +6095,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6030,7 +6107,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6043,7 +6120,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 // StatusReply describes one replica, for operators.
@@ -6092,7 +6169,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6104,7 +6181,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6117,7 +6194,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -6400,7 +6477,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6412,7 +6489,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6425,7 +6502,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -6520,7 +6597,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6532,7 +6609,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6545,7 +6622,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 type UpgradeRequest struct {
@@ -6556,7 +6633,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6645,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6658,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 type UpgradeReply struct {
@@ -6593,7 +6670,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6605,7 +6682,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6618,7 +6695,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -6639,7 +6716,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6651,7 +6728,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6664,7 +6741,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -6694,7 +6771,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6706,7 +6783,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6719,7 +6796,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -7062,7 +7139,7 @@ const file_parley_proto_rawDesc = "" +
 	"\battached\x18\x02 \x03(\v2\x13.parley.v1.AttachedR\battached\x12'\n" +
 	"\x06pushes\x18\x03 \x03(\v2\x0f.parley.v1.PushR\x06pushes\x12*\n" +
 	"\areplies\x18\x04 \x03(\v2\x10.parley.v1.ReplyR\areplies\x12.\n" +
-	"\bclosings\x18\x05 \x03(\v2\x12.parley.v1.ClosingR\bclosings\"\xfe\x01\n" +
+	"\bclosings\x18\x05 \x03(\v2\x12.parley.v1.ClosingR\bclosings\"\xee\x02\n" +
 	"\vServerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x18\n" +
@@ -7071,7 +7148,13 @@ const file_parley_proto_rawDesc = "" +
 	"\x02id\x18\x05 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12+\n" +
 	"\amembers\x18\a \x03(\v2\x11.parley.v1.MemberR\amembers\x12)\n" +
-	"\x06policy\x18\b \x01(\v2\x11.parley.v1.PolicyR\x06policy\"D\n" +
+	"\x06policy\x18\b \x01(\v2\x11.parley.v1.PolicyR\x06policy\x12#\n" +
+	"\rmembers_index\x182 \x01(\x04R\fmembersIndex\x12\x16\n" +
+	"\x06origin\x183 \x01(\fR\x06origin\x121\n" +
+	"\tancestors\x184 \x03(\v2\x13.parley.v1.AncestorR\tancestors\"6\n" +
+	"\bAncestor\x12\x14\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\"D\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
@@ -7323,7 +7406,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),           // 0: parley.v1.RaftKind
 	(Class)(0),              // 1: parley.v1.Class
@@ -7391,26 +7474,27 @@ var file_parley_proto_goTypes = []any{
 	(*Detach)(nil),          // 63: parley.v1.Detach
 	(*ServerFrame)(nil),     // 64: parley.v1.ServerFrame
 	(*ServerHello)(nil),     // 65: parley.v1.ServerHello
-	(*Member)(nil),          // 66: parley.v1.Member
-	(*Policy)(nil),          // 67: parley.v1.Policy
-	(*Reply)(nil),           // 68: parley.v1.Reply
-	(*Result)(nil),          // 69: parley.v1.Result
-	(*Page)(nil),            // 70: parley.v1.Page
-	(*Thread)(nil),          // 71: parley.v1.Thread
-	(*Identity)(nil),        // 72: parley.v1.Identity
-	(*Message)(nil),         // 73: parley.v1.Message
-	(*Event)(nil),           // 74: parley.v1.Event
-	(*Attached)(nil),        // 75: parley.v1.Attached
-	(*Push)(nil),            // 76: parley.v1.Push
-	(*Closing)(nil),         // 77: parley.v1.Closing
-	(*StatusRequest)(nil),   // 78: parley.v1.StatusRequest
-	(*StatusReply)(nil),     // 79: parley.v1.StatusReply
-	(*MemberStatus)(nil),    // 80: parley.v1.MemberStatus
-	(*BackupRequest)(nil),   // 81: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),  // 82: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),    // 83: parley.v1.UpgradeReply
-	(*BackupPart)(nil),      // 84: parley.v1.BackupPart
-	(*BackupHead)(nil),      // 85: parley.v1.BackupHead
+	(*Ancestor)(nil),        // 66: parley.v1.Ancestor
+	(*Member)(nil),          // 67: parley.v1.Member
+	(*Policy)(nil),          // 68: parley.v1.Policy
+	(*Reply)(nil),           // 69: parley.v1.Reply
+	(*Result)(nil),          // 70: parley.v1.Result
+	(*Page)(nil),            // 71: parley.v1.Page
+	(*Thread)(nil),          // 72: parley.v1.Thread
+	(*Identity)(nil),        // 73: parley.v1.Identity
+	(*Message)(nil),         // 74: parley.v1.Message
+	(*Event)(nil),           // 75: parley.v1.Event
+	(*Attached)(nil),        // 76: parley.v1.Attached
+	(*Push)(nil),            // 77: parley.v1.Push
+	(*Closing)(nil),         // 78: parley.v1.Closing
+	(*StatusRequest)(nil),   // 79: parley.v1.StatusRequest
+	(*StatusReply)(nil),     // 80: parley.v1.StatusReply
+	(*MemberStatus)(nil),    // 81: parley.v1.MemberStatus
+	(*BackupRequest)(nil),   // 82: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),  // 83: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),    // 84: parley.v1.UpgradeReply
+	(*BackupPart)(nil),      // 85: parley.v1.BackupPart
+	(*BackupHead)(nil),      // 86: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	6,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -7470,56 +7554,57 @@ var file_parley_proto_depIdxs = []int32{
 	49, // 54: parley.v1.Call.set:type_name -> parley.v1.Set
 	50, // 55: parley.v1.Call.search:type_name -> parley.v1.Search
 	52, // 56: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	73, // 57: parley.v1.Hit.message:type_name -> parley.v1.Message
+	74, // 57: parley.v1.Hit.message:type_name -> parley.v1.Message
 	33, // 58: parley.v1.Ack.marks:type_name -> parley.v1.Mark
 	65, // 59: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	75, // 60: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	76, // 61: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	68, // 62: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	77, // 63: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	66, // 64: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	67, // 65: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	1,  // 66: parley.v1.Reply.class:type_name -> parley.v1.Class
-	69, // 67: parley.v1.Reply.result:type_name -> parley.v1.Result
-	70, // 68: parley.v1.Reply.page:type_name -> parley.v1.Page
-	71, // 69: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	72, // 70: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	51, // 71: parley.v1.Reply.found:type_name -> parley.v1.Found
-	73, // 72: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,  // 73: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	74, // 74: parley.v1.Push.event:type_name -> parley.v1.Event
-	73, // 75: parley.v1.Push.message:type_name -> parley.v1.Message
-	3,  // 76: parley.v1.Closing.why:type_name -> parley.v1.Why
-	4,  // 77: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	80, // 78: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	67, // 79: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	85, // 80: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	30, // 81: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	5,  // 82: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	9,  // 83: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	36, // 84: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	78, // 85: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	81, // 86: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	18, // 87: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	21, // 88: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	82, // 89: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	17, // 90: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	11, // 91: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	5,  // 92: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	10, // 93: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	64, // 94: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	79, // 95: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	84, // 96: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	19, // 97: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	22, // 98: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	83, // 99: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	68, // 100: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	8,  // 101: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	92, // [92:102] is the sub-list for method output_type
-	82, // [82:92] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	76, // 60: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	77, // 61: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	69, // 62: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	78, // 63: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	67, // 64: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	68, // 65: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	66, // 66: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	1,  // 67: parley.v1.Reply.class:type_name -> parley.v1.Class
+	70, // 68: parley.v1.Reply.result:type_name -> parley.v1.Result
+	71, // 69: parley.v1.Reply.page:type_name -> parley.v1.Page
+	72, // 70: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	73, // 71: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	51, // 72: parley.v1.Reply.found:type_name -> parley.v1.Found
+	74, // 73: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,  // 74: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	75, // 75: parley.v1.Push.event:type_name -> parley.v1.Event
+	74, // 76: parley.v1.Push.message:type_name -> parley.v1.Message
+	3,  // 77: parley.v1.Closing.why:type_name -> parley.v1.Why
+	4,  // 78: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	81, // 79: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	68, // 80: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	86, // 81: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	30, // 82: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	5,  // 83: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	9,  // 84: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	36, // 85: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	79, // 86: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	82, // 87: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	18, // 88: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	21, // 89: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	83, // 90: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	17, // 91: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	11, // 92: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	5,  // 93: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	10, // 94: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	64, // 95: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	80, // 96: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	85, // 97: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	19, // 98: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	22, // 99: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	84, // 100: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	69, // 101: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	8,  // 102: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	93, // [93:103] is the sub-list for method output_type
+	83, // [83:93] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -7568,7 +7653,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   81,
+			NumMessages:   82,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/backup"
+	"parley/realnet/sqlite"
+)
+
+// reportName is the file in a recovered directory that says what was kept and what is missing.
+const reportName = "recovered.txt"
+
+// recovery makes a new cluster of one out of a stopped server.
+type recovery struct {
+	data, advertise, listen string
+	force, damaged          bool
+	report                  strings.Builder
+}
+
+func newRecover(std stdio) *cobra.Command {
+	var r recovery
+	cmd := &cobra.Command{
+		Use:   "recover --data DIR",
+		Short: "Go on with this server alone, when the majority is gone for good",
+		Long: "recover makes a new cluster of one out of the stopped server in DIR, with all that its log holds. What only\n" +
+			"the lost servers had is gone. The server keeps its name and key, so people stay logged in. The old files are\n" +
+			"kept in DIR. Run it on one server only; the others come back with parleyd join.",
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), std) },
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&r.data, "data", "", "the server's directory")
+	fl.StringVar(&r.advertise, "advertise", "", "host:port at which others reach it (default as before)")
+	fl.StringVar(&r.listen, "listen", "", "host:port to listen on (default --advertise, or as before)")
+	fl.BoolVar(&r.force, "force", false, "go on although other servers answer")
+	fl.BoolVar(&r.damaged, "damaged", false, "take what is sound and list what is not (default if the store is found damaged)")
+	return cmd
+}
+
+func (r *recovery) run(ctx context.Context, std stdio) error {
+	if r.data == "" {
+		return usage("recover needs --data DIR")
+	}
+	kept, err := realnet.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
+		return r.create(ctx, next, scratch, hold)
+	})
+	if err != nil {
+		return refuse(r.data, err)
+	}
+	report, err := os.ReadFile(filepath.Join(r.data, reportName))
+	fmt.Fprintf(std.out, "%sthe old files are kept in %s\n", report, kept)
+	fmt.Fprintf(std.err, "run it with:  parleyd serve --data %s\nthen add servers with:  parleyd invite server --data %[1]s\n"+
+		"never start the old servers again: devices that have not seen the new cluster would go on with them\n", r.data)
+	return err
+}
+
+// create makes the new server's directory.
+func (r *recovery) create(ctx context.Context, next, scratch string, hold func() error) error {
+	old, err := realnet.LoadHome(r.data)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(scratch, "backup")
+	err = r.read(ctx, scratch, func(w *realnet.Whole) error {
+		if err := errors.Join(hold(), r.askOthers(ctx, w)); err != nil {
+			return err
+		}
+		r.describe(w)
+		return w.Export(func(s replica.Snapshot, from io.Reader) error {
+			f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+			if err != nil {
+				return err
+			}
+			return errors.Join(backup.Write(f, old, s, from, time.Now()), f.Close())
+		})
+	})
+	if err != nil {
+		return err
+	}
+	b, done, err := openBackup(ctx, file, file)
+	if err != nil {
+		return err
+	}
+	defer done()
+	address := cmp.Or(r.advertise, realnet.OwnAddress(r.data, old))
+	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
+	if err != nil {
+		return usage("--advertise: %v", err)
+	}
+	if err := b.Restore(next, realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, r.advertise, old.Listen)}); err != nil {
+		return err
+	}
+	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
+	f, err := os.OpenFile(filepath.Join(next, reportName), os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(r.report.String())
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// read gives take all that the server holds, or what is sound of it.
+func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.Whole) error) error {
+	if !r.damaged {
+		err := realnet.ReadWhole(ctx, r.data, scratch, take)
+		if refused := new(sqlite.Refused); !errors.As(err, &refused) || refused.Reason != sqlite.Damaged {
+			return err
+		}
+		fmt.Fprintf(&r.report, "the store is damaged: %v\n", err)
+	}
+	return realnet.ReadDamaged(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
+		for _, what := range missing {
+			fmt.Fprintf(&r.report, "missing, or not certain: %s\n", what)
+		}
+		return take(w)
+	})
+}
+
+// describe says where the log ends, and names the entries that were not known to be committed.
+func (r *recovery) describe(w *realnet.Whole) {
+	end := realnet.LogEnd(w.Found)
+	r.report.WriteString(describeEnd(w.Home, end, w.Committed, "kept"))
+	if w.Committed < end.Index {
+		found := w.Found
+		found.Raft.Hard.Commit = w.Committed
+		listLog(&r.report, found, w.Committed+1, 0)
+	}
+}
+
+// askOthers refuses to recover if a server that answers shows a better way.
+func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) error {
+	if r.force {
+		return nil
+	}
+	keys, err := realnet.ReadKeys(r.data)
+	if err != nil {
+		return config(err, "--force recovers without asking the other servers")
+	}
+	c, err := realnet.NewClient(realnet.ClientConfig{
+		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true, Agent: "parleyd recover",
+	})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	var running []string
+	for _, s := range c.Status(ctx) {
+		switch ours := s.ClusterID == hex.EncodeToString(w.Home.Cluster[:]); {
+		case s.Err != nil:
+		case !ours && s.Epoch > w.Home.Epoch:
+			return config(fmt.Errorf("the server at %s was recovered already", s.Address),
+				"join it: parleyd invite server there, parleyd join here. --force makes a second cluster")
+		case ours && s.Commit > uint64(realnet.LogEnd(w.Found).Index):
+			return config(fmt.Errorf("the server at %s has more than this one", s.Address),
+				"start this server again, or stop that one and recover there. --force gives up what it has")
+		case ours:
+			running = append(running, s.Address)
+		}
+	}
+	if len(running) > 0 {
+		return config(fmt.Errorf("servers of this cluster still run, at %s", strings.Join(running, ", ")),
+			"if they are a majority with this one, start it: parleyd members remove drops the lost ones. If not, stop them, and recover "+
+				"the one whose log ends latest (parleyd log inspect). --force goes on all the same")
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+package realnet
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// A server's directory may be a mount point, so its files are replaced inside it:
+//
+//  1. The new files are made in DIR/.recover/new.
+//  2. The old ones move to DIR/.recover/old, node.json first. From then on no server starts, and the only way is forward.
+//  3. That directory becomes DIR/before-recover-EPOCH.
+//  4. The new files move to DIR, node.json last.
+const (
+	replacingName = ".recover"
+	keptPrefix    = "before-recover-"
+)
+
+// ReplaceHome puts another server with the same key in the place of the stopped one in dir. create makes its directory next, and
+// may use scratch. It calls hold once it has read the old store: that keeps the old server from starting. The old files are kept
+// in the directory that is returned. After a crash, the same call finishes the work, or begins anew if nothing was changed.
+func ReplaceHome(dir string, create func(next, scratch string, hold func() error) error) (kept string, err error) {
+	lock, err := lockDir(dir)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	work := filepath.Join(dir, replacingName)
+	if !halfReplaced(dir) {
+		var held *FileLock
+		defer func() {
+			if held != nil {
+				_ = held.Close()
+			}
+		}()
+		hold := func() (err error) {
+			held, err = holdStore(dir)
+			return err
+		}
+		if err := prepareHome(dir, work, func(next string) error { return create(next, work, hold) }); err != nil {
+			return "", errors.Join(err, os.RemoveAll(work))
+		}
+	}
+	kept, moves, err := movesLeft(dir)
+	for _, m := range moves {
+		if err == nil {
+			err = m.do()
+		}
+	}
+	if err != nil {
+		return "", fmt.Errorf("replace the files in %s: %w", dir, err)
+	}
+	return kept, os.RemoveAll(work)
+}
+
+// halfReplaced tells whether ReplaceHome was interrupted after it began to move files.
+func halfReplaced(dir string) bool {
+	return lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName) || !lacks(dir, replacingName, "old", homeName)
+}
+
+func lacks(path ...string) bool {
+	_, err := os.Lstat(filepath.Join(path...))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// holdStore takes the lock of the store in dir.
+func holdStore(dir string) (*FileLock, error) {
+	lock, err := OpenFileLock(filepath.Join(homeStore(dir), "LOCK"))
+	if err != nil {
+		return nil, err
+	}
+	if free, err := lock.TryLock(); err != nil || !free {
+		return nil, errors.Join(err, fmt.Errorf("%s is in use: stop its server", dir), lock.Close())
+	}
+	return lock, nil
+}
+
+// prepareHome is step 1.
+func prepareHome(dir, work string, create func(next string) error) error {
+	if _, err := LoadHome(dir); err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(work), os.MkdirAll(filepath.Join(work, "old"), 0o700)); err != nil {
+		return err
+	}
+	if storeIsElsewhere(dir) {
+		return fmt.Errorf("%s is a link or a mount point, and cannot be moved: use parleyd backup create, then backup restore", homeStore(dir))
+	}
+	next := filepath.Join(work, "new")
+	if err := create(next); err != nil {
+		return err
+	}
+	key, err := os.ReadFile(filepath.Join(dir, keyName))
+	if err == nil {
+		err = replaceFile(filepath.Join(next, keyName), key)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first version had no keys
+		return err
+	}
+	return errors.Join(MakeKey(next), giveToOwner(dir, work), fsyncDir(work), fsyncDir(dir))
+}
+
+// storeIsElsewhere tells whether the store is behind a link, or on another file system than dir.
+func storeIsElsewhere(dir string) bool {
+	if _, err := os.Readlink(homeStore(dir)); err == nil {
+		return true
+	}
+	// The system compares the file systems before it looks for the file.
+	return errors.Is(os.Rename(filepath.Join(homeStore(dir), replacingName), filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
+}
+
+// fileMove is a rename that is made durable.
+type fileMove struct{ from, to string }
+
+func (m fileMove) do() error {
+	if !lacks(m.to) {
+		return fmt.Errorf("%s is in the way of %s", m.to, m.from)
+	}
+	if err := os.Rename(m.from, m.to); err != nil {
+		return err
+	}
+	return errors.Join(fsyncDir(filepath.Dir(m.to)), fsyncDir(filepath.Dir(m.from)))
+}
+
+// movesLeft lists what remains of steps 2 to 4.
+func movesLeft(dir string) (kept string, moves []fileMove, err error) {
+	old, next := filepath.Join(dir, replacingName, "old"), filepath.Join(dir, replacingName, "new")
+	h, err := LoadHome(next)
+	if err != nil {
+		return "", nil, err
+	}
+	kept = filepath.Join(dir, fmt.Sprint(keptPrefix, h.Epoch))
+	if !lacks(old) {
+		if !lacks(dir, homeName) {
+			moves = append(moves, fileMove{filepath.Join(dir, homeName), filepath.Join(old, homeName)})
+		}
+		if moves, err = appendMoves(moves, dir, old); err != nil {
+			return "", nil, err
+		}
+		moves = append(moves, fileMove{old, kept})
+	}
+	moves, err = appendMoves(moves, next, dir)
+	return kept, append(moves, fileMove{filepath.Join(next, homeName), filepath.Join(dir, homeName)}), err
+}
+
+// appendMoves adds the moves of a server's files other than node.json.
+func appendMoves(moves []fileMove, from, to string) ([]fileMove, error) {
+	entries, err := os.ReadDir(from)
+	for _, e := range entries {
+		if name := e.Name(); name != homeName && name != replacingName && name != foundName && !strings.HasPrefix(name, keptPrefix) {
+			moves = append(moves, fileMove{filepath.Join(from, name), filepath.Join(to, name)})
+		}
+	}
+	return moves, err
+}
+
+// OwnAddress is where the others reached the stopped server in dir last.
+func OwnAddress(dir string, h *Home) string {
+	all, _ := ReadKeys(dir) // without them, the first address is the best guess
+	if k, err := readKeys(dir, h); err == nil {
+		for address, key := range all.Servers {
+			if key.known() && key == k.of(h.ID) {
+				return address
+			}
+		}
+	}
+	return h.Address(h.ID)
+}
