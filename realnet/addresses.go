@@ -92,7 +92,7 @@ func (r *reach) obstacle() error {
 		return &LeaderError{r.leader, err}
 	}
 	for _, address := range slices.Sorted(maps.Keys(r.failed)) {
-		if err := r.failed[address]; errors.As(err, new(*TLSError)) {
+		if err := r.failed[address]; errors.As(err, new(*TLSError)) || errors.Is(err, ErrOlderEpoch) {
 			return err
 		}
 	}

@@ -31,6 +31,8 @@ type fakeCluster struct {
 	log     []string // bodies of sends, in order
 	events  []chat.Event
 	feeds   []*fakeFeed
+	streams map[*fakeStream]*fakeServer
+	moves   uint64
 	// fault says what happens to a call, before anything else does.
 	fault func(server int, c *replica.Call) fakeFault
 }
@@ -83,7 +85,7 @@ func (s *fakeStream) send(f *wire.ServerFrame) {
 }
 
 func newFakeCluster(t *testing.T, n int) *fakeCluster {
-	c := &fakeCluster{t: t, devices: map[session.DeviceID]*fakeDevice{}}
+	c := &fakeCluster{t: t, devices: map[session.DeviceID]*fakeDevice{}, streams: map[*fakeStream]*fakeServer{}}
 	for i := range n {
 		s := &fakeServer{cluster: c, id: i}
 		s.listen("127.0.0.1:0")
@@ -105,7 +107,7 @@ func (s *fakeServer) listen(address string) {
 	s.address = l.Addr().String()
 	s.grpc = grpc.NewServer(serverOptions()...)
 	wire.RegisterChatServer(s.grpc, s)
-	go func() { _ = s.grpc.Serve(l) }()
+	go s.grpc.Serve(l)
 }
 
 // kill ends a server as a crash does; revive brings it back.
@@ -138,18 +140,21 @@ func (c *fakeCluster) said() []string {
 	return slices.Clone(c.log)
 }
 
-func (s *fakeServer) hello() *wire.ServerHello {
-	h := &wire.ServerHello{Protocol: wire.Protocol, Id: uint64(s.id + 1), Version: "fake"}
+func (s *fakeServer) greet(stream *fakeStream) {
+	h := &wire.ServerHello{Protocol: wire.Protocol, Id: uint64(s.id + 1), Version: "fake", MembersIndex: s.cluster.moves}
 	for _, o := range s.cluster.servers {
 		h.Members = append(h.Members, &wire.Member{Id: uint64(o.id + 1), Address: o.address})
 	}
-	return h
+	stream.send(&wire.ServerFrame{Hello: h})
 }
 
 func (s *fakeServer) Session(raw grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]) error {
 	stream := &fakeStream{BidiStreamingServer: raw, cut: make(chan struct{})}
 	defer s.cluster.hangup(stream)
-	stream.send(&wire.ServerFrame{Hello: s.hello()})
+	s.cluster.mu.Lock()
+	s.cluster.streams[stream] = s
+	s.greet(stream)
+	s.cluster.mu.Unlock()
 	frames := make(chan error, 1)
 	go func() {
 		for {
@@ -333,6 +338,7 @@ func (c *fakeCluster) hangup(stream *fakeStream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.feeds = slices.DeleteFunc(c.feeds, func(f *fakeFeed) bool { return f.stream == stream })
+	delete(c.streams, stream)
 }
 
 // closeFeeds ends all feeds, for a reason.

@@ -258,7 +258,7 @@ func TestClientChecksKeys(t *testing.T) {
 	right, changed := answer(t, listen(t), cert), answer(t, listen(t), certificate(ours, 1))
 	foreign, old := answer(t, listen(t), certificate(Birth{}, 1)), answer(t, listen(t))
 	knows := func(address string, chosen bool) ClusterKeys {
-		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: keyOf(cert.Leaf)}, true, chosen}
+		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: keyOf(cert.Leaf)}, true, chosen, 0, 0}
 	}
 	for _, c := range []struct {
 		address  string

@@ -18,6 +18,8 @@ type cluster interface {
 	Watch(ctx context.Context, from realnet.WatchFrom) (feed, error)
 	Pending() []realnet.PendingLine
 	Members() []string
+	Pos() replica.Pos
+	Kept(epoch uint64) uint64
 	Resume()
 	Events() <-chan realnet.Note
 	Status(ctx context.Context) []realnet.ServerStatus

@@ -102,6 +102,7 @@ func (s *seat) entered(c contact, reply replica.Reply, err error) (again bool, _
 	switch {
 	case err == nil:
 		d.UID, d.Account, d.Cursor, d.Over = reply.Result.UID, called(c.name, &reply), reply.Result.Cursor, false
+		d.Epoch = reply.Pos.Epoch
 		s.served.Store(true)
 		if s.outbox != nil {
 			s.warn("keys of earlier messages are lost", s.profile.inheritKeys(s.outbox))

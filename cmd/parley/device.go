@@ -21,7 +21,8 @@ import (
 //	device    who it is, and its secret
 //	outbox    commands whose outcome is not known (realnet.OutboxFile)
 //	inbox     the cursor, and what was received and not yet shown
-//	receipts  where every acknowledged message stands
+//	receipts  where every acknowledged message stands, and its text
+//	audited   the epoch in which the receipts were compared last
 //	notify    how line mode tells of new messages
 type profile struct {
 	places places
@@ -38,6 +39,7 @@ type device struct {
 	Label   string
 	Cursor  uint64 // where its feed began: the account's cursor at the last login
 	Over    bool   // another device took over: it may log in again, as the same account
+	Epoch   uint64 // of Cursor
 }
 
 // deviceFile is device as JSON.
@@ -50,6 +52,7 @@ type deviceFile struct {
 	Label   string `json:"label,omitempty"`
 	Cursor  uint64 `json:"cursor,omitempty"`
 	Over    bool   `json:"over,omitempty"`
+	Epoch   uint64 `json:"epoch,omitempty"`
 }
 
 // token is what servers know the device by.
@@ -95,7 +98,7 @@ func decodeDevice(data []byte) (*device, error) {
 	if err := json.Unmarshal(data, &f); err != nil {
 		return nil, err
 	}
-	d := &device{Account: f.Account, UID: chat.UID(f.UID), Label: f.Label, Cursor: f.Cursor, Over: f.Over}
+	d := &device{Account: f.Account, UID: chat.UID(f.UID), Label: f.Label, Cursor: f.Cursor, Over: f.Over, Epoch: f.Epoch}
 	id, err1 := hex.DecodeString(f.Device)
 	secret, err2 := hex.DecodeString(f.Secret)
 	if f.V != 1 || err1 != nil || err2 != nil || len(id) != len(d.ID) || len(secret) != len(d.Secret) {
@@ -110,7 +113,7 @@ func decodeDevice(data []byte) (*device, error) {
 func (p *profile) save() error {
 	d := p.device
 	data, err := json.Marshal(deviceFile{1, hex.EncodeToString(d.ID[:]), hex.EncodeToString(d.Secret[:]),
-		d.Account, uint64(d.UID), d.Label, d.Cursor, d.Over})
+		d.Account, uint64(d.UID), d.Label, d.Cursor, d.Over, d.Epoch})
 	if err == nil {
 		err = replaceFile(p.path("device"), append(data, '\n'))
 	}

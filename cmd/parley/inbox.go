@@ -22,6 +22,7 @@ type inbox struct {
 	cursor uint64  // all events up to here are stored
 	unread []event // stored, and not shown
 	lines  int
+	inboxEpoch
 }
 
 // inboxLine is one line of the file: one of the three.
@@ -34,6 +35,7 @@ type inboxLine struct {
 type inboxBase struct {
 	UID    uint64 `json:"uid"`
 	Cursor uint64 `json:"cursor"`
+	inboxEpoch
 }
 
 // inboxShown says that the first few of the unread events have been shown, or else a single one.
@@ -41,6 +43,7 @@ type inboxShown struct {
 	First int    `json:"first,omitempty"`
 	N     uint64 `json:"n,omitempty"`
 	Seq   uint64 `json:"seq,omitempty"`
+	Epoch uint64 `json:"epoch,omitempty"`
 }
 
 func openInbox(path string) (*inbox, error) {
@@ -64,7 +67,7 @@ func (in *inbox) read(data []byte) error {
 	for n := 1; ; n++ {
 		text, rest, whole := bytes.Cut(data, []byte("\n"))
 		if !whole {
-			in.unread = slices.DeleteFunc(in.unread, func(e event) bool { return e.N > in.cursor })
+			in.unread = slices.DeleteFunc(in.unread, func(e event) bool { return e.N > in.cursor && max(e.Epoch, 1) == in.epoch() })
 			return nil
 		}
 		var l inboxLine
@@ -79,7 +82,7 @@ func (in *inbox) read(data []byte) error {
 func (in *inbox) apply(l inboxLine) {
 	switch {
 	case l.Base != nil:
-		in.uid, in.cursor = l.Base.UID, l.Base.Cursor
+		in.uid, in.cursor, in.inboxEpoch = l.Base.UID, l.Base.Cursor, l.Base.inboxEpoch
 	case l.Event != nil:
 		in.unread = append(in.unread, *l.Event)
 		if !l.Event.More {
@@ -87,7 +90,9 @@ func (in *inbox) apply(l inboxLine) {
 		}
 	case l.Shown != nil:
 		in.unread = in.unread[min(l.Shown.First, len(in.unread)):]
-		in.unread = slices.DeleteFunc(in.unread, func(e event) bool { return e.N == l.Shown.N && e.Seq == l.Shown.Seq })
+		in.unread = slices.DeleteFunc(in.unread, func(e event) bool {
+			return e.N == l.Shown.N && e.Seq == l.Shown.Seq && (l.Shown.Epoch == 0 || e.Epoch == l.Shown.Epoch)
+		})
 	}
 }
 
@@ -95,7 +100,7 @@ func (in *inbox) apply(l inboxLine) {
 func (in *inbox) rewrite() error {
 	var out bytes.Buffer
 	enc := json.NewEncoder(&out)
-	err := enc.Encode(inboxLine{Base: &inboxBase{in.uid, in.cursor}})
+	err := enc.Encode(inboxLine{Base: &inboxBase{in.uid, in.cursor, in.inboxEpoch}})
 	for i := range in.unread {
 		err = errors.Join(err, enc.Encode(inboxLine{Event: &in.unread[i]}))
 	}
@@ -115,7 +120,7 @@ func (in *inbox) begin(uid, cursor uint64) error {
 		return nil
 	}
 	if in.uid != uid {
-		in.unread, in.cursor = nil, 0
+		in.unread, in.cursor, in.Had = nil, 0, 0
 	}
 	in.uid, in.cursor = uid, max(in.cursor, cursor)
 	return in.rewrite()
@@ -134,7 +139,7 @@ func (in *inbox) store(events []event, end uint64) error {
 		lines[i].Event = &fresh[i]
 	}
 	if last := len(fresh) - 1; end > in.cursor && (last < 0 || fresh[last].N < end) {
-		lines = append(lines, inboxLine{Base: &inboxBase{in.uid, end}})
+		lines = append(lines, inboxLine{Base: &inboxBase{in.uid, end, in.inboxEpoch}})
 	}
 	if len(lines) == 0 {
 		return nil
@@ -148,13 +153,13 @@ func (in *inbox) store(events []event, end uint64) error {
 // shown says that these unread events have been shown. It is not synced: after a power cut a line
 // may be printed again.
 func (in *inbox) shown(list ...event) error {
-	same := func(a, b event) bool { return a.N == b.N && a.Seq == b.Seq }
+	same := func(a, b event) bool { return a.N == b.N && a.Seq == b.Seq && a.Epoch == b.Epoch }
 	var lines []inboxLine
 	if n := len(list); n <= len(in.unread) && slices.EqualFunc(list, in.unread[:n], same) {
 		lines = []inboxLine{{Shown: &inboxShown{First: n}}}
 	} else {
 		for _, e := range list {
-			lines = append(lines, inboxLine{Shown: &inboxShown{N: e.N, Seq: e.Seq}})
+			lines = append(lines, inboxLine{Shown: &inboxShown{N: e.N, Seq: e.Seq, Epoch: e.Epoch}})
 		}
 	}
 	if len(list) == 0 {

@@ -57,7 +57,8 @@ func (a *app) recallKeys() error {
 func (a *app) trust(keys realnet.ClusterKeys) {
 	a.keyring = realnet.NewKeyring(keys, func(keys realnet.ClusterKeys) {
 		known, _ := a.readKeys() // it could be read at the start
-		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, a.ours), keys)})
+		same := func(k realnet.ClusterKeys) bool { return a.ours(k) || k.Cluster == keys.Cluster }
+		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, same), keys)})
 		if err := replaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) { // parley status makes no profile
 			a.warn("the servers' keys cannot be remembered", err)
 		}
@@ -114,6 +115,9 @@ func obstacle(err error) *problem {
 	var leader *realnet.LeaderError
 	switch {
 	case errors.As(err, &p.tls):
+	case errors.Is(err, realnet.ErrOlderEpoch):
+		p.text, p.hint = err.Error(), "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
+		return p
 	case errors.As(err, &leader):
 		p.text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s", leader.Server, trouble(leader.Err))
 		p.hint = "clients must reach each server at the address that the cluster has for it; parley status shows all servers"

@@ -207,7 +207,7 @@ func (m *lineMode) flush() {
 	if m.dialogue.terminal || m.link == nil {
 		return
 	}
-	for _, line := range m.link.Pending() {
+	for line := range m.eachPending {
 		if !line.Secret {
 			reply, err := m.await(m.ctx, realnet.Request{Retry: line.DSeq}, details{}, nil)
 			m.step(workDone{err: m.settled(line, reply, err)})
@@ -360,7 +360,7 @@ func (m *lineMode) post(l letter, r realnet.Request) {
 func (m *lineMode) answered(l letter, o realnet.Outcome) {
 	err := judge(o, details{name: l.to})
 	if err == nil {
-		m.warn("the message was sent, but its receipt is not kept", m.profile.keepReceipt(o.Reply))
+		m.warn("the message was sent, but its receipt is not kept", m.profile.keepReceipt(l.to, l.body, o.Reply))
 	}
 	m.step(letterDone{l.id, o.Reply, err})
 	var p *problem
@@ -466,6 +466,9 @@ func (m *lineMode) called(server string) string {
 
 // heard is news of the connection.
 func (m *lineMode) heard(n realnet.Note) {
+	if n.Kind == realnet.Restored {
+		m.restored()
+	}
 	n.Server = m.called(n.Server)
 	n.Trying = slices.Clone(n.Trying)
 	for i, server := range n.Trying {

@@ -79,10 +79,24 @@ func pendingLine(line realnet.PendingLine) string {
 	return text
 }
 
+// eachPending yields the lines of the outbox. It begins anew if a restore changes their numbers meanwhile.
+func (s *seat) eachPending(yield func(realnet.PendingLine) bool) {
+	epoch := s.link.Pos().Epoch
+	for _, line := range s.link.Pending() {
+		if epoch != 0 && s.link.Pos().Epoch != epoch {
+			s.eachPending(yield)
+			return
+		}
+		if !yield(line) {
+			return
+		}
+	}
+}
+
 // retryAll asks again for each, under its own number.
 func (s *seat) retryAll(ctx context.Context, pw *passwords) error {
 	var failed error
-	for _, line := range s.link.Pending() {
+	for line := range s.eachPending {
 		var passwords []string
 		if line.Secret {
 			list, err := s.secretsFor(ctx, line, pw)
@@ -157,7 +171,7 @@ func (s *seat) settled(line realnet.PendingLine, reply replica.Reply, err error)
 // voidAll settles each number without repeating its command. What a closed device left can never
 // apply, so the device may be forgotten with it.
 func (s *seat) voidAll(ctx context.Context) error {
-	for _, line := range s.link.Pending() {
+	for line := range s.eachPending {
 		inTime, cancel := context.WithCancel(ctx)
 		timer := time.AfterFunc(s.patience, cancel)
 		reply, err := s.link.Void(inTime, line.DSeq)

@@ -73,21 +73,18 @@ func (r *reader) attach(ctx context.Context) error {
 
 // open asks for the feed.
 func (r *reader) open(ctx context.Context) (feed, realnet.WatchFrom, error) {
-	from := realnet.WatchFrom{Cursor: true}
-	if d := r.seat.profile.device; r.inbox.uid == uint64(d.UID) {
-		from = realnet.WatchFrom{After: max(r.inbox.cursor, d.Cursor)}
-	}
+	from := r.start()
 	f, err := r.seat.link.Watch(ctx, from)
 	return f, from, err
 }
 
 // begin takes the feed that was granted.
 func (r *reader) begin(ctx context.Context, f feed, from realnet.WatchFrom) error {
-	after := from.After
-	if from.Cursor {
+	after, epoch := from.After, f.Attached().Pos.Epoch
+	if from.Cursor || epoch > from.Epoch {
 		after = f.Attached().After
 	}
-	if err := r.inbox.begin(uint64(r.seat.profile.device.UID), after); err != nil {
+	if err := errors.Join(r.enterEpoch(epoch, after), r.inbox.begin(uint64(r.seat.profile.device.UID), after)); err != nil {
 		f.Close()
 		return err
 	}
@@ -155,6 +152,7 @@ func (r *reader) next(ctx context.Context) ([]event, error) {
 func (r *reader) take(ctx context.Context, first pushed) ([]event, error) {
 	var events []event
 	var ack chat.Event
+	stored := 0 // events from before a restore
 	marks := map[chat.ConversationID]uint64{}
 	for p := first; ; {
 		if p.err != nil {
@@ -163,6 +161,16 @@ func (r *reader) take(ctx context.Context, first pushed) ([]event, error) {
 			}
 			r.pushes <- p // for the next time; there is room, since we took something out
 			break
+		}
+		if p.push.Pos.Epoch > r.inbox.epoch() {
+			if err := r.inbox.store(events[stored:], ack.N); err != nil {
+				return nil, err
+			}
+			if err := r.enterEpoch(p.push.Pos.Epoch, p.push.Event.N-1); err != nil {
+				return nil, err
+			}
+			stored = len(events)
+			clear(marks)
 		}
 		more, err := r.convert(ctx, &p.push)
 		if err != nil {
@@ -178,7 +186,7 @@ func (r *reader) take(ctx context.Context, first pushed) ([]event, error) {
 		}
 		p = <-r.pushes
 	}
-	if err := r.inbox.store(events, ack.N); err != nil {
+	if err := r.inbox.store(events[stored:], ack.N); err != nil {
 		return nil, err
 	}
 	r.feed.Ack(ack.N, listMarks(marks)...)
@@ -197,6 +205,8 @@ func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {
 func (r *reader) convert(ctx context.Context, p *replica.Push) ([]event, error) {
 	me := r.seat.profile.device.UID
 	switch {
+	case r.inbox.had(p):
+		return nil, nil
 	case p.Event.Kind == chat.MessageEvent && p.Message != nil:
 		e := messageEvent(me, p.Members, p.Names, p.Pos, p.Message)
 		e.N, e.Recreated = p.Event.N, p.Recreated

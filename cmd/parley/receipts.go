@@ -1,32 +1,53 @@
 package main
 
 import (
+	"bufio"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"io"
+	"io/fs"
 	"os"
+	"slices"
 
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
-// receipt shows later that an acknowledged message still stands where it stood.
+// receipt shows later that an acknowledged message still stands where it stood. It has what is needed to send it again.
 type receipt struct {
 	Epoch   uint64    `json:"epoch"`
 	Pos     uint64    `json:"pos"`
 	Members [2]uint64 `json:"members"`
 	Seq     uint64    `json:"seq"`
 	Chain   string    `json:"chain"`
+
+	// The first version kept none of these.
+	From         uint64 `json:"from,omitempty"`
+	Conversation uint64 `json:"conversation,omitempty"`
+	To           string `json:"to,omitempty"`
+	Date         int64  `json:"date,omitempty"`
+	Body         string `json:"body,omitempty"`
+
+	Closed bool `json:"closed,omitempty"` // a restore took the message back, and it was sent again or dismissed
 }
 
-func receiptOf(r replica.Reply) receipt {
-	return receipt{r.Pos.Epoch, uint64(r.Pos.Index), [2]uint64{uint64(r.Result.Members[0]), uint64(r.Result.Members[1])},
-		r.Result.Seq, hex.EncodeToString(r.Result.Chain[:])}
+// keepReceipt appends a receipt to the profile's.
+func (p *profile) keepReceipt(to, body string, r replica.Reply) error {
+	res := &r.Result
+	kept := receipt{
+		Epoch: r.Pos.Epoch, Pos: uint64(r.Pos.Index), Members: [2]uint64{uint64(res.Members[0]), uint64(res.Members[1])},
+		Seq: res.Seq, Chain: hex.EncodeToString(res.Chain[:]), Conversation: uint64(res.Conversation), To: to, Date: res.Date, Body: body,
+	}
+	if d := p.device; d != nil {
+		kept.From = uint64(d.UID)
+	}
+	return p.appendReceipt(kept)
 }
 
-// keepReceipt appends a receipt to the profile's. One line is one write, so processes may share the
-// file.
-func (p *profile) keepReceipt(r replica.Reply) error {
-	line, err := json.Marshal(receiptOf(r))
+// appendReceipt writes one line with one call, so processes may share the file.
+func (p *profile) appendReceipt(r receipt) error {
+	line, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
@@ -35,8 +56,38 @@ func (p *profile) keepReceipt(r replica.Reply) error {
 		return err
 	}
 	_, err = f.Write(append(line, '\n'))
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
+	return errors.Join(err, f.Close())
+}
+
+// receipts gives those of an account that are not closed, each once, oldest first. torn counts lines that cannot be read.
+func (p *profile) receipts(me chat.UID) (list []receipt, torn int, err error) {
+	f, err := os.Open(p.path("receipts"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, 0, nil
+	} else if err != nil {
+		return nil, 0, err
 	}
-	return nil
+	defer f.Close()
+	places := map[receipt]int{} // two processes may get one answer, even in two epochs
+	for in := bufio.NewReader(f); err == nil; {
+		var line []byte
+		var r receipt
+		line, err = in.ReadBytes('\n')
+		switch {
+		case len(line) == 0:
+		case json.Unmarshal(line, &r) != nil || r.Seq == 0:
+			torn++
+		case r.From == uint64(me) || r.From == 0 && slices.Contains(r.Members[:], uint64(me)):
+			message := receipt{Pos: r.Pos, Chain: r.Chain, Date: r.Date}
+			if i, ok := places[message]; ok {
+				list[i].Closed = list[i].Closed || r.Closed
+			} else {
+				places[message], list = len(list), append(list, r)
+			}
+		}
+	}
+	if err != io.EOF {
+		return nil, 0, err
+	}
+	return slices.DeleteFunc(list, func(r receipt) bool { return r.Closed }), torn, nil
 }

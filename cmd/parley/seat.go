@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +27,9 @@ type seat struct {
 	patience time.Duration
 	served   atomic.Bool // the cluster knows this device
 	hold     bool        // send nothing of the outbox by itself
+
+	audits   atomic.Bool // the command compares the receipts itself
+	auditing sync.Mutex  // held by restoreNews
 
 	earlier []realnet.PendingLine // what the outbox had at first
 	leaving chan struct{}         // closed when hear is to end; nil: it did not begin
@@ -68,18 +73,19 @@ func (a *app) sitLoggedIn(news func(realnet.Note)) (*seat, error) {
 }
 
 // late tells of an answer for which the command that asked did not wait.
-func (s *seat) late(dseq uint64, r *replica.Reply) {
-	i := slices.IndexFunc(s.earlier, func(line realnet.PendingLine) bool { return line.DSeq == dseq })
+func (s *seat) late(cmd chat.Command, r *replica.Reply) {
+	send, isSend := cmd.(chat.Send)
+	i := slices.IndexFunc(s.earlier, func(line realnet.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) }) // a restore changes numbers
 	switch {
-	case r.Code == "" && r.Result.Seq != 0:
+	case r.Code == "" && isSend:
 		s.note("an earlier message was acknowledged: number %d of its conversation", r.Result.Seq)
-		s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(*r))
+		s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(send.To, send.Body, *r))
 	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
 		what, p := "an earlier command has no effect:", judge(realnet.Outcome{Reply: *r}, detailsOf(s.earlier[i].Command))
 		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
 			what, p = "an earlier command:", refusal(session.Unknown, string(session.SeqReused), details{})
 		}
-		s.warn(what+strings.TrimPrefix(pendingLine(s.earlier[i]), fmt.Sprintf("%4d ", dseq)), p)
+		s.warn(what+strings.TrimPrefix(pendingLine(s.earlier[i]), fmt.Sprintf("%4d ", s.earlier[i].DSeq)), p)
 	}
 }
 
@@ -98,7 +104,10 @@ func (s *seat) hear(events <-chan realnet.Note, news func(realnet.Note)) {
 			}
 		}
 		if n.Kind == realnet.Settled && n.Reply != nil {
-			s.late(n.DSeq, n.Reply)
+			s.late(n.Command, n.Reply)
+		}
+		if n.Kind == realnet.Restored {
+			s.tellOfRestore()
 		}
 		switch {
 		case news != nil:
@@ -122,7 +131,8 @@ func (s *seat) connect() error {
 	}
 	cfg := s.clientConfig()
 	cfg.Device, cfg.Secret, cfg.Store = s.profile.device.ID, s.profile.device.Secret, box
-	cfg.Hold = s.hold
+	cfg.Hold, cfg.FollowRestore = s.hold, true
+	cfg.MembersChanged = func(members []string) { _ = s.keepServers(false, members) } // close tries again, and warns
 	link, err := s.dial(cfg)
 	if err != nil {
 		box.Close()
@@ -145,6 +155,9 @@ func (a *app) clientConfig() realnet.ClientConfig {
 
 func (s *seat) close() {
 	if s.link != nil {
+		if s.served.Load() {
+			s.tellOfRestore()
+		}
 		s.link.Close()
 		if s.served.Load() {
 			s.warn("the servers cannot be remembered", s.keepServers(false, s.link.Members()))

@@ -156,7 +156,7 @@ func checkBody(body string) error {
 
 // sent keeps the receipt and tells.
 func (s *seat) sent(o sending, body string, r replica.Reply) {
-	s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(r))
+	s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(o.to, body, r))
 	if news := s.painter().recreated(o.to, r.Result.Recreated); news != "" && !s.settings.json {
 		s.note("%s", news)
 	}

@@ -65,6 +65,12 @@ func (a *app) keepServers(login bool, members []string) error {
 		return nil // the usual ones
 	}
 	if len(members) > 0 {
+		gone := func(address string) bool {
+			return slices.Contains(now.Members, address) && !slices.Contains(members, address)
+		}
+		if now.Servers = slices.DeleteFunc(slices.Clone(now.Servers), gone); len(now.Servers) == 0 {
+			now.Servers = members
+		}
 		now.Members = members
 	}
 	if now.Insecure == was.Insecure && slices.Equal(now.Servers, was.Servers) && slices.Equal(now.Members, was.Members) {

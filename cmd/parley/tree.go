@@ -41,7 +41,7 @@ ends, for people and scripts.`,
 		}
 		root.AddCommand(list...)
 	}
-	group("Messages:", sendCommand(a), readCommand(a), watchCommand(a), historyCommand(a), listCommand(a), outboxCommand(a),
+	group("Messages:", sendCommand(a), readCommand(a), watchCommand(a), historyCommand(a), listCommand(a), outboxCommand(a), auditCommand(a),
 		blockCommand(a), unblockCommand(a))
 	group("Account:", joinCommand(a), signupCommand(a), loginCommand(a), logoutCommand(a), whoamiCommand(a), passwdCommand(a), deleteCommand(a))
 	group("Administration:", inviteCommand(a), userCommand(a))

@@ -83,8 +83,9 @@ func (s *seat) watch(ctx context.Context, o watching) error {
 	if err := r.attach(ctx); err != nil {
 		return err
 	}
+	epoch := r.inbox.epoch()
 	wanted := func(e *event) bool {
-		return e.N > skip && (len(o.with) == 0 || slices.ContainsFunc(o.with, func(name string) bool {
+		return (o.from != "now" || e.Epoch > epoch || e.Epoch == epoch && e.N > skip) && (len(o.with) == 0 || slices.ContainsFunc(o.with, func(name string) bool {
 			return sameName(strings.TrimPrefix(name, "@"), e.peer())
 		}))
 	}

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// A restored cluster gives the numbers of lost events to new ones, and its cursor for this device is an older one. So the inbox
+// goes back to that cursor, and leaves out the events that it had before.
+
+// inboxEpoch says what the cursor of an inbox counts.
+type inboxEpoch struct {
+	Epoch uint64 `json:"epoch,omitempty"` // 0 is the first
+	Had   uint64 `json:"had,omitempty"`   // the cursor in the epoch before
+	Kept  uint64 `json:"kept,omitempty"`  // the last log entry that the two epochs share
+}
+
+func (e inboxEpoch) epoch() uint64 { return max(e.Epoch, 1) }
+
+// had tells whether an event was stored before the restore.
+func (e inboxEpoch) had(p *replica.Push) bool { return p.Event.N <= e.Had && p.Event.Index <= e.Kept }
+
+// start is where the feed goes on.
+func (r *reader) start() realnet.WatchFrom {
+	in, d := r.inbox, r.seat.profile.device
+	if in.uid != uint64(d.UID) || in.epoch() > max(r.seat.link.Pos().Epoch, 1) { // another account, or a new cluster
+		return realnet.WatchFrom{Cursor: true}
+	}
+	from := realnet.WatchFrom{After: in.cursor, Epoch: in.epoch()}
+	if max(d.Epoch, 1) == in.epoch() {
+		from.After = max(in.cursor, d.Cursor)
+	}
+	return from
+}
+
+// enterEpoch has the inbox go on behind an event of this epoch, if it is another one.
+func (r *reader) enterEpoch(epoch, after uint64) error {
+	in := r.inbox
+	if max(epoch, 1) == in.epoch() {
+		return nil
+	}
+	next := inboxEpoch{Epoch: epoch}
+	if in.uid == uint64(r.seat.profile.device.UID) {
+		next.Had, next.Kept = in.cursor, r.seat.link.Kept(in.epoch())
+	}
+	in.inboxEpoch, in.cursor, r.decided = next, after, after
+	return in.rewrite()
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there once.
+// It passes over the two when they come back.
+func TestRecoverAfterLosingTheMajority(t *testing.T) {
+	s := cluster(t, 3)
+	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}, FollowRestore: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ada.Close()
+	var want []string
+	say := func() <-chan realnet.Outcome {
+		want = append(want, fmt.Sprint("message ", len(want)))
+		return ada.Submit(chat.Send{To: "ada", Body: want[len(want)-1]})
+	}
+	await := func(answer <-chan realnet.Outcome) {
+		t.Helper()
+		select {
+		case o := <-answer:
+			if o.Err != nil || o.Reply.Code != "" {
+				t.Fatalf("%q, %v", o.Reply.Code, o.Err)
+			}
+		case <-patient(t).Done():
+			t.Fatal("no answer")
+		}
+	}
+	await(ada.Submit(chat.Signup{Name: "ada"}))
+	await(say())
+	s.level()
+	last := s.leader()
+	dir, lost := s.dirs[last], []int{(last + 1) % 3, (last + 2) % 3}
+	s.kill(lost[0])
+	s.kill(lost[1])
+	inLog := say() // unless the leader has stepped down already
+	says(t, exitConfig, "in use", "recover", "--data", dir)
+	says(t, exitConfig, "--force", "recover", "--data", s.dirs[lost[0]])
+	s.kill(last)
+	pending := say()
+	if code, out, stderr := outcome(t, "recover", "--data", dir); code != 0 || !strings.Contains(out, "before-recover-") {
+		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
+	}
+	s.start(last)
+	await(inLog)
+	await(pending)
+	says(t, exitConfig, "recovered already", "recover", "--data", s.dirs[lost[0]])
+
+	s.start(lost[0])
+	s.start(lost[1])
+	s.kill(last)
+	pending = say()
+	realnettest.Until(t, "an old server to be passed over", func() bool {
+		done := make(chan realnet.Outcome, 1)
+		ada.Start(realnet.Request{Query: replica.Whoami{}, Timeout: 50 * time.Millisecond, Done: func(o realnet.Outcome) { done <- o }})
+		return errors.Is((<-done).Err, realnet.ErrOlderEpoch)
+	})
+	s.start(last)
+	await(pending)
+	r, err := ada.Ask(patient(t), replica.History{With: "ada", Limit: 100}, false)
+	if err != nil || !slices.EqualFunc(r.Thread.Messages, want, func(m chat.Message, body string) bool { return m.Body == body }) {
+		t.Errorf("the history is %+v, %v; want %q", r.Thread, err, want)
+	}
+}
+
+// Of a damaged last copy recover takes what is sound, and names the rest. The settings are those of today.
+func TestRecoverDamagedServer(t *testing.T) {
+	s := cluster(t, 1)
+	dir := s.dirs[s.leader()]
+	says(t, exitOK, "", "set", "registration", "invite", "--data", dir)
+	says(t, exitOK, "", "set", "registration", "open", "--data", dir)
+	says(t, exitOK, "", "set", "login-policy", "multi", "--data", dir)
+	ada := realnettest.NewPerson("ada", "", s.addresses)
+	defer ada.Close()
+	ada.Signup(t)
+	for i := range 10 {
+		ada.Say(t, "ada", fmt.Sprint("word", i))
+	}
+	s.kill(0)
+	files, _ := filepath.Glob(filepath.Join(dir, "store", "node.db*"))
+	for _, path := range files {
+		b, err := os.ReadFile(path)
+		if err := errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(b, []byte("word3"), []byte("wOrd3")), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	says(t, exitUsage, "--advertise", "recover", "--data", dir, "--advertise", "nowhere")
+	code, out, stderr := outcome(t, "recover", "--data", dir)
+	if code != 0 || !strings.Contains(out, "missing, or not certain") {
+		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
+	}
+	t.Log(out)
+	if h, err := realnet.LoadHome(dir); err != nil || !h.Settings.MultiLogin || h.Settings.InviteOnly {
+		t.Errorf("the recovered server: %+v, %v", h, err)
+	}
+	says(t, exitOK, "", "verify", "--deep", "--data", dir)
+}

@@ -1,0 +1,66 @@
+package realnet
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// move gives a server a new address. All servers say hello again.
+func (s *fakeServer) move() {
+	s.kill()
+	c := s.cluster
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s.listen("127.0.0.1:0")
+	c.moves++
+	for stream, server := range c.streams {
+		server.greet(stream)
+	}
+}
+
+// A client keeps its cluster while all servers move, one after another, whether it writes or is idle.
+func TestClientFollowsMovingServers(t *testing.T) {
+	for _, given := range []int{1, 3} {
+		for _, writes := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%d addresses, writes %t", given, writes), func(t *testing.T) {
+				cluster, told := newFakeCluster(t, 3), make(chan []string, 8)
+				c := newTestClient(t, ClientConfig{Servers: cluster.addresses()[:given], MembersChanged: func(list []string) { told <- list }})
+				mustDo(t, c, send("before"))
+				for _, s := range cluster.servers {
+					was := s.address
+					if s.move(); writes {
+						mustDo(t, c, send("meanwhile"))
+					}
+					if s.address == was {
+						continue
+					}
+					if got := <-told; !slices.Equal(got, cluster.addresses()) {
+						t.Fatalf("the members are %v, want %v", got, cluster.addresses())
+					}
+				}
+				cluster.setLeader(2)
+				mustDo(t, c, send("after"))
+			})
+		}
+	}
+}
+
+// The key of a server that was replaced is not accepted any more, whatever a server says that is behind.
+func TestKeyringFollowsMembers(t *testing.T) {
+	list := func(cluster string, epoch, index uint64, servers map[string]Key) ClusterKeys {
+		return ClusterKeys{Cluster: cluster, Servers: servers, Required: true, Epoch: epoch, Index: index}
+	}
+	first := list("old", 1, 0, map[string]Key{"a:1": {1}, "b:1": {2}, "c:1": {3}})
+	r := NewKeyring(first, nil)
+	r.learn("a:1", Key{1}, list("old", 1, 9, map[string]Key{"a:1": {1}, "b:1": {4}, "d:1": {5}}))
+	r.learn("a:1", Key{1}, first)
+	r.learn("c:1", Key{3}, list("other", 7, 0, map[string]Key{"c:1": {3}}))
+	if k := r.Keys(); k.Has(Key{2}) || k.Has(Key{3}) || !k.Has(Key{4}) || !k.Has(Key{5}) {
+		t.Errorf("after two servers were replaced: %v", k)
+	}
+	r.learn("a:1", Key{1}, list("new", 2, 0, map[string]Key{"a:1": {1}}))
+	if k := r.Keys(); k.Cluster != "new" || len(k.Servers) != 1 {
+		t.Errorf("after a recovery: %v", k)
+	}
+}
