@@ -3,7 +3,7 @@ package linearizability
 import "slices"
 
 // The specification knows what administrators do to accounts and devices. It does not know who is one, nor which invites
-// are good: operators change both, and are in no history. Refusals for these reasons are outside it.
+// are good: operators need not record that. Refusals for these reasons are outside it.
 
 // The kinds of OpAdmin. All but AdminInvite have a Name.
 const (
@@ -12,10 +12,12 @@ const (
 	AdminDemote  = "demote"
 	AdminSuspend = "suspend" // closes the account's devices, and has its logins refused
 	AdminResume  = "resume"
-	AdminReset   = "reset" // of the password; closes the account's devices
+	AdminReset   = "reset"  // of the password; closes the account's devices
+	AdminDelete  = "delete" // as OpDelete by the account itself
+	AdminSet     = "set"    // Name is setting=value
 )
 
-var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset}
+var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -25,18 +27,22 @@ func (o *operation) adminKind() string { return adminKinds[o.kind] }
 
 // closesNamed says that o, if it succeeds, closes all devices of the account that it names.
 func (o *operation) closesNamed() bool {
-	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset
+	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.adminKind() == AdminDelete
 }
 
 func (sp *spec) administer(s *state, st *step) outcome {
-	if st.adminKind() == AdminInvite {
+	switch st.adminKind() {
+	case AdminSet:
+		sp.set(s, st)
+		return outcome{}
+	case AdminInvite:
 		return outcome{}
 	}
 	acct := s.names[st.key]
-	switch acct {
-	case nobody:
+	switch {
+	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
-	case s.devices[st.dev].account:
+	case acct == s.devices[st.dev].account && !st.byOperator():
 		return outcome{code: "E_YOURSELF"}
 	}
 	a := s.accounts[acct]
@@ -51,6 +57,9 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		a.suspended = true
 	case AdminResume:
 		a.suspended = false
+	case AdminDelete:
+		a.life = dead
+		s.setName(st.key, nobody)
 	}
 	s.setAccount(acct, a)
 	return outcome{account: acct}

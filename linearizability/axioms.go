@@ -91,7 +91,7 @@ func (ev *evidence) denseRows(r *Report) {
 		switch end := o.After + n; {
 		case n > 0 && end > o.ans.Last:
 			illegal(r, RuleHole, o.pos(), ids(o), "%s shows message %d, but says the last is %d", o.name(), end, o.ans.Last)
-		case end < o.ans.Last && !fullPage(n, o.Limit, rowsPerPage):
+		case end < o.ans.Last && !fullPage(n, o.Limit, o.in.rowsPerPage()):
 			illegal(r, RuleHole, o.pos(), ids(o), "%s stops at %d of %d", o.name(), end, o.ans.Last)
 		}
 	}

@@ -217,7 +217,7 @@ func (r *record) expire(e lapse) *operation {
 // eitherWay says whether an unknown command at a known position may have gone two ways: under
 // expiry any, a login that meets a lease succeeds or not.
 func (sp *spec) eitherWay(o *operation) bool {
-	return o.unknown() && o.op == opLogin && !o.Takeover && sp.exclusive && sp.expiry == ExpiryAny
+	return o.unknown() && o.op == opLogin && !o.Takeover && o.in.mayBe(LoginExclusive) && sp.expiry == ExpiryAny
 }
 
 func (c *certificate) addCandidates() {

@@ -139,7 +139,7 @@ func (w *follower) numbers(f *feed, e *push, last uint64) {
 	switch {
 	case e.N <= last:
 		w.add(Illegal, RuleFeedRepeat, f, e, "event %d came after event %d", e.N, last)
-	case e.N > last+1 && !(e.Kind == PushSkipped && w.meta.Rules.Login == LoginMulti):
+	case e.N > last+1 && !(e.Kind == PushSkipped && w.mayBe(LoginMulti)):
 		w.add(Illegal, RuleFeedGap, f, e, "event %d came right after event %d", e.N, last)
 	}
 }

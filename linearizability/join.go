@@ -55,6 +55,12 @@ func joinedMeta(parts []*History, skew uint64) (Meta, error) {
 	meta := parts[0].Meta
 	for i, h := range parts {
 		m, text := h.Meta, ""
+		if m.Rules.Login != meta.Rules.Login && slices.ContainsFunc(parts, setsLogin) { // the earliest counts
+			if m.Began < meta.Began {
+				meta.Rules.Login = m.Rules.Login
+			}
+			m.Rules.Login = meta.Rules.Login
+		}
 		switch {
 		case m.Clock != ClockMono:
 			text = "its clock counts events, not time: it was recorded alone"

@@ -32,7 +32,7 @@ func (ev *evidence) checkLeases(h *History, certified bool, r *Report) {
 	if certified && len(ev.expires) > 0 {
 		ev.earlyExpiry(h, r)
 	}
-	if ev.meta.Clock == ClockMono && ev.meta.Rules.Login == LoginExclusive {
+	if ev.meta.Clock == ClockMono && !ev.mayBe(LoginMulti) {
 		ev.earlyLogin(h, r)
 	}
 }

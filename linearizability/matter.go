@@ -1,5 +1,7 @@
 package linearizability
 
+import "slices"
+
 // mattering are the folded steps that made what the rest touches: of the accounts that it names,
 // and of the conversations between them. If these alone would lead elsewhere, it is all of them that
 // changed anything.
@@ -42,10 +44,13 @@ func newMatter(c *reduction) *matter {
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
 		m.all = m.all || st.op == opRoom || st.op == opHistory && c.sp.rooms.edited
-		if st.op == opLogin && st.in.meta.MaxDevices > 0 { // it counts the others
+		if st.op == opLogin && (st.in.meta.MaxDevices > 0 || c.state.settings.maxDevices > 0) { // it counts the others
 			for _, dev := range c.sp.users[st.key] {
 				m.devices[dev] = true
 			}
+		}
+		if st.adminKind() == AdminSet {
+			m.devices = slices.Repeat([]bool{true}, len(m.devices))
 		}
 		switch st.op {
 		case opSignup, opLogin, opSend, opBlock, opUnblock, opAdmin:
@@ -126,7 +131,7 @@ func (m *matter) made(c *reduction, st *step, out outcome) bool {
 	case opSend:
 		return out.code == "" && m.convs[both(out.author, out.account)]
 	case opSignup, opLogin, opAdmin:
-		return m.keys[st.key] || m.devices[st.dev]
+		return m.keys[st.key] || m.devices[st.dev] || st.adminKind() == AdminSet
 	}
 	return m.devices[st.dev] || m.accounts[c.state.devices[st.dev].account]
 }

@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -25,6 +26,10 @@ func (sp *spec) step(s *state, st *step) (outcome, bool) {
 	if st.outside() {
 		sp.refusedElsewhere(s, st)
 		return outcome{code: st.code()}, true
+	}
+	if st.byOperator() {
+		out := sp.administer(s, st)
+		return out, st.optional || out.code == st.code()
 	}
 	out := outcome{code: sp.session(s, st)}
 	if out.code == codeNoSession {
@@ -52,7 +57,7 @@ func (sp *spec) session(s *state, st *step) string {
 		return codeNoSession
 	case st.op == opLogin || st.op == opLogout:
 		return ""
-	case sp.exclusive && d.epoch < s.accounts[d.account].epoch:
+	case sp.isExclusive(s) && d.epoch < s.accounts[d.account].epoch:
 		return codeFenced
 	}
 	return ""
@@ -148,6 +153,7 @@ func (sp *spec) signup(s *state, st *step) outcome {
 func (sp *spec) open(s *state, st *step, acct int32) {
 	d := s.devices[st.dev]
 	d.life, d.account, d.epoch = alive, acct, s.accounts[acct].epoch
+	d.leased = st.in.loginChanges
 	s.setDevice(st.dev, d)
 }
 
@@ -163,7 +169,7 @@ func (sp *spec) login(s *state, st *step) outcome {
 	if a.suspended {
 		return sp.refuse(s, st, codeSuspended)
 	}
-	if sp.exclusive {
+	if sp.isExclusive(s) {
 		if a.lease != nobody && a.lease != st.dev && !st.Takeover && !sp.lapsed(st, a.lease) {
 			return sp.refuse(s, st, codeElsewhere)
 		}
@@ -187,7 +193,7 @@ func (sp *spec) login(s *state, st *step) outcome {
 // makeRoom says whether the account can have the device of a login. Under exclusive it always can: at the limit, the
 // device that was fenced first is closed.
 func (sp *spec) makeRoom(s *state, st *step, acct int32) bool {
-	limit := st.in.meta.MaxDevices
+	limit := cmp.Or(uint64(s.settings.maxDevices), st.in.meta.MaxDevices)
 	if limit == 0 || s.devices[st.dev].life == alive {
 		return true
 	}
@@ -195,10 +201,13 @@ func (sp *spec) makeRoom(s *state, st *step, acct int32) bool {
 	if uint64(len(open)) < limit {
 		return true
 	}
-	if sp.exclusive {
-		s.close(slices.MinFunc(open, func(a, b int32) int { return compare(s.devices[a].epoch, s.devices[b].epoch) }))
+	if sp.isExclusive(s) {
+		s.close(slices.MinFunc(open, func(a, b int32) int {
+			x, y := sp.devices[a], sp.devices[b] // of those that were fenced together, the lowest id
+			return cmp.Or(compare(s.devices[a].epoch, s.devices[b].epoch), len(x)-len(y), cmp.Compare(x, y))
+		}))
 	}
-	return sp.exclusive
+	return sp.isExclusive(s)
 }
 
 func (sp *spec) closeOthers(s *state, st *step) {
@@ -238,6 +247,7 @@ func (sp *spec) expire(s *state, dev int32) {
 	if d.life != alive {
 		return
 	}
+	s.setLeased(dev, false)
 	if a := s.accounts[d.account]; a.life == alive && a.lease == dev {
 		a.lease = nobody
 		s.setAccount(d.account, a)
@@ -246,8 +256,11 @@ func (sp *spec) expire(s *state, dev int32) {
 
 // takeLease is what every numbered command of an active device does, even if refused below.
 func (sp *spec) takeLease(s *state, st *step) {
+	if st.in.loginChanges {
+		s.setLeased(st.dev, true)
+	}
 	d := s.devices[st.dev]
-	if a := s.accounts[d.account]; sp.exclusive && a.lease != st.dev {
+	if a := s.accounts[d.account]; sp.isExclusive(s) && a.lease != st.dev {
 		a.lease = st.dev
 		s.setAccount(d.account, a)
 	}
@@ -349,7 +362,7 @@ func (sp *spec) rowsFit(s *state, st *step, r *room, after uint64) bool {
 	rows, count := st.ans.Rows, r.last.count()
 	end := after + uint64(len(rows))
 	if st.ans.Last != count || len(rows) > 0 && end > count ||
-		end < count && !fullPage(uint64(len(rows)), st.Limit, rowsPerPage) {
+		end < count && !fullPage(uint64(len(rows)), st.Limit, st.in.rowsPerPage()) {
 		return false
 	}
 	if st.Limit > 0 && uint64(len(rows)) > st.Limit {
@@ -385,6 +398,6 @@ func (sp *spec) namesFit(s *state, st *step) bool {
 		}
 	}
 	more, n := next() != "", uint64(len(names))
-	return more == st.ans.More && (!more || fullPage(n, st.Limit, namesPerPage)) &&
+	return more == st.ans.More && (!more || fullPage(n, st.Limit, st.in.namesPerPage())) &&
 		(st.Limit == 0 || n <= st.Limit)
 }

@@ -177,6 +177,10 @@ type record struct {
 
 	rooms roomFacts
 
+	// See noteSetting.
+	loginChanges          bool
+	leastNames, leastRows uint64
+
 	sought *sought // what the search found, once it was asked
 
 	ended   uint64 // lines before the end, as it says; 0 if there is none
@@ -439,6 +443,7 @@ func (r *record) keep(all []operation, gone map[*operation]bool) {
 			if o.outside() {
 				r.outside++
 			}
+			r.noteSetting(o)
 			r.ops = append(r.ops, o)
 		}
 	}

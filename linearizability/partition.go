@@ -30,6 +30,9 @@ type nameNode struct {
 }
 
 func (p *parts) partition(ops []*operation) [][]*operation {
+	if slices.ContainsFunc(ops, func(o *operation) bool { return o.adminKind() == AdminSet }) { // it touches everybody
+		return [][]*operation{slices.Clone(ops)}
+	}
 	p.parent, p.keys = p.parent[:0], p.keys[:0]
 	p.uids = map[uint64]int32{}
 	p.nameNodes(ops)

@@ -15,7 +15,7 @@ func (ev *evidence) oneSession(r *Report) {
 				o.name(), end.name(), end.ret)
 		}
 	}
-	if ev.meta.Rules.Login == LoginExclusive {
+	if !ev.mayBe(LoginMulti) {
 		ev.fenced(r)
 	}
 }
@@ -146,6 +146,11 @@ func (ev *evidence) nameTable() nameTable {
 		n.signups = append(n.signups, o)
 	}
 	for _, o := range ev.ops {
+		if o.adminKind() == AdminDelete && o.code() == "" {
+			if n := m[fold(o.userName())]; n != nil {
+				n.deletes = append(n.deletes, o)
+			}
+		}
 		if o.op != opDelete || o.code() != "" {
 			continue
 		}

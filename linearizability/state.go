@@ -11,6 +11,7 @@ type state struct {
 	names    []int32 // key → account, or nobody
 	accounts []account
 	devices  []device
+	settings settings
 	convs    []*message // the last message of each conversation
 	rooms    []*room    // compared by their hashes
 
@@ -44,6 +45,7 @@ const (
 // A device is open while it is alive and its account is, too.
 type device struct {
 	life    life
+	leased  bool // under multi; kept only if the login policy changes
 	account int32
 	epoch   uint64 // the account's at the device's last login
 	last    uint64 // the highest number so far, if the spec keeps it for this device
@@ -103,6 +105,7 @@ const (
 	accountCell
 	deviceCell
 	convCell
+	settingsCell
 	roomCell
 )
 
@@ -110,13 +113,14 @@ const (
 type journal []change
 
 type change struct {
-	cell    uint8
-	at      int32
-	name    int32
-	account account
-	device  device
-	last    *message
-	room    *room
+	cell     uint8
+	at       int32
+	name     int32
+	account  account
+	device   device
+	last     *message
+	settings settings
+	room     *room
 }
 
 func newState(names, accounts, devices int) *state {
@@ -218,6 +222,9 @@ func (a account) hash(k key) key {
 }
 
 func (d device) hash(k key) key {
+	if d.leased {
+		k = k.with(1)
+	}
 	return k.with(uint64(d.life)<<32 | uint64(uint32(d.account))).with(d.epoch).with(d.last)
 }
 
@@ -233,6 +240,8 @@ func (s *state) undo(n int) {
 	s.journal = nil
 	for i := len(j) - 1; i >= n; i-- {
 		switch c := j[i]; c.cell {
+		case settingsCell:
+			s.setSettings(c.settings)
 		case nameCell:
 			s.setName(c.at, c.name)
 		case accountCell:
@@ -253,7 +262,7 @@ func (s *state) equal(t *state) bool {
 	if s == t {
 		return true
 	}
-	if s.hash != t.hash || !slices.Equal(s.names, t.names) ||
+	if s.hash != t.hash || s.settings != t.settings || !slices.Equal(s.names, t.names) ||
 		!slices.Equal(s.accounts, t.accounts) || !slices.Equal(s.devices, t.devices) {
 		return false
 	}

@@ -327,7 +327,7 @@ func (o *operation) note() string {
 func (sp *spec) describeAccount(s *state, acct int32) string {
 	a := s.accounts[acct]
 	text := fmt.Sprintf("%s uid %d", sp.signups[acct].userName(), a.uid)
-	if sp.exclusive {
+	if sp.isExclusive(s) {
 		text += fmt.Sprintf(" epoch %d", a.epoch)
 		if a.lease != nobody {
 			text += " on " + sp.devices[a.lease]

@@ -69,6 +69,14 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 			t.writes = append(t.writes, t.reads...)
 		}
 	}
+	switch st.adminKind() {
+	case AdminDelete:
+		t.writes = append(t.writes, resource{nameResource, st.key, 0})
+	case AdminSet:
+		for k := range sp.keys {
+			t.writes = append(t.writes, resource{sessionResource, int32(k), 0})
+		}
+	}
 	switch st.op {
 	case opSignup:
 		t.writes = append(t.writes, resource{nameResource, st.key, 0}, resource{sessionResource, st.key, 0})

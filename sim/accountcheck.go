@@ -96,11 +96,11 @@ func (k *checks) withinLimit(name string, at raft.Index) {
 		return
 	}
 	k.looked(ofAccounts)
-	n, limit := len(l.open(uid))-len(l.outcome.Closed), k.w.plan.settings().MaxDevices
+	n, limit := len(l.open(uid))-len(l.outcome.Closed), l.chat.Settings().MaxDevices
 	met := l.outcome.Result.Code == chat.TooManyDevices || len(l.outcome.Closed) > 0
 	k.w.markIf(met, DeviceLimitMet, k.w.servers[0].name)
 	switch {
-	case n > limit:
+	case n > limit && l.outcome.Opened && !met: // a limit that was lowered closes nobody
 		k.fail(ofAccounts, "with entry %d %q has %d devices, and may have %d", at, name, n, limit)
 	case n < limit && met:
 		k.fail(ofAccounts, "entry %d refuses or evicts a device of %q, who is left with %d and may have %d", at, name, n, limit)

@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// What people do in the worlds that have administration. Registration stays open, so that the other workloads need no invites.
+// What people do in the worlds that have administration. Registration begins open, so that the other workloads need no invites.
 const (
 	DoOperate    OpKind = "operate"    // as an operator, on any server: give a role or make an invite
 	DoAdminister OpKind = "administer" // invite, give a role, suspend, resume or reset a password; members mostly ask for the role
@@ -27,20 +27,25 @@ const (
 )
 
 func adminMarks() (list []markInfo) {
-	for _, m := range []Mark{OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended, PasswordReset} {
+	for _, m := range []Mark{OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended, PasswordReset,
+		SettingChanged, PolicyEndedDevice, DeletedByOperator} {
 		list = append(list, markInfo{m, false})
 	}
 	return list
 }
 
-// addAdministration replaces a fifth of the ops, in a fifth of the plans.
+// addAdministration replaces a fifth of the ops, in a fifth of the plans. Half of these also change settings.
 func (p *Plan) addAdministration(r *roll) {
 	if !r.ppm(200_000) {
 		return
 	}
+	kinds := []OpKind{DoOperate, DoAdminister, DoAdminister, DoAdminister, DoJoin}
+	if r.upTo(2) == 0 {
+		kinds = []OpKind{DoOperate, DoAdminister, DoJoin, DoSet, DoSet, DoSet, DoSet, DoManage, DoManage}
+	}
 	for i := range p.Ops {
 		if r.ppm(200_000) {
-			p.Ops[i].Kind = []OpKind{DoOperate, DoAdminister, DoAdminister, DoAdminister, DoJoin}[r.upTo(5)]
+			p.Ops[i].Kind = kinds[r.upTo(len(kinds))]
 		}
 	}
 }
@@ -58,7 +63,11 @@ func (c *client) operate(r *roll, op Op) {
 
 // askServer gives an operator's command to some server. Only the checker waits for the answer.
 func (w *world) askServer(r *roll, cmd chat.Command) {
-	s, call := w.servers[r.upTo(len(w.servers))], replica.Call{ID: r.next(), Query: replica.Operate{Command: cmd}}
+	w.servers[r.upTo(len(w.servers))].operate(r, cmd)
+}
+
+func (s *server) operate(r *roll, cmd chat.Command) {
+	call := replica.Call{ID: r.next(), Query: replica.Operate{Command: cmd}}
 	if s.up && !s.older {
 		s.later(0, "operate", func() { s.take(replica.Calls{List: []replica.Call{call}}) })
 	}
@@ -120,6 +129,13 @@ func (c *client) inviteFor(cmd chat.Command) chat.InviteHash {
 
 // shutOut has a person try their own account a little later. Each try costs a part of the script: nobody may ever resume it.
 func (c *client) shutOut() {
+	if c.n >= c.w.plan.Clients { // the probe of the liveness phase has to get in
+		for i, s := range c.w.core() {
+			s.operate(c.roll("reopen", uint64(c.entrance<<8|i)), chat.Set{Name: "registration", Value: "open"})
+		}
+		c.pause(50 * time.Millisecond)
+		return
+	}
 	if c.account == c.n {
 		c.item = min(c.item+3, len(c.script))
 		c.finished = c.item == len(c.script)

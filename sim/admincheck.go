@@ -18,6 +18,7 @@ type rights struct {
 	admins   map[chat.UID]bool
 	invites  []inviteRecord // all that were made
 	operated []operatedRecord
+	settings map[string]string // those that were set
 }
 
 type inviteRecord struct {
@@ -49,8 +50,10 @@ func (g *rights) change(e *raft.Entry, by chat.UID, cmd chat.Command, named chat
 		if g.admins[named] = c.Admin; !c.Admin {
 			withdraw(named)
 		}
-	case chat.Suspend:
-		withdraw(named)
+	case chat.Suspend, chat.DeleteUser:
+		if named != 0 {
+			withdraw(named)
+		}
 	case chat.DeleteAccount:
 		withdraw(by)
 	}
@@ -61,13 +64,14 @@ func (k *checks) permitted(e *raft.Entry, d *deviceRecord, req *replica.Request,
 	g, result := &k.ledger.rights, &k.ledger.outcome.Result
 	k.w.markIf(result.Code == chat.Suspended, LoginSuspended, k.w.servers[0].name)
 	switch req.Command.(type) {
-	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword:
+	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set:
 		k.looked(ofAccounts)
 		if result.Code != chat.Fenced && g.admins[d.uid] == (result.Code == chat.NotAdmin) {
 			k.fail(ofAccounts, "entry %d, %s, comes to %q; its caller is an administrator: %t", e.Index, commandText(req.Command), result.Code, g.admins[d.uid])
 		}
 	}
-	if invite != (chat.InviteHash{}) {
+	k.obeysSettings(e, req.Command, invite != chat.InviteHash{})
+	if invite != (chat.InviteHash{}) && result.Code != chat.RegistrationClosed {
 		k.invited(e, req, invite)
 	}
 	if result.Code == chat.OK {
@@ -106,6 +110,7 @@ func (k *checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 		k.operatorGave(c.Command, 0)
 		if result.Code == chat.OK {
 			g.change(e, 0, c.Command, result.UID)
+			k.managed(e, c)
 		}
 	}
 }

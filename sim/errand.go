@@ -145,6 +145,8 @@ func (c *client) record(cmd chat.Command) *operation {
 		}
 	case chat.Suspend:
 		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSuspend, v.Name
+	case chat.Set:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSet, v.Name+"="+v.Value
 	case chat.Resume:
 		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminResume, v.Name
 	case chat.ResetPassword:

@@ -130,6 +130,10 @@ func (c *client) do(op Op) {
 		} else {
 			c.submit(chat.Unblock{Name: name(op.To)}, false, c.answeredOp)
 		}
+	case DoSet:
+		c.set(r)
+	case DoManage:
+		c.manage(r, op)
 	case DoOperate:
 		c.operate(r, op)
 	case DoAdminister:
@@ -291,7 +295,7 @@ func (c *client) entered(code string) {
 		c.takeover = c.roll("takeover", uint64(c.entrance)).upTo(3) > 0
 		c.pause(200 * time.Millisecond)
 		return
-	case string(chat.Suspended), string(chat.NoSuchInvite):
+	case string(chat.Suspended), string(chat.NoSuchInvite), string(chat.RegistrationClosed), string(chat.InviteNeeded):
 		c.shutOut()
 	case string(chat.TooManyDevices):
 		c.finished, c.account = c.account == c.n, c.n

@@ -119,7 +119,7 @@ const (
 func opKinds() []OpKind {
 	return []OpKind{DoSend, DoList, DoHistory, DoWhoami, DoLogout, DoDelete, DoTakeover, DoPasswd, DoRepeat, DoRest,
 		DoDouble, DoPeek, DoBrowse, DoReadTwice, DoMoveFeed, DoSquat, DoHurry, DoBlock, DoOverclaim, DoQuit, DoMistype,
-		DoOperate, DoAdminister, DoJoin}
+		DoOperate, DoAdminister, DoJoin, DoSet, DoManage}
 }
 
 // ReadPlan reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:

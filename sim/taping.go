@@ -259,6 +259,12 @@ func commandText(c chat.Command) string {
 		return fmt.Sprintf("make %q a member", c.Name)
 	case chat.Suspend:
 		return fmt.Sprintf("suspend %q", c.Name)
+	case chat.Set:
+		return fmt.Sprintf("set %s to %s", c.Name, c.Value)
+	case chat.SetPassword:
+		return fmt.Sprintf("set the password of %q", c.Name)
+	case chat.DeleteUser:
+		return fmt.Sprintf("delete %q", c.Name)
 	case chat.Resume:
 		return fmt.Sprintf("resume %q", c.Name)
 	case chat.ResetPassword:

@@ -10,12 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/core/chat"
+	lin "parley/linearizability"
 	"parley/realnet"
 )
 
 type setFlags struct {
-	data string
-	json bool
+	data, record string
+	json         bool
 }
 
 func newSet(io stdio) *cobra.Command {
@@ -41,6 +42,7 @@ func newSet(io stdio) *cobra.Command {
 		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
 	}
 	cmd.Flags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
 	return cmd
 }
@@ -48,6 +50,9 @@ func newSet(io stdio) *cobra.Command {
 func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
 	if _, err := chat.DefaultSettings().With(set.Name, set.Value); err != nil {
 		return f.misuse(err)
+	}
+	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
+		return err
 	}
 	if err := operate(ctx, f.data, set); err != nil {
 		return err
@@ -71,11 +76,7 @@ func (f *setFlags) misuse(err error) error {
 
 // show prints the setting that is named, or all.
 func (f *setFlags) show(ctx context.Context, io stdio, named []string) error {
-	var list []chat.Setting
-	err := askServer(ctx, f.data, func(ctx context.Context) (err error) {
-		list, err = realnet.ReadSettings(ctx, f.data)
-		return err
-	})
+	list, err := readSettings(ctx, f.data)
 	if err != nil {
 		return err
 	}
@@ -97,4 +98,12 @@ func (f *setFlags) show(ctx context.Context, io stdio, named []string) error {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, s.Value, s.Allowed, s.Meaning)
 	}
 	return t.Flush()
+}
+
+func readSettings(ctx context.Context, data string) (list []chat.Setting, err error) {
+	err = askServer(ctx, data, func(ctx context.Context) (err error) {
+		list, err = realnet.ReadSettings(ctx, data)
+		return err
+	})
+	return list, err
 }

@@ -13,14 +13,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/core/chat"
+	lin "parley/linearizability"
 	"parley/realnet"
 )
 
 type userFlags struct {
-	io        stdio
-	data      string
-	json, yes bool
+	io           stdio
+	data, record string
+	json, yes    bool
 }
+
+// recordedAs has the commands that the judge of histories must know of.
+var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume, "delete": lin.AdminDelete}
 
 func newUser(io stdio) *cobra.Command {
 	f := &userFlags{io: io}
@@ -37,8 +41,16 @@ func newUser(io stdio) *cobra.Command {
 			if len(args) != strings.Count(use, " ") || f.data == "" {
 				return usage("it is parleyd user %s", cmd.Use)
 			}
+			if f.record != "" {
+				if err := recordOperator(cmd.Context(), f.record, f.data, recordedAs[cmd.Name()], args[0]); err != nil {
+					return err
+				}
+			}
 			return run(cmd.Context(), args)
 		}}
+		if recordedAs[cmd.Name()] != "" {
+			cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+		}
 		user.AddCommand(cmd)
 		return cmd
 	}

@@ -54,7 +54,8 @@ func TestSetLoginPolicy(t *testing.T) {
 	w.must(dev("desk"), Login{Name: "ada"})
 	w.send("phone", "bob", "both")
 
-	w.operate(Set{"login-policy", "exclusive"})
+	w.operate(SetRole{"ada", true})
+	w.must(dev("phone"), Set{"login-policy", "exclusive"})
 	equal(t, "feeds that end", len(w.out.Endings), 2)
 	w.send("bob", "ada", "one device goes on")
 	w.must(dev("desk"), Login{Name: "ada"})

@@ -86,7 +86,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 	}
 	s.execute(at, dev, d, cmd, ev, out)
 	_, login := cmd.(Login)
-	if d = s.devices[dev]; d != nil && !(login && out.Result.Code != OK) {
+	if d = s.devices[dev]; d != nil && !s.fenced(d) && !(login && out.Result.Code != OK) { // a Set may fence its caller
 		s.use(at, d)
 	}
 }

@@ -178,6 +178,8 @@ func arguments(e *lin.Event, o *realnet.Observation) bool {
 		}
 	case chat.Suspend:
 		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSuspend, c.Name
+	case chat.Set:
+		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSet, c.Name+"="+c.Value
 	case chat.Resume:
 		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminResume, c.Name
 	case chat.ResetPassword:

@@ -1,0 +1,147 @@
+package linearizability
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+)
+
+// Operators and settings. Meta has the settings that a history begins with; AdminSet changes them.
+
+// Operator is the Dev of an OpAdmin that whoever runs a server gives. It has no session. Its Dseq only tells its commands apart.
+const Operator = "operator"
+
+// The settings that the specification knows. The others only cause refusals that are outside it.
+const (
+	setLogin        = "login-policy"
+	setMaxDevices   = "max-devices"
+	setLease        = "lease"
+	setPageAccounts = "page-accounts"
+	setPageMessages = "page-messages"
+)
+
+// settings are those that were changed; zero: as Meta says.
+type settings struct {
+	otherLogin bool
+	maxDevices uint32
+}
+
+func (v settings) hash() key {
+	k := cellKey(settingsCell, int32(v.maxDevices))
+	if v.otherLogin {
+		return k.with(1)
+	}
+	return k
+}
+
+func (s *state) setSettings(v settings) {
+	s.note(change{cell: settingsCell, settings: s.settings})
+	s.hash, s.settings = s.hash.xor(s.settings.hash()).xor(v.hash()), v
+}
+
+func (sp *spec) isExclusive(s *state) bool { return sp.exclusive != s.settings.otherLogin }
+
+func (o *operation) byOperator() bool { return o.op == opAdmin && o.deviceName() == Operator }
+
+// setting is what an AdminSet changes; the number is 0 unless the value is one.
+func (o *operation) setting() (name, value string, number uint64) {
+	if o.adminKind() != AdminSet {
+		return "", "", 0
+	}
+	name, value, _ = strings.Cut(o.userName(), "=")
+	number, _ = strconv.ParseUint(strings.TrimPrefix(value, "+"), 10, 32)
+	return name, value, number
+}
+
+// noteSetting keeps what checks without an order must allow for: the shortest lease and pages, and both login policies.
+func (r *record) noteSetting(o *operation) {
+	name, _, n := o.setting()
+	if name == "" || o.code() != "" {
+		return
+	}
+	switch name {
+	case setLogin:
+		r.loginChanges = true
+	case setLease:
+		r.meta.LeaseMs = min(r.meta.LeaseMs, 1000*n)
+	case setPageAccounts:
+		r.leastNames = min(r.namesPerPage(), n)
+	case setPageMessages:
+		r.leastRows = min(r.rowsPerPage(), n)
+	}
+}
+
+func (r *record) namesPerPage() uint64 { return cmp.Or(r.leastNames, namesPerPage) }
+func (r *record) rowsPerPage() uint64  { return cmp.Or(r.leastRows, rowsPerPage) }
+
+// mayBe says whether a login policy is in force at some time.
+func (r *record) mayBe(login string) bool { return r.loginChanges || r.meta.Rules.Login == login }
+
+func (sp *spec) set(s *state, st *step) {
+	next := s.settings
+	switch name, value, n := st.setting(); {
+	case name == setMaxDevices && 1 <= n && n <= 64:
+		next.maxDevices = uint32(n)
+	case name == setLogin && value == LoginMulti && sp.isExclusive(s):
+		next.otherLogin = !next.otherLogin
+		for acct := range s.accounts {
+			sp.allowSeveral(s, int32(acct))
+		}
+	case name == setLogin && value == LoginExclusive && !sp.isExclusive(s):
+		next.otherLogin = !next.otherLogin
+		for acct := range s.accounts {
+			sp.allowOne(s, int32(acct))
+		}
+	}
+	s.setSettings(next)
+}
+
+// allowSeveral closes the fenced devices of an account.
+func (sp *spec) allowSeveral(s *state, acct int32) {
+	for _, dev := range sp.openDevices(s, acct) {
+		if s.devices[dev].epoch < s.accounts[acct].epoch {
+			s.close(dev)
+		}
+		s.setLeased(dev, s.accounts[acct].lease == dev)
+	}
+}
+
+// allowOne fences all devices of an account that has several.
+func (sp *spec) allowOne(s *state, acct int32) {
+	a, open := s.accounts[acct], sp.openDevices(s, acct)
+	if a.life != alive {
+		return
+	}
+	switch a.lease = nobody; {
+	case len(open) > 1:
+		a.epoch++
+	case len(open) == 1 && s.devices[open[0]].leased:
+		a.lease = open[0]
+	}
+	s.setAccount(acct, a)
+}
+
+func (s *state) setLeased(dev int32, leased bool) {
+	d := s.devices[dev]
+	d.leased = leased
+	s.setDevice(dev, d)
+}
+
+// endFenced ends the sessions that a change of the login policy has fenced.
+func (w *ledgerWriter) endFenced(at uint64) {
+	for acct, devices := range w.active {
+		if len(devices) > 1 && w.sp.isExclusive(w.l.s) {
+			w.end(int32(acct), nobody, at)
+		}
+	}
+}
+
+// setsLogin says whether a history has a command that changes the login policy.
+func setsLogin(h *History) bool {
+	for e := range h.All() {
+		if e.Op == OpAdmin && e.Kind == AdminSet && strings.HasPrefix(e.Name, setLogin+"=") {
+			return true
+		}
+	}
+	return false
+}
