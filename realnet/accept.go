@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"cmp"
+	"context"
 	"crypto/hmac"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 // Link takes a peer's messages. The handler only waits: it must be able to return when the server
 // ends, and a stream's reader cannot.
 func (s *Server) Link(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerFrame]) error {
-	ended := make(chan error, 3) // by its reader, by the time, and by others who knock
+	ended := make(chan error, 4) // by its reader, by the time, by others who knock, and by a removal
 	knock := &linkGuest{Of: ended}
 	s.guests.knock(knock)
 	late := time.AfterFunc(helloWithin, func() { ended <- status.Error(codes.DeadlineExceeded, "no hello came") })
@@ -29,7 +30,7 @@ func (s *Server) Link(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerF
 	}
 	defer late.Stop()
 	defer s.guests.admit(knock, nil)
-	s.streams.Go(func() { ended <- s.readLink(stream, admit) })
+	s.streams.Go(func() { ended <- s.readLink(stream, admit, ended) })
 	select {
 	case err := <-ended:
 		return err
@@ -39,12 +40,15 @@ func (s *Server) Link(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerF
 }
 
 // readLink calls admit once it is known that a peer is there.
-func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerFrame], admit func()) error {
+func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerFrame], admit func(), end chan<- error) error {
 	p, hello, err := s.acceptLink(stream)
 	if err != nil {
 		return err
 	}
 	admit()
+	defer context.AfterFunc(p.member, func() { end <- status.Errorf(codes.Unavailable, "%s has ended the link", NodeName(s.home.ID)) })()
+	p.countLife(hello.GetLife(), 1)
+	defer p.countLife(hello.GetLife(), -1)
 	if !hello.GetBulk() {
 		s.log.Info("peer linked", "peer", NodeName(p.id), "boot", hello.GetBoot())
 		p.linked.Add(1)
@@ -131,8 +135,11 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 	if err := stream.RecvMsg(&wire.Untrusted{Frame: f, Most: mostHello}); err != nil {
 		return nil, nil, err
 	}
-	h := f.GetHello()
-	p, err := s.checkHello(h, challenge)
+	h, shown := f.GetHello(), connOf(stream.Context()).shown()
+	p, err := s.checkHello(h, challenge, shown)
+	if errors.Is(err, errWasRemoved) {
+		_ = stream.Send(s.welcome(h)) // from which it learns that
+	}
 	if err != nil {
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
@@ -147,14 +154,7 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 			return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 		}
 	}
-	seen := s.witness.of(p.id)
-	welcome := &wire.PeerWelcome{Boot: s.boot, Life: s.lives.life[:], Seen: wire.EncodeSeen(&seen)}
-	if h.GetLevel() != 0 {
-		welcome.Level = s.tells()
-	}
-	welcome.Proof = wire.Prove(s.home.Secret, h.GetNonce(), h, welcome)
-	welcome.Key = s.ownKey(welcome.Proof)
-	if err := stream.Send(&wire.PeerFrame{Welcome: welcome}); err != nil { // a peer that is refused must hear what was seen of it
+	if err := stream.Send(s.welcome(h)); err != nil { // a peer that is refused must hear what was seen of it
 		return nil, nil, err
 	}
 	if errors.Is(keyErr, errUseTLS) {
@@ -164,10 +164,27 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
-	return p, h, nil
+	if err := p.checkTwin(h.GetLife()); err != nil {
+		s.refused(originOf(stream.Context()), err)
+		return nil, nil, status.Error(codes.AlreadyExists, err.Error())
+	}
+	return p, h, s.roster.hear(p.id, shown, h.GetRoster())
 }
 
-func (s *Server) checkHello(h *wire.PeerHello, challenge []byte) (*peer, error) {
+func (s *Server) welcome(h *wire.PeerHello) *wire.PeerFrame {
+	seen := s.witness.of(raft.ID(h.GetFrom()))
+	w := &wire.PeerWelcome{Boot: s.boot, Life: s.lives.life[:], Seen: wire.EncodeSeen(&seen), Roster: s.roster.tell()}
+	if h.GetLevel() != 0 {
+		w.Level = s.tells()
+	}
+	w.Proof = wire.Prove(s.home.Secret, h.GetNonce(), h, w)
+	w.Key = s.ownKey(w.Proof)
+	return &wire.PeerFrame{Welcome: w}
+}
+
+var errWasRemoved = errors.New("is no member any more: parleyd join makes a new one, in an empty directory")
+
+func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown Key) (*peer, error) {
 	self := NodeName(s.home.ID)
 	if h == nil {
 		return nil, errors.New("the first frame must hold a hello")
@@ -182,12 +199,17 @@ func (s *Server) checkHello(h *wire.PeerHello, challenge []byte) (*peer, error) 
 	if raft.ID(h.GetTo()) != s.home.ID {
 		return nil, fmt.Errorf("this is %s, you want n%d: check the addresses of the members", self, h.GetTo())
 	}
-	p := s.peers[raft.ID(h.GetFrom())]
-	if p == nil {
-		return nil, fmt.Errorf("n%d is not another member of cluster %s: members are %s", h.GetFrom(), s.home.Name, s.home.memberList())
-	}
 	if !hmac.Equal(h.GetProof(), wire.Prove(s.home.Secret, challenge, h, nil)) {
 		return nil, fmt.Errorf("n%d does not know the secret of cluster %s: make its directory with this cluster's token", h.GetFrom(), s.home.Name)
 	}
-	return p, nil
+	from := raft.ID(h.GetFrom())
+	if !s.roster.now().Removed(from) && s.roster.peer(from) == nil {
+		if err := s.roster.hearNewcomer(from, shown, h.GetRoster()); err != nil {
+			return nil, err
+		}
+	}
+	if p := s.roster.peer(from); p != nil {
+		return p, nil
+	}
+	return nil, fmt.Errorf("%v %w", from, errWasRemoved)
 }

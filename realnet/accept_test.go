@@ -67,10 +67,9 @@ func TestTheEndOfAPeerIsToldLast(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.store.Close()
-	p := server.peers[2]
-	p.main, p.bulk = newSender(p, false), newSender(p, true)
+	p := server.roster.peer(2)
 	link := func() (told []replica.Input) {
-		if err := server.readLink(&knocking{server: server}, func() {}); err != io.EOF {
+		if err := server.readLink(&knocking{server: server}, func() {}, nil); err != io.EOF {
 			t.Fatalf("the link ended with %v", err)
 		}
 		for len(server.inbox) > 0 {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
 )
@@ -43,6 +44,20 @@ func ServerAddresses(list []string) ([]string, error) {
 		return nil, errors.New("no server is named")
 	}
 	return addresses, nil
+}
+
+// CheckAdvertised says why others could not reach a server at an address.
+func CheckAdvertised(address string) error {
+	host, port, err := net.SplitHostPort(address)
+	switch n, _ := net.LookupPort("tcp", port); {
+	case err != nil || len(address) > raft.MaxAddress || strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("/,#=", r) }):
+		return fmt.Errorf("%.80q is no address: write HOST:PORT, without spaces", address)
+	case host == "" || net.ParseIP(host).IsUnspecified():
+		return fmt.Errorf("%q names no machine: write the address at which the others reach this one", address)
+	case n == 0:
+		return fmt.Errorf("%s: %q is no port: 1 to 65535, usually %s", address, port, DefaultPort)
+	}
+	return nil
 }
 
 // Unreachable is a server that no connection can be made to, and why.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -91,14 +92,14 @@ func clearDraft(dir string) error {
 // foundName is a directory that file systems have in their root. It is root's, and no part of a server.
 const foundName = "lost+found"
 
-// mustBeEmpty allows what a file system has in its root.
+// mustBeEmpty allows what a file system has in its root, and the key of a join that did not finish.
 func mustBeEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() != foundName {
+		if e.Name() != foundName && !strings.HasPrefix(e.Name(), joinKeyName) {
 			return fmt.Errorf("%s: %w: %s", dir, ErrExists, e.Name())
 		}
 	}
@@ -134,7 +135,7 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 }
 
 func writeHome(path string, h *Home) error {
-	text, err := json.MarshalIndent(homeFile{NodeName(h.ID), h.Listen, h.file()}, "", "  ")
+	text, err := json.MarshalIndent(homeFile{NodeName(h.ID), h.Listen, h.file(), h.joined}, "", "  ")
 	if err != nil {
 		return err
 	}

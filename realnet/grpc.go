@@ -2,6 +2,8 @@ package realnet
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"sync"
@@ -85,6 +87,9 @@ func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn
 		var dialer net.Dialer
 		conn, err := dialer.DialContext(ctx, "tcp", address)
 		if err != nil {
+			if !errors.Is(err, context.Canceled) {
+				p.noLink(dialTrouble(err))
+			}
 			if p.tlsError.Store(nil); errors.Is(err, syscall.ECONNREFUSED) {
 				gone()
 			}
@@ -97,6 +102,31 @@ func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn
 		c.Conn = &watchedConn{Conn: c.Conn, gone: sync.OnceFunc(gone)}
 		return c, nil
 	}
+}
+
+// dialTrouble is the same text for the same cause: that of a failed lookup has a new port each time.
+func dialTrouble(err error) string {
+	if lookup := (*net.DNSError)(nil); errors.As(err, &lookup) {
+		return "the name " + lookup.Name + " does not resolve"
+	}
+	return err.Error()
+}
+
+// dialOnce makes one TLS connection to a server, and shows it a key.
+func dialOnce(ctx context.Context, address string, own tls.Certificate, accept func([]*x509.Certificate) error) (cc *grpc.ClientConn, hangUp func(), err error) {
+	ctx, stop := context.WithTimeout(ctx, connectWithin)
+	defer stop()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn, err = startTLS(ctx, conn, address, Key{}, accept, own)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if cc, err = dialPeer(address, func(context.Context, string) (net.Conn, error) { return conn, nil }); err != nil {
+		return nil, nil, errors.Join(err, conn.Close())
+	}
+	return cc, func() { _, _ = cc.Close(), conn.Close() }, nil
 }
 
 type watchedConn struct {

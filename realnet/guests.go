@@ -39,7 +39,7 @@ type (
 )
 
 func newGuests(s *Server) *guests {
-	limits, knocks := s.cfg.Limits.within(descriptors(), len(s.peers))
+	limits, knocks := s.cfg.Limits.within(descriptors(), len(s.roster.now().Servers)-1)
 	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, exposed: map[string]int{}}
 	g.sessions.Most, g.sessions.MostOfOne = limits.Connections, limits.OfOne
 	g.conns.Most, g.conns.MostOfOne = limits.Connections+knocks, limits.OfOne+knocks

@@ -40,7 +40,7 @@ type Birth struct {
 	Ancestors []Ancestor // restored clusters: oldest first
 }
 
-// Member is a founder and the address at which the others, and clients, reach it.
+// Member is a server and the address at which the others, and clients, reach it.
 type Member struct {
 	ID      raft.ID
 	Address string
@@ -51,6 +51,9 @@ type Home struct {
 	Birth
 	ID     raft.ID
 	Listen string
+
+	joined *joinedFile   // nil: it is a founder
+	roster *raft.Members // see Configuration
 }
 
 // NewBirth draws a cluster's id and secret.
@@ -167,6 +170,7 @@ type homeFile struct {
 	Node   string `json:"node"`
 	Listen string `json:"listen"`
 	birthFile
+	Joined *joinedFile `json:"joined,omitempty"`
 }
 
 type birthFile struct {
@@ -239,7 +243,7 @@ func LoadHome(dir string) (*Home, error) {
 			return nil, fmt.Errorf("the recovery of %s did not finish: run parleyd recover again", dir)
 		}
 		if _, err := os.Stat(filepath.Join(dir, draftName)); err == nil {
-			return nil, fmt.Errorf("%s holds no server: making it did not finish. Run the same parleyd init or backup restore again", dir)
+			return nil, fmt.Errorf("%s holds no server: making it did not finish. Run the same parleyd init, join or backup restore again", dir)
 		}
 		return nil, fmt.Errorf("%s holds no server: parleyd init makes one", dir)
 	} else if errors.Is(err, syscall.ENOTDIR) {
@@ -258,7 +262,7 @@ func LoadHome(dir string) (*Home, error) {
 	if err := json.Unmarshal(text, &f); err != nil {
 		return nil, fmt.Errorf("read %s, which says who this server is and never changes, so that any copy of it will do: %w", path, err)
 	}
-	h := &Home{Listen: f.Listen}
+	h := &Home{Listen: f.Listen, joined: f.Joined}
 	if h.ID, err = ParseNode(f.Node); err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
@@ -268,12 +272,17 @@ func LoadHome(dir string) (*Home, error) {
 	if h.Address(h.ID) == "" {
 		return nil, fmt.Errorf("read %s: %s is not among the members %s", path, f.Node, h.memberList())
 	}
+	if h.roster, err = readRoster(dir); err != nil {
+		return nil, err
+	}
 	return h, nil
 }
 
-func (b *Birth) memberList() string {
+func (b *Birth) memberList() string { return listMembers(b.Members) }
+
+func listMembers(members []Member) string {
 	var names []string
-	for _, m := range b.Members {
+	for _, m := range members {
 		names = append(names, NodeName(m.ID)+"="+m.Address)
 	}
 	return strings.Join(names, ",")

@@ -57,7 +57,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		servers = append(servers, s)
 	}
 	first, second := servers[0], servers[1]
-	second.peers[members[0].ID].address = first.Addr()
+	second.roster.move(members[0].ID, first.Addr())
 	ended, other := make(chan error, 1), make(chan error, 1)
 	ctx, stop := context.WithCancel(context.Background())
 	go func() { ended <- first.Serve(context.Background()) }()

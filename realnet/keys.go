@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -68,6 +69,11 @@ func keyOf(cert *x509.Certificate) Key {
 	return Key(sum[:])
 }
 
+func keyOfPublic(public ed25519.PublicKey) Key {
+	der, _ := x509.MarshalPKIXPublicKey(public) // knows the type
+	return keyOf(&x509.Certificate{RawSubjectPublicKeyInfo: der})
+}
+
 const (
 	keyName  = "key.pem"   // the server's private key
 	keysName = "keys.json" // the Key of each founder that it has met, and its own, by name
@@ -75,9 +81,10 @@ const (
 
 // serverKeys are a server's own key pair, and the keys of the members.
 type serverKeys struct {
-	dir  string
-	home *Home
-	cert tls.Certificate
+	dir    string
+	home   *Home
+	cert   tls.Certificate
+	roster func() *raft.Members // has the keys of those who joined
 
 	writing sync.Mutex                     // held as long as the disk takes
 	members atomic.Pointer[map[string]Key] // as on the disk; the map is never changed
@@ -90,6 +97,9 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 		return nil, err
 	}
 	path, had := filepath.Join(dir, keyName), k.of(h.ID)
+	if h.joined != nil {
+		_ = os.Rename(filepath.Join(dir, joinKeyName), path) // if it is still there
+	}
 	private, err := readPrivateKey(path)
 	if errors.Is(err, fs.ErrNotExist) && !had.known() {
 		private, err = makePrivateKey(path)
@@ -108,7 +118,7 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 
 // readKeys reads the members' keys only.
 func readKeys(dir string, h *Home) (*serverKeys, error) {
-	k, members := &serverKeys{dir: dir, home: h}, map[string]Key{}
+	k, members := &serverKeys{dir: dir, home: h, roster: h.Configuration}, map[string]Key{}
 	text, err := os.ReadFile(filepath.Join(dir, keysName))
 	if err == nil {
 		err = json.Unmarshal(text, &members)
@@ -160,11 +170,13 @@ func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 }
 
 // of is a member's key, if it is known.
-func (k *serverKeys) of(id raft.ID) Key { return (*k.members.Load())[NodeName(id)] }
+func (k *serverKeys) of(id raft.ID) Key {
+	return cmp.Or((*k.members.Load())[NodeName(id)], Key(k.roster().Server(id).Key))
+}
 
 // complete says that the keys of all members are known. From then on they speak only TLS to each other.
 func (k *serverKeys) complete() bool {
-	for _, m := range k.home.Members {
+	for _, m := range k.roster().Servers {
 		if !k.of(m.ID).known() {
 			return false
 		}
@@ -216,7 +228,7 @@ func ReadKeys(dir string) (ClusterKeys, error) {
 		return ClusterKeys{}, err
 	}
 	keys := ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]Key{}, Required: k.complete(), Chosen: true}
-	for _, m := range h.Members {
+	for _, m := range h.Servers() {
 		keys.Servers[m.Address] = k.of(m.ID)
 	}
 	return keys, nil

@@ -50,7 +50,7 @@ func (s *Server) hearLevel(id raft.ID, told uint32) {
 // recallLevels tells the machine what is known of all members when this life begins.
 func (l *loop) recallLevels() {
 	l.step(replica.Knows{Member: l.home.ID, Level: l.knows()})
-	for _, m := range l.home.Members {
+	for _, m := range l.roster.now().Servers {
 		if level := l.witness.of(m.ID).Level; level != 0 && m.ID != l.home.ID {
 			l.step(replica.Knows{Member: m.ID, Level: level})
 		}

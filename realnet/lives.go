@@ -157,6 +157,9 @@ func retire(dir, why string) error {
 
 // MayServe refuses a server in dir that must not run any more.
 func MayServe(dir string) error {
+	if h, err := LoadHome(dir); err == nil && h.Configuration().Removed(h.ID) {
+		return ErrRemoved
+	}
 	why, err := os.ReadFile(filepath.Join(dir, restoredName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/wire"
 )
@@ -87,6 +88,8 @@ type loop struct {
 	leaderSince time.Duration
 	graceUntil  time.Duration // 0: the clock is to be believed
 	idle        bool
+	warnAt      time.Duration // that nobody leads; 0: somebody does
+	membersTold *raft.Members // to the sessions
 }
 
 func newLoop(s *Server) *loop {
@@ -191,6 +194,7 @@ func (l *loop) take(h happening) {
 		h.reached()
 	case h.join != nil:
 		l.conns[h.join.conn] = h.join
+		h.join.tellMembers()
 	case h.ask != nil:
 		l.asked = append(l.asked, h.ask)
 	case h.question != nil:
@@ -289,6 +293,7 @@ func (l *loop) finish() error {
 			return &FatalError{"run the replica", errors.New(l.out.Fatal)}
 		}
 		l.noteSettings()
+		l.noteMembers()
 		l.handOut()
 		l.idle = l.out.Idle
 		l.out.Reset()
@@ -302,6 +307,7 @@ func (l *loop) finish() error {
 		}
 	}
 	l.noteLevel()
+	l.noteLeaderless()
 	if len(l.asked) > 0 {
 		status := l.status()
 		for _, answer := range l.asked {
@@ -348,7 +354,7 @@ func (l *loop) wake() time.Duration {
 func (l *loop) handOut() {
 	o := &l.out
 	for i := range o.Sends {
-		if p := l.peers[o.Sends[i].To]; p != nil {
+		if p := l.roster.peer(o.Sends[i].To); p != nil {
 			p.offer(o.Sends[i])
 		}
 	}
@@ -457,7 +463,7 @@ func (l *loop) addressOf(r *replica.Reply) string {
 	if r.Leader == 0 {
 		return ""
 	}
-	return l.home.Address(r.Leader)
+	return l.roster.address(r.Leader)
 }
 
 // note tells an operator; names and indexes, never bodies.

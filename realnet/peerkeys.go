@@ -29,15 +29,15 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*dialedConn, error) {
 	if !want.known() && (!s.home.TLS || p.keyless.Load()) {
 		return &dialedConn{Conn: conn}, nil
 	}
-	c, err := startTLS(ctx, conn, p.address, want, func(certs []*x509.Certificate) error {
+	c, err := startTLS(ctx, conn, p.address(), want, func(certs []*x509.Certificate) error {
 		if want.known() && keyOf(certs[0]) != want {
-			return wrongKey(p.address, certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
+			return wrongKey(p.address(), certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
 		}
 		return nil
 	}, s.keys.cert)
 	var wrong *TLSError
-	if errors.As(err, &wrong) && s.refusals.isNews(wrong.Error(), s.now()) {
-		s.log.Warn("no link to peer", "peer", NodeName(p.id), "why", wrong)
+	if errors.As(err, &wrong) {
+		p.noLink(wrong.Error())
 	}
 	p.tlsError.Store(wrong)
 	return c, err

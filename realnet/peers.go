@@ -2,10 +2,7 @@ package realnet
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -15,7 +12,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
-	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"parley/core/raft"
@@ -26,23 +22,62 @@ import (
 // peer is another server, as seen from this one: two senders that dial it, and what is known of its
 // links to us.
 type peer struct {
-	id      raft.ID
-	address string
-	server  *Server
-	main    *sender      // the protocol
-	bulk    *sender      // chunks of snapshots, so that they never delay a heartbeat
-	linked  atomic.Int32 // links it has to us, bulk ones apart
-	heard   atomic.Int64 // when it was last heard, in the machine's time; 0: never
+	id     raft.ID
+	server *Server
+	main   *sender      // the protocol
+	bulk   *sender      // chunks of snapshots, so that they never delay a heartbeat
+	linked atomic.Int32 // links it has to us, bulk ones apart
+	heard  atomic.Int64 // when it was last heard, in the machine's time; 0: never
 
 	keyless  atomic.Bool              // it has proved that it is of a version without TLS
 	tlsError atomic.Pointer[TLSError] // of the last connection to it
+	why      atomic.Pointer[string]   // there is no link to it
+
+	member context.Context // ends when it is none any more, or this server ends
+	drop   context.CancelFunc
+
+	mu    sync.Mutex
+	lives map[string]int // links that stand from it, by the life that has made them
 }
 
-// start begins to dial; it goes on until ctx ends.
-func (p *peer) start(ctx context.Context, done *sync.WaitGroup) {
+func newPeer(s *Server, id raft.ID) *peer {
+	p := &peer{id: id, server: s, lives: map[string]int{}}
+	p.member, p.drop = context.WithCancel(context.Background())
 	p.main, p.bulk = newSender(p, false), newSender(p, true)
-	done.Go(func() { p.main.run(ctx) })
-	done.Go(func() { p.bulk.run(ctx) })
+	return p
+}
+
+func (p *peer) address() string { return p.server.roster.address(p.id) }
+
+// start begins to dial; it goes on until drop.
+func (p *peer) start(done *sync.WaitGroup) {
+	done.Go(func() { p.main.run(p.member) })
+	done.Go(func() { p.bulk.run(p.member) })
+}
+
+// redial gives up the connections to an old address.
+func (p *peer) redial() {
+	for _, s := range []*sender{p.main, p.bulk} {
+		if hangUp := s.hangUp.Load(); hangUp != nil {
+			(*hangUp)()
+		}
+	}
+}
+
+// noLink tells status why there is no link, and once a minute the log.
+func (p *peer) noLink(why string) {
+	p.why.Store(&why)
+	if s := p.server; s.refusals.isNews(NodeName(p.id)+why, s.now()) {
+		s.log.Warn("no link to peer", "peer", NodeName(p.id), "why", why, "address", p.address())
+	}
+}
+
+// trouble is why there is no link; empty: there is one, or none was tried yet.
+func (p *peer) trouble() string {
+	if why := p.why.Load(); why != nil && p.main.linked.Load() == nil {
+		return *why
+	}
+	return ""
 }
 
 // offer sends a message, queues it, or drops it: the protocol repeats what matters. The loop calls it. The queue holds
@@ -66,12 +101,14 @@ func (p *peer) offer(m replica.PeerMessage) {
 
 // sender is the goroutine that keeps one link to a peer, and sends what is offered when the loop would have to wait.
 type sender struct {
-	peer   *peer
-	bulk   bool
-	queue  chan replica.PeerMessage
-	queued atomic.Int32             // in the queue, or just taken from it: as long as there are any, the loop does not send
-	linked atomic.Pointer[peerLink] // on which leaves what is offered now; nil: there is none
-	soon   chan struct{}            // cap 1: the peer was heard, so try again at once
+	peer      *peer
+	bulk      bool
+	twinSince time.Duration // see noteTwin
+	queue     chan replica.PeerMessage
+	queued    atomic.Int32                       // in the queue, or just taken from it: as long as there are any, the loop does not send
+	linked    atomic.Pointer[peerLink]           // on which leaves what is offered now; nil: there is none
+	soon      chan struct{}                      // cap 1: the peer was heard, so try again at once
+	hangUp    atomic.Pointer[context.CancelFunc] // ends its connection, after which it dials the peer's present address
 }
 
 // peerLink is a link that stands.
@@ -105,39 +142,40 @@ func newSender(p *peer, bulk bool) *sender {
 
 // run links again and again until ctx ends.
 func (s *sender) run(ctx context.Context) {
-	for s.runConn(ctx) {
+	for ctx.Err() == nil {
+		conn, hangUp := context.WithCancel(ctx)
+		s.hangUp.Store(&hangUp)
+		s.runConn(conn)
+		hangUp()
 	}
 }
 
-// runConn is run with one grpc.ClientConn; again: it speaks clear text, and another is to speak TLS.
-func (s *sender) runConn(ctx context.Context) (again bool) {
-	cc, err := dialPeer(s.peer.address, s.dialer())
+// runConn is run with one grpc.ClientConn. It also ends if that speaks clear text, and another is to speak TLS.
+func (s *sender) runConn(ctx context.Context) {
+	cc, err := dialPeer(s.peer.address(), s.dialer())
 	if err != nil {
-		s.peer.server.fail("dial "+s.peer.address, err) // an address that cannot be one
-		return false
+		s.peer.noLink(err.Error()) // an address that cannot be one
+		<-ctx.Done()
+		return
 	}
 	defer cc.Close()
-	pause, said := minBackoff, ""
-	for ctx.Err() == nil {
-		if !s.connect(ctx, cc) {
-			return false
-		}
+	pause := minBackoff
+	for s.connect(ctx, cc) {
 		linked, err := s.link(ctx, cc)
-		if linked = linked && status.Code(err) != codes.FailedPrecondition; linked { // a refusal may follow the welcome
-			pause, said = minBackoff, ""
+		if linked = linked && status.Code(err) != codes.FailedPrecondition && status.Code(err) != codes.AlreadyExists; linked { // a refusal may follow the welcome
+			pause = minBackoff
 		}
 		if ctx.Err() != nil || errors.Is(err, errUseTLS) {
-			return ctx.Err() == nil
+			return
 		}
-		if why := status.Convert(err).Message(); why != said && !s.bulk {
-			said = why
-			s.peer.server.log.Warn("no link to peer", "peer", NodeName(s.peer.id), "why", why)
+		if !s.bulk {
+			s.peer.noLink(status.Convert(err).Message())
+			s.noteTwin(err)
 		}
 		if s.wait(ctx, pause); !linked {
 			pause = min(2*pause, maxBackoff)
 		}
 	}
-	return false
 }
 
 func (s *sender) dialer() func(context.Context, string) (net.Conn, error) {
@@ -292,57 +330,4 @@ func sizeOfEntries(list []raft.Entry) (n int) {
 		n += 64 + len(list[i].Data)
 	}
 	return n
-}
-
-type peerStream = grpc.BidiStreamingClient[wire.PeerFrame, wire.PeerFrame]
-
-// shakeHands proves to the acceptor who we are, and has it prove the same.
-func (s *sender) shakeHands(stream peerStream) error {
-	srv := s.peer.server
-	f, err := stream.Recv()
-	if err != nil {
-		return err
-	}
-	if f.GetChallenge() == nil {
-		return errors.New("the peer did not begin with a challenge: is it a Parley server?")
-	}
-	seen := srv.witness.of(s.peer.id)
-	hello := &wire.PeerHello{
-		Protocol: wire.Protocol, Cluster: srv.home.Cluster[:], From: uint64(srv.home.ID), To: uint64(s.peer.id),
-		Boot: srv.boot, Life: srv.lives.life[:], Nonce: nonce(), Bulk: s.bulk, Seen: wire.EncodeSeen(&seen),
-	}
-	if f.GetChallenge().GetLevel() != 0 { // an older version would not cover it with its proof
-		hello.Level = srv.tells()
-	}
-	hello.Proof = wire.Prove(srv.home.Secret, f.GetChallenge().GetNonce(), hello, nil)
-	hello.Key = srv.ownKey(hello.Proof)
-	if err := stream.Send(&wire.PeerFrame{Hello: hello}); err != nil {
-		return err
-	}
-	if f, err = stream.Recv(); err != nil {
-		return err
-	}
-	w := f.GetWelcome()
-	if w == nil || !hmac.Equal(w.GetProof(), wire.Prove(srv.home.Secret, hello.Nonce, hello, w)) {
-		return fmt.Errorf("%s at %s does not know the cluster's secret", NodeName(s.peer.id), s.peer.address)
-	}
-	acceptor, _ := grpcpeer.FromContext(stream.Context())
-	shown := shownKey(acceptor)
-	if err := s.peer.takeKey(w.GetKey(), w.GetProof(), shown.known(), shown); err != nil {
-		return err
-	}
-	if err := srv.recall(s.peer.id, w.GetSeen()); err != nil {
-		return err
-	}
-	srv.hearLevel(s.peer.id, w.GetLevel())
-	if err := srv.witness.meet(s.peer.id, w.GetBoot(), w.GetLife()); err != nil {
-		return err
-	}
-	return srv.mayJoin(s.peer.id, w.GetLevel())
-}
-
-func nonce() []byte {
-	b := make([]byte, 32)
-	rand.Read(b) // never fails
-	return b
 }

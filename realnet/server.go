@@ -44,6 +44,9 @@ type ServerConfig struct {
 
 	// OpenStore opens the store in the given directory; nil: the one that CreateHome makes.
 	OpenStore func(dir string, h *Home) (replica.Store, error)
+
+	Advertise string // host:port at which others reach this server from now on; empty: as before
+	Peer      string // host:port of a member to ask for the others, if all have moved; empty: none
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -99,7 +102,8 @@ type Server struct {
 	level         atomic.Uint32 // the feature level in force
 	sessions      atomic.Int64
 	streams       sync.WaitGroup // readers of sessions and links
-	peers         map[raft.ID]*peer
+	roster        *roster
+	joining       atomic.Int32 // see mostJoining
 	abort         context.CancelFunc
 	aborted       context.Context
 	hung          chan struct{} // closed when a call to the disk does not come back
@@ -112,9 +116,10 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Listen == "" {
-		cfg.Listen = h.Listen
+	if err := CheckAdvertised(cfg.Advertise); cfg.Advertise != "" && err != nil {
+		return nil, err
 	}
+	cfg.Listen = cmp.Or(cfg.Listen, h.listenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
 	if err := MayServe(cfg.Dir); err != nil {
 		return nil, err
@@ -126,9 +131,6 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	s.space.drop()
 	if err := s.recover(); err != nil {
 		return nil, err
-	}
-	if s.keys, err = openKeys(cfg.Dir, h); err != nil { // under the store's lock
-		return nil, errors.Join(err, s.store.Close())
 	}
 	if s.listener, err = net.Listen("tcp", cfg.Listen); err != nil {
 		return nil, errors.Join(err, s.store.Close())
@@ -164,14 +166,10 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		cfg: cfg, home: h, log: cfg.Logger.With("node", NodeName(h.ID)), started: time.Now(),
 		inbox: make(chan happening, inboxSize), clients: make(chan happening, clientsSize),
 		taken: takenList{wake: make(chan struct{}, 1)}, fatal: make(chan *FatalError, 1),
-		over: make(chan struct{}), ending: make(chan struct{}), hung: make(chan struct{}), peers: map[raft.ID]*peer{},
+		over: make(chan struct{}), ending: make(chan struct{}), hung: make(chan struct{}),
 	}
 	s.aborted, s.abort = context.WithCancel(context.Background())
-	for _, m := range h.Members {
-		if m.ID != h.ID {
-			s.peers[m.ID] = &peer{id: m.ID, address: m.Address, server: s}
-		}
-	}
+	s.roster = newRoster(s)
 	s.guests = newGuests(s)
 	return s
 }
@@ -183,6 +181,10 @@ func (s *Server) recover() error {
 		return fmt.Errorf("open the store: %w", err)
 	}
 	s.store = store
+	if s.keys, err = openKeys(s.cfg.Dir, s.home); err != nil { // under the store's lock
+		return errors.Join(err, store.Close())
+	}
+	s.keys.roster = s.roster.now
 	rec, err := store.Recover()
 	if err == nil {
 		cfg := s.cfg.Tuning
@@ -190,6 +192,9 @@ func (s *Server) recover() error {
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
+		cfg.Raft.Joined, cfg.Raft.Prefer = s.home.joined != nil, true
+		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.of(s.home.ID))}
+		cfg.Moved = cfg.Self.Address != s.home.Birth.Address(s.home.ID)
 		s.boot = rec.Boot
 		if rec.Why != "" {
 			s.log.Warn("the disk has not kept all as it was saved; what is needed comes from the other servers. Look at the disk", "reason", rec.Why)
@@ -210,6 +215,7 @@ func (s *Server) recover() error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("recover from %s: %w", s.cfg.Dir, err), store.Close())
 	}
+	s.roster.adopt(s.machine.Members())
 	s.level.Store(uint32(s.machine.Level()))
 	s.settings.Store(&s.home.Settings)
 	s.noteSettings()
@@ -237,9 +243,8 @@ func (s *Server) Serve(ctx context.Context) error {
 
 	var helpers sync.WaitGroup
 	dialing, hangUp := context.WithCancel(context.Background())
-	for _, p := range s.peers { // before anybody can link: a peer that is heard wakes its senders
-		p.start(dialing, &helpers)
-	}
+	helpers.Go(func() { s.roster.run(dialing) })
+	helpers.Go(func() { s.askForMembers(dialing) })
 	helpers.Go(func() { _ = s.grpc.Serve(guestListener{s.listener, s.guests}) }) // ends with Stop
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
@@ -248,7 +253,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}
 	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "key", s.keys.of(s.home.ID), "boot", s.boot,
-		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", s.home.memberList(), "max-connections", s.guests.limits.Connections)
+		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", listMembers(serversOf(s.roster.now())), "max-connections", s.guests.limits.Connections)
 
 	l := newLoop(s)
 	err := l.run(ctx)

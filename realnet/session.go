@@ -15,6 +15,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/wire"
@@ -55,6 +56,8 @@ type chatSession struct {
 	secrets map[uint64]wire.Secrets
 	touched bool // the outbox has something new
 	known   bool // somebody has logged in
+
+	membersTold *raft.Members // nil: the client wants one hello only
 }
 
 // Session serves one stream of clients.
@@ -249,6 +252,9 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 	if hello == nil {
 		return status.Error(codes.InvalidArgument, "the first frame must hold a hello")
 	}
+	if hello.GetFollowMembers() {
+		c.membersTold = s.roster.now()
+	}
 	c.out.hello(s.hello())
 	if hello.GetProtocol() != wire.Protocol {
 		return status.Errorf(codes.FailedPrecondition, "%s speaks protocol %d, the client %d: upgrade the older one",
@@ -270,9 +276,7 @@ func (s *Server) hello() *wire.ServerHello {
 		Protocol: wire.Protocol, Version: Version, Cluster: s.home.Cluster[:], ClusterName: s.home.Name,
 		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(),
 	}
-	for _, m := range s.home.Members {
-		h.Members = append(h.Members, &wire.Member{Id: uint64(m.ID), Address: m.Address, Key: s.keys.of(m.ID).bytes()})
-	}
+	h.Members, h.MembersIndex = s.roster.forClients()
 	s.home.tellAncestors(h)
 	return h
 }

@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -15,7 +16,7 @@ import (
 func (l *loop) status() *wire.StatusReply {
 	st, h := l.machine.Status(), l.home
 	reply := &wire.StatusReply{
-		ClusterName: h.Name, Cluster: h.Cluster[:], Id: uint64(h.ID), Address: h.Address(h.ID), Version: Version,
+		ClusterName: h.Name, Cluster: h.Cluster[:], Id: uint64(h.ID), Address: l.roster.address(h.ID), Version: Version,
 		Boot: l.boot, UptimeMs: l.now().Milliseconds(),
 		Role: wire.Role(st.Raft.Role.Kind), Term: uint64(st.Raft.Role.Term), Leader: uint64(st.Raft.Role.Leader),
 		Epoch: h.Epoch, Applied: uint64(st.Applied), Durable: uint64(st.Durable), Commit: uint64(st.Raft.Commit),
@@ -33,15 +34,22 @@ func (l *loop) status() *wire.StatusReply {
 	if reply.Leader != 0 {
 		reply.LeaderForMs = (l.now() - l.leaderSince).Milliseconds()
 	}
-	for _, m := range h.Members {
-		reply.Members = append(reply.Members, l.memberStatus(m, st.Raft.Progress))
+	c := l.roster.now()
+	reply.MembersIndex = uint64(c.Index)
+	for _, m := range c.Servers {
+		reply.Members = append(reply.Members, l.memberStatus(c, m, st.Raft.Progress))
 	}
 	return reply
 }
 
-func (l *loop) memberStatus(m Member, progress []raft.Progress) *wire.MemberStatus {
+func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Progress) *wire.MemberStatus {
 	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1, Key: l.keys.of(m.ID).bytes()}
-	if p := l.peers[m.ID]; p != nil {
+	w.Learner, w.Leaving = !c.Votes(m.ID), c.Votes(m.ID) && !slices.Contains(c.Voters, m.ID)
+	if w.Learner && c.Votes(m.InsteadOf) {
+		w.InsteadOf = uint64(m.InsteadOf)
+	}
+	if p := l.roster.peer(m.ID); p != nil {
+		w.LinkError, w.Met = p.trouble(), l.witness.of(m.ID).Boot != 0
 		w.Linked = p.linked.Load() > 0
 		if err := p.tlsError.Load(); err != nil {
 			w.TlsError = err.Reason()

@@ -9,7 +9,7 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// identity is what makes a founder's store: the same, whoever works it out.
+// identity is what makes a server's store: the same, whoever works it out.
 func (h *Home) identity() sqlite.Identity {
 	return sqlite.Identity{
 		Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain(),
@@ -17,6 +17,9 @@ func (h *Home) identity() sqlite.Identity {
 }
 
 func createStore(dir string, h *Home) error {
+	if h.joined != nil { // it takes a snapshot
+		return sqlite.Init(dir, h.identity(), nil, replica.Catalogue())
+	}
 	if h.Backup != "" { // an empty founder could help others like it to outvote those that remember
 		return errors.New("this cluster begins with a backup, and so must each of its founders: parleyd backup restore FILE --cluster -")
 	}
@@ -25,7 +28,7 @@ func createStore(dir string, h *Home) error {
 
 func openStore(dir string, h *Home) (replica.Store, error) {
 	open := sqlite.Mend
-	if len(h.Members) == 1 { // nobody has what is missing
+	if h.Alone() { // nobody has what is missing
 		open = sqlite.Open
 	}
 	s, err := open(dir, h.identity(), replica.Catalogue())

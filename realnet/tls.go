@@ -172,6 +172,14 @@ type readFrom struct {
 
 func (c readFrom) Read(b []byte) (int, error) { return c.in.Read(b) }
 
+// shown is the key that the other end has shown, if any.
+func (c *guestConn) shown() Key {
+	if c == nil {
+		return Key{}
+	}
+	return c.key
+}
+
 // exposed says that others on the network can read along.
 func (c *guestConn) exposed() bool {
 	return c != nil && !c.encrypted && !isLoopback(c.RemoteAddr().String())

@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/tls"
@@ -67,7 +68,7 @@ func newPair(t *testing.T, insecure bool) *pair {
 	p.birth = must(NewBirth("test", []Member{{1, far(own.Addr().String())}, {2, far(p.port.Addr().String())}}, chat.DefaultSettings()))
 	p.n2 = certificate(p.birth, 2)
 	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure, Logger: slog.New(slog.DiscardHandler)}
-	if err := errors.Join(CreateHome(p.cfg.Dir, Home{p.birth, 1, own.Addr().String()}, nil), own.Close()); err != nil {
+	if err := errors.Join(CreateHome(p.cfg.Dir, Home{Birth: p.birth, ID: 1, Listen: own.Addr().String()}, nil), own.Close()); err != nil {
 		t.Fatal(err)
 	}
 	p.start()
@@ -94,6 +95,7 @@ type dialer struct {
 	shows []tls.Certificate // nil: clear text
 	names Key
 	alter func(*wire.PeerHello)
+	as    raft.ID // instead of n2
 }
 
 func showing(c tls.Certificate) dialer {
@@ -112,7 +114,7 @@ func (p *pair) link(d dialer, reason string) {
 	}))
 	defer cc.Close()
 	stream := must(wire.NewPeersClient(cc).Link(p.Context()))
-	h := &wire.PeerHello{Protocol: wire.Protocol, Cluster: p.birth.Cluster[:], From: 2, To: 1, Boot: 1, Life: make([]byte, 16),
+	h := &wire.PeerHello{Protocol: wire.Protocol, Cluster: p.birth.Cluster[:], From: uint64(cmp.Or(d.as, 2)), To: 1, Boot: 1, Life: make([]byte, 16),
 		Nonce: nonce(), Seen: wire.EncodeSeen(&replica.Seen{})}
 	h.Proof = wire.Prove(p.birth.Secret, must(stream.Recv()).GetChallenge().GetNonce(), h, nil)
 	if d.names.known() {
@@ -207,7 +209,7 @@ func TestPeerWithAnotherKey(t *testing.T) {
 	conn := must(net.Dial("tcp", answer(t, p.port, certificate(p.birth, 2))))
 	defer conn.Close()
 	var wrong *TLSError
-	if _, err := p.n1.peers[2].secure(t.Context(), conn); !errors.As(err, &wrong) || wrong.Problem != ChangedKey {
+	if _, err := p.n1.roster.peer(2).secure(t.Context(), conn); !errors.As(err, &wrong) || wrong.Problem != ChangedKey {
 		t.Errorf("n1 dials n2: %v", err)
 	}
 }

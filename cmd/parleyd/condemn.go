@@ -41,7 +41,7 @@ func condemn(ctx context.Context, io stdio, data string) error {
 	err := realnet.LookInto(data, func(h *realnet.Home, s *sqlite.Store, rec replica.Recovered) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
 		// runs that is not, the one that was seen running last remains, whoever condemns whom at the same time.
-		if len(h.Members) == 1 {
+		if h.Alone() {
 			return &exitError{exitNo, fmt.Errorf("nothing is condemned: %s is the only server of its cluster, and nobody else has its data", realnet.NodeName(h.ID)), ""}
 		}
 		heir, err := findHeir(h, look(ctx, addressesOf(h)), rec.Raft.Compact.Index)
@@ -65,6 +65,8 @@ func findHeir(h *realnet.Home, v *view, compact raft.Index) (string, error) {
 		case m.ID == realnet.NodeName(h.ID), v.ID != fmt.Sprintf("%x", h.Cluster):
 		case m.State == "down":
 			why = append(why, m.ID+" does not answer")
+		case m.Role != "voter":
+			why = append(why, m.ID+" cannot lead")
 		case m.Quarantine+m.Mending != "":
 			why = append(why, fmt.Sprintf("%s is %s itself", m.ID, m.State))
 		case m.Durable < uint64(compact):

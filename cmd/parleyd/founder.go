@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"parley/realnet"
 )
@@ -89,17 +91,30 @@ func (f *founder) birth(cmd *cobra.Command, io stdio, how founding) (b realnet.B
 	return birthOfToken(f.token, io)
 }
 
-// birthOfToken reads a token, from standard input if it is "-".
+// readToken gives a token as it is, or a line of standard input if it is "-".
+func readToken(token string, io stdio) (string, error) {
+	if token != "-" {
+		return token, nil
+	}
+	if in, ok := io.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		fmt.Fprint(io.err, "Token: ")
+	}
+	lines := bufio.NewReader(transform.NewReader(io.in, unicode.BOMOverride(transform.Nop)))
+	for {
+		line, err := lines.ReadString('\n')
+		if strings.TrimSpace(line) != "" {
+			return line, nil
+		} else if err != nil {
+			return "", fmt.Errorf("read the token: %w", err)
+		}
+	}
+}
+
+// birthOfToken reads a founder's token.
 func birthOfToken(token string, io stdio) (realnet.Birth, error) {
-	if token == "-" {
-		if in, ok := io.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-			fmt.Fprint(io.err, "Token: ")
-		}
-		line, err := bufio.NewReader(io.in).ReadString('\n')
-		if err != nil && line == "" {
-			return realnet.Birth{}, fmt.Errorf("read the token: %w", err)
-		}
-		token = line
+	token, err := readToken(token, io)
+	if err != nil {
+		return realnet.Birth{}, err
 	}
 	b, err := realnet.ParseToken(token)
 	if err != nil {
@@ -116,6 +131,9 @@ func parsePeers(text string) ([]realnet.Member, error) {
 			return nil, usage("--peers: %q is not NAME=HOST:PORT", part)
 		}
 		id, err := realnet.ParseNode(name)
+		if err == nil {
+			err = realnet.CheckAdvertised(address)
+		}
 		if err != nil {
 			return nil, usage("--peers: %v", err)
 		}

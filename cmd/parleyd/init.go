@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -55,24 +57,61 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 func newInit(io stdio) *cobra.Command {
 	var f founder
 	var policy policyFlags
+	var advertise string
 	cmd := &cobra.Command{
-		Use:   "init --name n1",
+		Use:   "init [--advertise HOST:PORT]",
 		Short: "Make a server's directory",
-		Long: "init makes the directory of one server. The first founder's prints a cluster token; the\n" +
-			"other founders are made with it. Whoever has the token can pose as a server of the cluster.\n" +
-			"It also prints the invite with which people join.\n\n" +
+		Long: "init makes the first server of a cluster. It prints a token with which two more servers can join,\n" +
+			"and the invite with which people do.\n\n" +
+			"  parleyd init --advertise 10.0.0.1:2056\n\n" +
+			"With --name, several servers found the cluster together. The first prints a cluster token; the others\n" +
+			"are made with it. Whoever has that token can pose as a founder that has not run yet.\n\n" +
 			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
 			"  parleyd init --name n2 --cluster -      (asks for the token, or reads standard input)",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch fl := cmd.Flags(); {
+			case !fl.Changed("name") && !fl.Changed("peers") && !fl.Changed("cluster"):
+				return f.foundAlone(io, advertise, &policy)
+			case advertise != "":
+				return usage("--advertise is for a server that begins alone: founders have their addresses in --peers")
+			}
 			return f.found(cmd, io, founding{command: "parleyd init", settled: policyNames, create: createHome,
 				birth: func(members []realnet.Member) (realnet.Birth, error) { return policy.birth(f.cluster, members) }})
 		},
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.cluster, "cluster-name", "home", "what to call the cluster")
+	cmd.Flags().StringVar(&advertise, "advertise", "", "`host:port` at which servers and clients reach this one (default --listen, else 127.0.0.1:2056)")
 	policy.add(cmd)
 	return cmd
 }
+
+// foundAlone makes a cluster of one server, which others join.
+func (f *founder) foundAlone(io stdio, advertise string, policy *policyFlags) error {
+	address, dir := cmp.Or(advertise, f.listen, realnet.DefaultServers[0]), cmp.Or(f.data, filepath.Join("parley-data", "n1"))
+	if err := realnet.CheckAdvertised(address); err != nil {
+		return &exitError{exitUsage, err, "--advertise is what others are told, --listen where the server listens"}
+	}
+	birth, err := policy.birth(f.cluster, []realnet.Member{{ID: 1, Address: address}})
+	if err != nil {
+		return err
+	}
+	token, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.listen, address)})
+	if err != nil {
+		return notMade(dir, err, initExists)
+	}
+	fmt.Fprintf(io.err, "made %s for n1 of cluster %s, at %s\n", dir, birth.Name, address)
+	where := "two more machines"
+	if advertise+f.listen == "" {
+		fmt.Fprintln(io.err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
+		where = "this machine, twice,"
+	}
+	fmt.Fprintf(io.err, "run it with:  parleyd serve --data %s\n", dir)
+	tellToken(io, where, token)
+	return tellFirstInvite(io, dir, &birth)
+}
+
+const initExists = "init never touches existing data; choose another --data, or move it away yourself"
 
 // birth is that of a new cluster.
 func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birth, error) {
@@ -88,7 +127,7 @@ func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birt
 }
 
 func createHome(dir string, home realnet.Home) error {
-	return notMade(dir, realnet.CreateHome(dir, home, nil), "init never touches existing data; choose another --data, or move it away yourself")
+	return notMade(dir, realnet.CreateHome(dir, home, nil), initExists)
 }
 
 // notMade says why a server's directory was not made, with a hint of its own if there is data.

@@ -34,6 +34,7 @@ func newInvite(io stdio) *cobra.Command {
 	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "who uses it becomes an administrator")
 	fl.BoolVar(&f.noCode, "no-code", false, "only addresses and keys: for people who have an account")
+	cmd.AddCommand(newInviteServer(io))
 	return cmd
 }
 

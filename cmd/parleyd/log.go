@@ -77,12 +77,12 @@ func describeEnd(h *realnet.Home, last raft.Mark, committed raft.Index, where st
 
 // whoHasMore says how to find the server that has all that was acknowledged, if it need not be this one.
 func whoHasMore(h *realnet.Home) string {
-	if len(h.Members) == 1 {
+	if h.Alone() {
 		return ""
 	}
 	return fmt.Sprintf("%s does not run, and another server may have more. If a majority runs, back up one of those: that has everything\n"+
 		"acknowledged. Else look at %d of the servers' directories (parleyd log inspect): the log that ends with the highest term,\n"+
-		"and in that with the highest entry, has it\n", realnet.NodeName(h.ID), len(h.Members)/2+1)
+		"and in that with the highest entry, has it\n", realnet.NodeName(h.ID), len(h.Configuration().Voters)/2+1)
 }
 
 // checkLog follows the chain from the compacted entry to the last.
@@ -127,6 +127,10 @@ func listLog(w io.Writer, rec replica.Recovered, from raft.Index, limit int) {
 }
 
 func describeEntry(e *raft.Entry) (device, number, what string) {
+	if e.Kind == raft.Configuration {
+		members, _ := raft.MembersOf(e)
+		return "-", "-", fmt.Sprint("members: ", members)
+	}
 	if e.Kind != raft.Command {
 		return "-", "-", "the leader's first"
 	}

@@ -101,10 +101,12 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd dev       three servers on this machine, to try things out\n" +
 			"  parleyd init      make a server's directory\n" +
 			"  parleyd serve     run it\n" +
+			"  parleyd join      make one more server, and run it\n" +
+			"  parleyd members   list or remove servers\n" +
 			"  parleyd status    see how the cluster is\n" +
 			"  parleyd set       show or change settings\n" +
 			"  parleyd user      list and manage accounts\n" +
-			"  parleyd invite    print a string with which a person can join\n" +
+			"  parleyd invite    print a string with which a person or a server can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    look whether a server's data is sound\n" +
 			"  parleyd condemn   say whose data is wrong, when servers differ and none is known to be right\n" +
@@ -125,6 +127,8 @@ func newRoot(io stdio) *cobra.Command {
 		c.Args = noArgs
 	}
 	root.AddCommand(newBackup(io), newRecover(io), newLog(io), newUser(io), newSet(io))
+	root.AddCommand(newJoin(io), newMembers(io), newLead(io))
+	findsData(root, "invite", "members", "lead", "set", "user", "upgrade")
 	return root
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -54,6 +55,18 @@ type server struct {
 	kill  func()
 	log   *logBuffer
 	ended chan struct{}
+}
+
+func (r *server) runs() bool {
+	if r == nil {
+		return false
+	}
+	select {
+	case <-r.ended:
+		return false
+	default:
+		return true
+	}
 }
 
 // found makes directories with parleyd init, as a person would, and starts nothing.
@@ -169,8 +182,9 @@ func (s *servers) leader() int {
 	leader := -1
 	realnettest.Until(s.t, "a leader", func() bool {
 		v := look(context.Background(), s.addresses)
+		lowest := slices.IndexFunc(s.running, func(r *server) bool { return r.runs() })
 		for i := range s.running {
-			if v.Leader == name(i) {
+			if v.Leader == name(i) && (i == lowest || v.LeadsMs > 500) { // any other may hand over in its first moments
 				leader = i
 			}
 		}

@@ -29,15 +29,22 @@ var (
 			"answers only now and then, copy the whole directory to another disk first",
 	}
 	missingRemedy = remedy{
-		several: "bring its store back, if it was moved. If it is lost, keep this server off: it may have forgotten " +
-			"what it promised, and the others go on without it as long as they are a majority",
-		alone: "bring its store back, if it was moved. If it is lost, parleyd backup restore makes a new cluster of a backup",
+		several: "bring its store back, if it was moved. If it is lost, keep this server off: it has forgotten what it promised",
+		alone:   "bring its store back, if it was moved. If it is lost, parleyd backup restore makes a new cluster of a backup",
 	}
 	damagedRemedy = "keep the directory as it is: there is no other server that has what is missing. All that is sound in it goes into a " +
 		"backup with  parleyd backup create FILE --data DIR --damaged,  and parleyd backup restore makes a new cluster of that"
 	rolledBackRemedy = "if its newest directory is still somewhere, put that back, whole. If it is lost, make a new cluster of what this " +
 		"one has: parleyd backup create, then backup restore"
 )
+
+const majorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data DIR goes on with the directory that has most"
+
+// replaceRemedy follows what is said of a server that must stay off. It cannot know whether the others go on.
+func replaceRemedy(h *realnet.Home) string {
+	return fmt.Sprintf(".\nIf a majority of the servers runs, bring this machine back as a new member: parleyd invite server --instead-of %s on one of them, "+
+		"and parleyd join here, with an empty directory.\n%s", realnet.NodeName(h.ID), majorityRemedy)
+}
 
 // refuse says what to do about what ended the server in dir, or keeps a command from its data: whether a person must look
 // at the directory, something has run out, or the disk fails.
@@ -46,11 +53,16 @@ func refuse(dir string, err error) error {
 		return err
 	}
 	home, unknown := realnet.LoadHome(dir)
-	alone := unknown == nil && len(home.Members) == 1
+	alone := unknown == nil && home.Alone()
 	path, owner, us := realnet.NotOurs(dir)
 	var refused *sqlite.Refused
 	var old *replica.OlderProgram
 	switch {
+	case errors.Is(err, realnet.ErrRemoved):
+		return config(err, "this directory never serves again. To bring the machine back as a new member: parleyd invite server on any server, "+
+			"and parleyd join here, with an empty directory")
+	case errors.Is(err, realnet.ErrTwin):
+		return config(err, "do not start this copy again. For one more server: parleyd invite server on any server, and parleyd join here, with an empty directory")
 	case errors.As(err, &old):
 		return config(err, "run a newer version of parleyd here: the other servers have it. The data is as it was")
 	case errors.As(err, &refused) && refused.Reason == sqlite.Damaged:
@@ -58,9 +70,12 @@ func refuse(dir string, err error) error {
 		if refused.Verdict == sqlite.Rollback {
 			hint.alone = rolledBackRemedy
 		}
+		if unknown == nil && (refused.Verdict == sqlite.Rollback || refused.Verdict == sqlite.LostTail) {
+			hint.several += replaceRemedy(home)
+		}
 		return &exitError{exitDisk, err, hint.of(alone)}
 	case errors.As(err, &refused) && refused.Reason == sqlite.Missing && unknown == nil:
-		return config(err, missingRemedy.of(alone))
+		return config(err, remedy{missingRemedy.several + replaceRemedy(home), missingRemedy.alone}.of(alone))
 	case errors.As(err, &refused):
 		return config(err, refused.Hint)
 	case path != "" && (errors.Is(err, fs.ErrPermission) || sqlite.Failed(err)):
@@ -82,7 +97,9 @@ func openError(err error, alone bool) error {
 	case errors.Is(err, fs.ErrPermission):
 		return config(err, "run parleyd as the user who owns the directory, or have root give it all of it: chown -R USER DIR")
 	case errors.Is(err, syscall.EADDRINUSE):
-		return config(err, "is the server running already? If something else listens there, --listen takes another address")
+		return config(err, "is the server running already? If something else listens there, --advertise HOST:PORT moves this server, and tells the others")
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return config(err, "this machine does not have that address. If it has a new one: --advertise HOST:PORT. Behind NAT or a proxy, add --listen")
 	case what != "":
 		return &exitError{exitDisk, err, fmt.Sprintf("it has run out of %s. Nothing acknowledged is lost; %s, then try again", what, more)}
 	case replica.EndingOf(err) == replica.TryAgain, errors.As(err, new(*realnet.FatalError)):

@@ -18,6 +18,7 @@ import (
 
 type serveFlags struct {
 	data, listen, log, diary        string
+	advertise, peer                 string
 	insecure, attached              bool
 	ballast, answers, buffers       size
 	requests, share, feeds, guesses int
@@ -38,7 +39,9 @@ func newServe(io stdio) *cobra.Command {
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&f.data, "data", "", "the server's directory")
-	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as init was told)")
+	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as init was told, else the advertised address)")
+	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
+	fl.StringVar(&f.peer, "peer", "", "`host:port` of a member: for a server that was away while its own address and all others changed")
 	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
 	fl.StringVar(&f.log, "log", "text", "`text` or json")
 	fl.Var(&f.ballast, "ballast", "room kept in the directory, so that the server can start when the disk is full")
@@ -76,6 +79,11 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 		return usage("a limit is more than nothing: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
 			l.Connections, l.OfOne, l.Login, l.Calls)
 	}
+	for _, address := range []string{f.advertise, f.peer} {
+		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
+			return usage("%v", err)
+		}
+	}
 	logger, err := newLogger(f.log, io.err)
 	if err != nil {
 		return err
@@ -106,6 +114,7 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 // live is one life of the server. When a disk does not answer, or something has run out, there is another.
 func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) error {
 	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
+	cfg.Advertise, cfg.Peer = f.advertise, f.peer
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	if f.diary != "" {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/replica"
 	"parley/core/row"
 	"parley/realnet"
 	"parley/realnet/wire"
@@ -97,7 +99,7 @@ func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet
 }
 
 func addressesOf(h *realnet.Home) (addresses []string) {
-	for _, m := range h.Members {
+	for _, m := range h.Servers() {
 		addresses = append(addresses, m.Address)
 	}
 	return addresses
@@ -154,6 +156,10 @@ type memberView struct {
 
 	Key          string   `json:"key,omitempty"`
 	ClearClients []string `json:"clear_clients,omitempty"` // other machines that speak clear text to it
+
+	InsteadOf  string `json:"instead_of,omitempty"`  // a learner replaces this voter
+	NeverHeard bool   `json:"never_heard,omitempty"` // by any server that answers
+	HeardMs    int64  `json:"heard_ms,omitempty"`    // one that is down: since it was last heard
 
 	leader uint64
 	digest row.Digest
@@ -231,7 +237,8 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
 	v := &view{Version: 1, Members: []memberView{}, Wrong: append([]string{}, problems...), Older: []string{}}
 	var first *wire.StatusReply
 	for _, r := range replies {
-		if first == nil || r.GetTerm() > first.GetTerm() || r.GetTerm() == first.GetTerm() && r.GetId() < first.GetId() {
+		if first == nil || cmp.Or(cmp.Compare(r.GetMembersIndex(), first.GetMembersIndex()), cmp.Compare(r.GetTerm(), first.GetTerm()),
+			cmp.Compare(first.GetId(), r.GetId())) > 0 {
 			first = r
 		}
 	}
@@ -252,6 +259,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
 	v.findLeader(replies)
 	v.findOlder(replies)
 	v.findKeys(replies)
+	v.findLinks(replies)
 	v.compare()
 	v.weigh()
 	return v
@@ -266,6 +274,12 @@ func either(yes bool, a, b string) string {
 
 func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 	d := memberView{ID: realnet.NodeName(raft.ID(m.GetId())), Address: m.GetAddress(), Role: "voter", State: "down"}
+	if m.GetLearner() || m.GetLeaving() {
+		d.Role = either(m.GetLearner(), "learner", "outgoing")
+	}
+	if old := m.GetInsteadOf(); old != 0 {
+		d.InsteadOf = realnet.NodeName(raft.ID(old))
+	}
 	if r == nil {
 		return d
 	}
@@ -275,6 +289,9 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 	}
 	if d.Quarantine, d.differ = r.GetQuarantine(), r.GetDiverged(); d.Quarantine != "" {
 		d.State = "quarantined"
+	}
+	if d.Quarantine == replica.Joining {
+		d.State = "joining"
 	}
 	if d.Mending = r.GetMending(); d.Mending != "" {
 		d.State = "mending"
@@ -303,11 +320,11 @@ func (v *view) findLeader(replies map[uint64]*wire.StatusReply) {
 		}
 		followers := 0
 		for _, m := range v.Members {
-			if m.State != "down" && m.leader == id && m.Term == r.GetTerm() {
+			if m.Role == "voter" && m.State != "down" && m.leader == id && m.Term == r.GetTerm() {
 				followers++
 			}
 		}
-		if followers > v.Size/2 {
+		if followers > v.voters()/2 {
 			v.Leader, v.Term = realnet.NodeName(raft.ID(id)), r.GetTerm()
 			v.leading = time.Duration(r.GetLeaderForMs()) * time.Millisecond
 			v.LeadsMs = r.GetLeaderForMs()
@@ -369,7 +386,9 @@ func (m *memberView) problems(leads bool) (list []string) {
 	if m.Mending != "" {
 		list = append(list, fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
 	}
-	if m.Quarantine != "" {
+	if m.State == "joining" {
+		list = append(list, m.ID+" is new, and still fetches the data")
+	} else if m.Quarantine != "" {
 		list = append(list, fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
 	}
 	if m.Aside && m.Mending+m.Quarantine == "" {
@@ -424,7 +443,8 @@ func (v *view) verdict() error {
 	case v.Size == 0:
 		return &exitError{exitNoQuorum, errors.New("no server answers"), "parleyd dev starts three on this machine; --server names others"}
 	case v.Health == "no majority":
-		return &exitError{code: exitNoQuorum, err: errors.New("no leader that a majority follows: nothing is acknowledged until there is one")}
+		return &exitError{code: exitNoQuorum, err: errors.New("no leader that a majority follows: nothing is acknowledged until there is one"),
+			hint: "start the servers that are down. " + majorityRemedy}
 	case v.Health == "degraded":
 		return &exitError{code: exitNo, err: errors.New(strings.Join(v.Wrong, "; "))}
 	}

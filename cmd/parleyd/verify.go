@@ -137,7 +137,7 @@ func followsFrom(ctx context.Context, io stdio, w *realnet.Whole, from realnet.O
 		return nil
 	}
 	hint := "parleyd condemn --data DIR has it take them from the others"
-	if len(w.Home.Members) == 1 {
+	if w.Home.Alone() {
 		hint = "there is no other server to take them from: restore a backup that was made before, or go on with these"
 	}
 	return &exitError{exitNo, fmt.Errorf("its rows are wrong: of %s its log makes digest %v, they have %v", origin, digest, w.Found.Digest), hint}

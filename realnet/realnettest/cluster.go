@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -219,8 +220,10 @@ func (c *Cluster) Leader() int {
 
 func (c *Cluster) leader() int {
 	follow := map[[2]uint64]int{}
+	lowest := slices.IndexFunc(c.servers, func(r *running) bool { return r != nil }) + 1
 	for i := range c.servers {
-		if r := c.Status(i); r != nil && r.GetLeader() != 0 {
+		// Any other than the lowest may hand over in its first moments.
+		if r := c.Status(i); r.GetLeader() != 0 && (int(r.GetLeader()) == lowest || r.GetLeaderForMs() > 500) {
 			key := [2]uint64{r.GetTerm(), r.GetLeader()}
 			if follow[key]++; follow[key] > len(c.servers)/2 {
 				return int(r.GetLeader()) - 1

@@ -2766,8 +2766,9 @@ func (x *ClientFrame) GetDetaches() []*Detach {
 type ClientHello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Agent         string                 `protobuf:"bytes,2,opt,name=agent,proto3" json:"agent,omitempty"`     // program and version, for logs
-	Cluster       []byte                 `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"` // the cluster the client means, 16 bytes; empty: any
+	Agent         string                 `protobuf:"bytes,2,opt,name=agent,proto3" json:"agent,omitempty"`                                        // program and version, for logs
+	Cluster       []byte                 `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`                                    // the cluster the client means, 16 bytes; empty: any
+	FollowMembers bool                   `protobuf:"varint,80,opt,name=follow_members,json=followMembers,proto3" json:"follow_members,omitempty"` // the server says hello again whenever its members change
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2821,6 +2822,13 @@ func (x *ClientHello) GetCluster() []byte {
 		return x.Cluster
 	}
 	return nil
+}
+
+func (x *ClientHello) GetFollowMembers() bool {
+	if x != nil {
+		return x.FollowMembers
+	}
+	return false
 }
 
 // Call is one attempt of a client: a command under a number, or a query.
@@ -6471,6 +6479,7 @@ type MemberStatus struct {
 	Leaving       bool                   `protobuf:"varint,81,opt,name=leaving,proto3" json:"leaving,omitempty"`                      // it votes until the change that is under way has ended
 	InsteadOf     uint64                 `protobuf:"varint,82,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"` // a learner takes the place of this voter
 	LinkError     string                 `protobuf:"bytes,83,opt,name=link_error,json=linkError,proto3" json:"link_error,omitempty"`  // why there is no link to it
+	Met           bool                   `protobuf:"varint,84,opt,name=met,proto3" json:"met,omitempty"`                              // it was ever heard, be it before a restart
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6587,6 +6596,13 @@ func (x *MemberStatus) GetLinkError() string {
 		return x.LinkError
 	}
 	return ""
+}
+
+func (x *MemberStatus) GetMet() bool {
+	if x != nil {
+		return x.Met
+	}
+	return false
 }
 
 type BackupRequest struct {
@@ -7014,11 +7030,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x05calls\x18\x02 \x03(\v2\x0f.parley.v1.CallR\x05calls\x12-\n" +
 	"\battaches\x18\x03 \x03(\v2\x11.parley.v1.AttachR\battaches\x12\"\n" +
 	"\x04acks\x18\x04 \x03(\v2\x0e.parley.v1.AckR\x04acks\x12-\n" +
-	"\bdetaches\x18\x05 \x03(\v2\x11.parley.v1.DetachR\bdetaches\"Y\n" +
+	"\bdetaches\x18\x05 \x03(\v2\x11.parley.v1.DetachR\bdetaches\"\x80\x01\n" +
 	"\vClientHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\fR\acluster\"\xbc\t\n" +
+	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xbc\t\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -7309,7 +7326,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06behind\x18\" \x03(\x04R\x06behind\x12\x14\n" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
-	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\"\xbe\x02\n" +
+	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\"\xd0\x02\n" +
 	"\fMemberStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -7324,7 +7341,8 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"instead_of\x18R \x01(\x04R\tinsteadOf\x12\x1d\n" +
 	"\n" +
-	"link_error\x18S \x01(\tR\tlinkError\"\x0f\n" +
+	"link_error\x18S \x01(\tR\tlinkError\x12\x10\n" +
+	"\x03met\x18T \x01(\bR\x03met\"\x0f\n" +
 	"\rBackupRequest\"\x10\n" +
 	"\x0eUpgradeRequest\"$\n" +
 	"\fUpgradeReply\x12\x14\n" +

@@ -189,7 +189,7 @@ const (
 // Chat is spoken by clients.
 type ChatClient interface {
 	// Session carries calls, replies and feeds of clients that share it, pipelined. The first frame of either
-	// side holds its hello, and only the first.
+	// side holds its hello, and only the first, unless the client asks to follow the members.
 	Session(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ClientFrame, ServerFrame], error)
 	// Status describes the replica that answers.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusReply, error)
@@ -233,7 +233,7 @@ func (c *chatClient) Status(ctx context.Context, in *StatusRequest, opts ...grpc
 // Chat is spoken by clients.
 type ChatServer interface {
 	// Session carries calls, replies and feeds of clients that share it, pipelined. The first frame of either
-	// side holds its hello, and only the first.
+	// side holds its hello, and only the first, unless the client asks to follow the members.
 	Session(grpc.BidiStreamingServer[ClientFrame, ServerFrame]) error
 	// Status describes the replica that answers.
 	Status(context.Context, *StatusRequest) (*StatusReply, error)

@@ -1,0 +1,150 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/raft"
+	"parley/realnet"
+)
+
+func newInviteServer(io stdio) *cobra.Command {
+	var data, insteadOf string
+	cmd := &cobra.Command{
+		Use:   "server [--instead-of n3]",
+		Short: "Print a token with which one new server can join",
+		Long: "invite server prints a token for parleyd join. It is a secret, and good for one server and one hour.\n\n" +
+			"With --instead-of, that member is removed as soon as the new one has all data. It may be dead or running.",
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			var old raft.ID
+			if cmd.Flags().Changed("instead-of") {
+				if old, err = realnet.ParseNode(insteadOf); err != nil {
+					return usage("--instead-of: %v", err)
+				}
+			}
+			return askToChange(cmd.Context(), data, func(ctx context.Context) error {
+				token, err := realnet.InviteServer(ctx, data, old)
+				if err == nil {
+					tellToken(io, "the new machine", token)
+				}
+				return err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "a server's directory")
+	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
+	return cmd
+}
+
+func tellToken(io stdio, where string, token realnet.JoinToken) {
+	fmt.Fprintf(io.err, "within an hour, run  parleyd join --data DIR  on %s and paste this token, which is a secret:\n", where)
+	fmt.Fprintln(io.out, token)
+}
+
+// newJoin is serve, with all its flags, after the directory is made.
+func newJoin(io stdio) *cobra.Command {
+	cmd := newServe(io)
+	cmd.Use, cmd.Short = "join [TOKEN] --data DIR", "Make a new server of a cluster, and run it"
+	cmd.Long = "join makes a server's directory with the token of parleyd init or parleyd invite server, and then does what\n" +
+		"serve does. Without TOKEN, or with -, it asks for it or reads standard input.\n\n" +
+		"The new server fetches all data, and then votes: at once if it replaces another, else as soon as the number of\n" +
+		"voters comes out odd. Its address is that from which it reaches the cluster, with port 2056, unless you say."
+	serve, noServe := cmd.RunE, cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		flag := func(name string) string { return cmd.Flag(name).Value.String() }
+		if len(args) > 1 || flag("data") == "" {
+			return usage("join takes one token at most, and needs --data DIR: a new directory for this server")
+		}
+		text, err := readToken(append(args, "-")[0], io)
+		if err != nil {
+			return err
+		}
+		token, err := realnet.ParseJoinToken(text)
+		if err != nil {
+			return &exitError{exitUsage, err, "parleyd invite server prints one, on any server of the cluster"}
+		}
+		if err := join(cmd.Context(), io, token, flag("data"), flag("listen"), flag("advertise")); err != nil || *noServe {
+			return err
+		}
+		return serve(cmd, nil)
+	}
+	return cmd
+}
+
+// joinWithin is how long join tries to get an answer.
+const joinWithin = 10 * time.Second
+
+func join(ctx context.Context, io stdio, token realnet.JoinToken, data, listen, advertise string) error {
+	if home, err := realnet.LoadHome(data); err == nil && home.JoinedWith(token) {
+		fmt.Fprintf(io.err, "%s has joined already\n", data)
+		return nil
+	}
+	address, err := joinAddress(token, listen, advertise)
+	if err != nil {
+		return err
+	}
+	listen = cmp.Or(listen, address)
+	if err := canListen(listen); err != nil { // before the token is used
+		return config(err, "choose an address of this machine and a free port with --listen HOST:PORT")
+	}
+	ctx, stop := context.WithTimeout(ctx, joinWithin)
+	defer stop()
+	home, err := realnet.JoinCluster(ctx, data, token, listen, address)
+	switch {
+	case errors.As(err, new(*realnet.ChangeRefused)):
+		return err
+	case errors.Is(err, realnet.ErrNoMember):
+		return &exitError{exitNobody, err, "a majority must run, and be reachable from here. Then give the same command again"}
+	case err != nil:
+		return notMade(data, err, "a new member needs an empty directory: choose another --data, or move this one away")
+	}
+	fmt.Fprintf(io.err, "made %s for %s of cluster %s, at %s\nfrom now on, start it with:  parleyd serve --data %[1]s\n",
+		data, realnet.NodeName(home.ID), home.Name, address)
+	return nil
+}
+
+// joinAddress is what the others are told.
+func joinAddress(token realnet.JoinToken, listen, advertise string) (string, error) {
+	local, unknown := token.LocalHost()
+	address := cmp.Or(advertise, listen)
+	if host, port, _ := net.SplitHostPort(listen); advertise == "" && (listen == "" || port != "" && (host == "" || net.ParseIP(host).IsUnspecified())) {
+		if unknown != nil {
+			return "", config(fmt.Errorf("find this machine's address: %w", unknown), "say it with --advertise HOST:PORT")
+		}
+		address = net.JoinHostPort(local, cmp.Or(port, defaultPort(local, token.Servers)))
+	}
+	if err := realnet.CheckAdvertised(address); err != nil {
+		return "", usage("%v", err)
+	}
+	if host, _, _ := net.SplitHostPort(address); unknown == nil && net.ParseIP(host).IsLoopback() && !net.ParseIP(local).IsLoopback() {
+		return "", usage("other machines cannot reach %s: this one is %s to them", address, local)
+	}
+	return address, nil
+}
+
+// defaultPort is 2056. On loopback, where all servers share a machine, it is the first free one of 2056, 3056, and so on.
+func defaultPort(host string, taken []string) string {
+	for port := 2056; net.ParseIP(host).IsLoopback() && port < 20000; port += 1000 {
+		if address := net.JoinHostPort(host, strconv.Itoa(port)); !slices.Contains(taken, address) && canListen(address) == nil {
+			return strconv.Itoa(port)
+		}
+	}
+	return realnet.DefaultPort
+}
+
+func canListen(address string) error {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	return l.Close()
+}

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+func newMembers(io stdio) *cobra.Command {
+	var data string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "members",
+		Short: "Show the servers of the cluster, or remove some",
+		Long:  "members shows who is there, who votes, who is behind, and who was never heard.\nparleyd invite server adds or replaces one.",
+		Args:  noArgs,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return showMembers(cmd.Context(), io, data, asJSON) },
+	}
+	cmd.PersistentFlags().StringVar(&data, "data", "", "a server's directory")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "as one JSON object")
+	cmd.AddCommand(&cobra.Command{
+		Use:   "remove NAME...",
+		Short: "Remove servers for good",
+		Long: "remove takes servers out of the cluster, dead or running. They end, and their directories never serve again.\n" +
+			"It is refused unless a majority of those that stay answers.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			left, err := changeMembers(cmd.Context(), data, replica.Remove, args)
+			if err == nil {
+				fmt.Fprintf(io.out, "removed %s: %s from now on\n", strings.Join(args, ", "), needed(len(left.Voters)))
+				adviseOdd(io.out, len(left.Voters))
+			}
+			return err
+		},
+	})
+	return cmd
+}
+
+func newLead(io stdio) *cobra.Command {
+	var data string
+	cmd := &cobra.Command{
+		Use:   "lead NAME",
+		Short: "Hand leadership over to a server",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return usage("lead takes one server, such as n2")
+			}
+			_, err := changeMembers(cmd.Context(), data, replica.Lead, args)
+			if err == nil {
+				fmt.Fprintln(io.out, args[0], "leads")
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "a server's directory")
+	return cmd
+}
+
+func changeMembers(ctx context.Context, data string, kind replica.ChangeKind, names []string) (members *raft.Members, err error) {
+	change := replica.Change{Kind: kind}
+	for _, name := range names {
+		id, err := realnet.ParseNode(name)
+		if err != nil {
+			return nil, usage("%v", err)
+		}
+		change.IDs = append(change.IDs, id)
+	}
+	if len(names) == 0 {
+		return nil, usage("name a server, such as n2: parleyd members shows them")
+	}
+	err = askToChange(ctx, data, func(ctx context.Context) (err error) {
+		members, err = realnet.ChangeMembers(ctx, data, change)
+		return err
+	})
+	return members, err
+}
+
+var errNoData = usage("name the directory of a server with --data DIR")
+
+// askToChange is askServer for a change of members, which people try when servers are gone.
+func askToChange(ctx context.Context, data string, call func(context.Context) error) error {
+	if data == "" {
+		return errNoData
+	}
+	var refused *realnet.ChangeRefused
+	switch err := askServer(ctx, data, call); {
+	case errors.As(err, &refused):
+		return refused
+	case errors.Is(err, realnet.ErrUndecided):
+		return &exitError{exitNobody, err, "parleyd members shows who is missing. " + majorityRemedy}
+	default:
+		return err
+	}
+}
+
+func needed(voters int) string { return fmt.Sprintf("%d of %d needed", voters/2+1, voters) }
+
+func adviseOdd(w io.Writer, voters int) {
+	if voters%2 == 0 {
+		fmt.Fprintf(w, "%d voters survive no more failures than %d: parleyd invite server adds one\n", voters, voters-1)
+	}
+}
+
+func showMembers(ctx context.Context, io stdio, data string, asJSON bool) error {
+	if data == "" {
+		return errNoData
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return refuse(data, err)
+	}
+	keys, err := realnet.ReadKeys(data)
+	if err != nil {
+		return refuse(data, err)
+	}
+	v := lookWith(ctx, addressesOf(home), keys)
+	switch {
+	case v.Size == 0:
+		return &exitError{exitNobody, fmt.Errorf("no server answers at %s", strings.Join(addressesOf(home), ", ")), "start it: parleyd serve --data " + data}
+	case asJSON:
+		return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, "leader": v.Leader, "members": v.Members})
+	}
+	t := tabwriter.NewWriter(io.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE")
+	for _, m := range v.Members {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State+v.remark(&m))
+	}
+	fmt.Fprintln(t, needed(v.voters()))
+	adviseOdd(t, v.voters())
+	return t.Flush()
+}
+
+// remark says what a member lacks.
+func (v *view) remark(m *memberView) string {
+	switch {
+	case m.NeverHeard:
+		return ", never heard"
+	case m.State == "down" && m.HeardMs > 0:
+		return fmt.Sprintf(", last heard %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
+	case m.InsteadOf != "":
+		return ", replaces " + m.InsteadOf + " when it has all data"
+	case m.Role == "learner" && m.State == "follower" && v.voters()%2 == 1:
+		return ", votes when a second new server is ready, or a voter is removed"
+	case m.Behind > 0:
+		return fmt.Sprintf(", behind by %d", m.Behind)
+	}
+	return ""
+}
+
+func (v *view) voters() (n int) {
+	for _, m := range v.Members {
+		if m.Role == "voter" {
+			n++
+		}
+	}
+	return n
+}
+
+// findLinks notes what the servers say of each other: when one that is down was heard, and who cannot reach one that runs.
+func (v *view) findLinks(replies map[uint64]*wire.StatusReply) {
+	for i := range v.Members {
+		m := &v.Members[i]
+		m.NeverHeard = m.State == "down"
+		for _, by := range v.Members {
+			id, _ := realnet.ParseNode(by.ID)
+			for _, said := range replies[uint64(id)].GetMembers() {
+				if realnet.NodeName(raft.ID(said.GetId())) == m.ID {
+					v.noteLink(m, &by, said)
+				}
+			}
+		}
+	}
+}
+
+// linkWithinMs is how long servers that have just started may take to link.
+const linkWithinMs = 5000
+
+func (v *view) noteLink(m, by *memberView, said *wire.MemberStatus) {
+	heard := said.GetHeardMs()
+	m.NeverHeard = m.NeverHeard && !said.GetMet() && heard < 0
+	if m.State == "down" && heard > 0 && (m.HeardMs == 0 || heard < m.HeardMs) {
+		m.HeardMs = heard
+	}
+	if why := said.GetLinkError(); why != "" && said.GetTlsError() == "" && min(m.UptimeMs, by.UptimeMs) > linkWithinMs {
+		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
+	}
+}

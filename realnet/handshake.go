@@ -1,0 +1,134 @@
+package realnet
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"parley/core/raft"
+	"parley/realnet/wire"
+)
+
+// The dialer's side of the handshake of a link. The other side is in accept.go.
+
+type peerStream = grpc.BidiStreamingClient[wire.PeerFrame, wire.PeerFrame]
+
+// shakeHands proves to the acceptor who we are, and has it prove the same.
+func (s *sender) shakeHands(stream peerStream) error {
+	srv := s.peer.server
+	w, shown, err := srv.sayHello(stream, s.peer.id, s.bulk)
+	if err != nil {
+		return err
+	}
+	if err := s.peer.takeKey(w.GetKey(), w.GetProof(), shown.known(), shown); err != nil {
+		return err
+	}
+	if err := srv.recall(s.peer.id, w.GetSeen()); err != nil {
+		return err
+	}
+	if err := s.peer.checkTwin(w.GetLife()); err != nil {
+		return err
+	}
+	srv.hearLevel(s.peer.id, w.GetLevel())
+	if err := srv.witness.meet(s.peer.id, w.GetBoot(), w.GetLife()); err != nil {
+		return err
+	}
+	if err := srv.roster.hear(s.peer.id, shown, w.GetRoster()); err != nil {
+		return err
+	}
+	return srv.mayJoin(s.peer.id, w.GetLevel())
+}
+
+// sayHello gives the welcome of a server that knows the cluster's secret, and the key that it shows.
+func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerWelcome, Key, error) {
+	f, err := stream.Recv()
+	if err != nil {
+		return nil, Key{}, err
+	}
+	if f.GetChallenge() == nil {
+		return nil, Key{}, errors.New("the peer did not begin with a challenge: is it a Parley server?")
+	}
+	seen := s.witness.of(to)
+	hello := &wire.PeerHello{
+		Protocol: wire.Protocol, Cluster: s.home.Cluster[:], From: uint64(s.home.ID), To: uint64(to),
+		Boot: s.boot, Life: s.lives.life[:], Nonce: nonce(), Bulk: bulk, Seen: wire.EncodeSeen(&seen), Roster: s.roster.tell(),
+	}
+	if f.GetChallenge().GetLevel() != 0 { // an older version would not cover it with its proof
+		hello.Level = s.tells()
+	}
+	hello.Proof = wire.Prove(s.home.Secret, f.GetChallenge().GetNonce(), hello, nil)
+	hello.Key = s.ownKey(hello.Proof)
+	if err := stream.Send(&wire.PeerFrame{Hello: hello}); err != nil {
+		return nil, Key{}, err
+	}
+	if f, err = stream.Recv(); err != nil {
+		return nil, Key{}, err
+	}
+	w := f.GetWelcome()
+	if w == nil || !hmac.Equal(w.GetProof(), wire.Prove(s.home.Secret, hello.Nonce, hello, w)) {
+		return nil, Key{}, fmt.Errorf("%s does not know the cluster's secret", NodeName(to))
+	}
+	acceptor, _ := grpcpeer.FromContext(stream.Context())
+	return w, shownKey(acceptor), nil
+}
+
+func nonce() []byte {
+	b := make([]byte, 32)
+	rand.Read(b) // never fails
+	return b
+}
+
+// askForMembers shakes hands with the server that the operator has named, until that has worked once.
+func (s *Server) askForMembers(ctx context.Context) {
+	for s.cfg.Peer != "" && ctx.Err() == nil {
+		err := s.introduce(ctx)
+		if err == nil {
+			return
+		}
+		if s.refusals.isNews("--peer", s.now()) {
+			s.log.Warn("cannot ask --peer for the members", "address", s.cfg.Peer, "why", status.Convert(err).Message())
+		}
+		select {
+		case <-time.After(maxBackoff):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Server) introduce(ctx context.Context) error {
+	ctx, stop := context.WithTimeout(ctx, helloWithin)
+	defer stop()
+	var id raft.ID
+	cc, hangUp, err := dialOnce(ctx, s.cfg.Peer, s.keys.cert, func(certs []*x509.Certificate) (err error) {
+		id, err = ParseNode(certs[0].Subject.CommonName)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer hangUp()
+	stream, err := wire.NewPeersClient(cc).Link(ctx)
+	if err != nil {
+		return err
+	}
+	w, shown, err := s.sayHello(stream, id, true)
+	if err != nil {
+		return err
+	}
+	p := s.roster.peer(id)
+	if p == nil {
+		return s.roster.hearNewcomer(id, shown, w.GetRoster())
+	}
+	if err := p.takeKey(w.GetKey(), w.GetProof(), true, shown); err != nil {
+		return err
+	}
+	return s.roster.hear(id, shown, w.GetRoster())
+}

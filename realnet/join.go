@@ -1,0 +1,249 @@
+package realnet
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/sqlite"
+	"parley/realnet/wire"
+)
+
+// How a server joins, from both sides. It makes its key, and shows it to a member with the code of a token. The cluster gives
+// that key an id, and the same one again if the answer is lost. Only then does the newcomer get the cluster's secret.
+
+// JoinToken lets new servers join: addresses and keys of the members, and a secret code.
+type JoinToken Invitation
+
+// JoinTokenLife is how long a token is good.
+const JoinTokenLife = time.Hour
+
+const joinScheme = "parleyd://"
+
+func (t JoinToken) String() string {
+	return joinScheme + strings.TrimPrefix(Invitation(t).String(), invitationScheme)
+}
+
+// ParseJoinToken reads a token. Its errors never hold the code.
+func ParseJoinToken(text string) (JoinToken, error) {
+	_, rest, ok := strings.Cut(text, joinScheme)
+	if !ok {
+		return JoinToken{}, fmt.Errorf("this is no token for a new server: those begin with %s", joinScheme)
+	}
+	in, err := ParseInvitation(invitationScheme + rest)
+	if err != nil || in.Code == nil {
+		return JoinToken{}, errors.New("the token is damaged or cut off: copy all of it")
+	}
+	return JoinToken(in), nil
+}
+
+func newTicket(uses uint8, insteadOf raft.ID) (code []byte, t raft.Ticket) {
+	code = make([]byte, wire.InviteLen)
+	rand.Read(code) // never fails
+	return code, raft.Ticket{Hash: sha256.Sum256(code), UntilMs: time.Now().Add(JoinTokenLife).UnixMilli(), Uses: uses, InsteadOf: insteadOf}
+}
+
+func tokenOf(dir string, code []byte) (JoinToken, error) {
+	keys, err := ReadKeys(dir)
+	return JoinToken(keys.Invitation(code)), err
+}
+
+// InviteServer has the server that runs in dir make a token for one new server, which replaces a member unless insteadOf is 0.
+func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken, error) {
+	code, ticket := newTicket(1, insteadOf)
+	if _, err := ChangeMembers(ctx, dir, replica.Change{Kind: replica.Invite, Ticket: ticket}); err != nil {
+		return JoinToken{}, err
+	}
+	return tokenOf(dir, code)
+}
+
+// CreateFirst is CreateHome for the only founder of a cluster. It gives a token for two more servers.
+func CreateFirst(dir string, h Home) (JoinToken, error) {
+	code, ticket := newTicket(2, 0)
+	first := h.firstConfiguration()
+	first.Tickets = []raft.Ticket{ticket}
+	err := CreateHome(dir, h, func(dir string, h *Home) error {
+		return sqlite.Init(dir, h.identity().WithMembers(first), h.Genesis(), replica.Catalogue())
+	})
+	if err == nil {
+		err = MakeKey(dir)
+	}
+	if err != nil {
+		return JoinToken{}, err
+	}
+	return tokenOf(dir, code)
+}
+
+// ---- The newcomer.
+
+// joinKeyName is the newcomer's key until its directory is made.
+const joinKeyName = "joining.pem"
+
+// joinedFile is what node.json has of a server that is no founder.
+type joinedFile struct {
+	rosterFile
+	Voucher []byte `json:"voucher"`
+	Ticket  string `json:"ticket"`
+}
+
+func (t JoinToken) hash() string { return fmt.Sprintf("%x", sha256.Sum256(t.Code)) }
+
+// JoinedWith says that this server has joined with a token.
+func (h *Home) JoinedWith(t JoinToken) bool { return h.joined != nil && h.joined.Ticket == t.hash() }
+
+func (h *Home) voucher() []byte {
+	if h.joined == nil {
+		return nil
+	}
+	return h.joined.Voucher
+}
+
+// JoinCluster makes the directory of a new member, which others reach at address. After an error it can be called again.
+func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, address string) (*Home, error) {
+	cert, err := joinKey(dir)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := token.ask(ctx, cert, &wire.JoinRequest{Code: token.Code, Address: address, Level: uint32(chat.NewestLevel)})
+	if err != nil {
+		return nil, err
+	}
+	birth, err := ParseToken(reply.GetBirth())
+	if err != nil {
+		return nil, err
+	}
+	c, err := raft.DecodeMembers(reply.GetRoster().GetMembers())
+	if c == nil {
+		return nil, cmp.Or(err, errors.New("the answer names no members"))
+	}
+	h := &Home{Birth: birth, ID: replica.WithKey(c, raft.Key(keyOf(cert.Leaf))), Listen: listen}
+	if h.ID == 0 {
+		return nil, ErrRemoved
+	}
+	c.Servers[c.Place(h.ID)].Address = address // an earlier attempt may have had another
+	h.joined = &joinedFile{rosterFileOf(c), reply.GetRoster().GetVoucher(), token.hash()}
+	if err := CreateHome(dir, *h, nil); err != nil {
+		return nil, err
+	}
+	return h, MakeKey(dir)
+}
+
+// joinKey gives the key of an earlier attempt, or a new one.
+func joinKey(dir string) (tls.Certificate, error) {
+	if _, err := makeDir(filepath.Clean(dir)); err != nil {
+		return tls.Certificate{}, err
+	}
+	lock, err := lockDir(dir)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	defer lock.Close()
+	if err := errors.Join(clearDraft(dir), mustBeEmpty(dir)); err != nil {
+		return tls.Certificate{}, err
+	}
+	path := filepath.Join(dir, joinKeyName)
+	private, err := readPrivateKey(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		private, err = makePrivateKey(path)
+	}
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return certify(private, &Home{})
+}
+
+// ErrNoMember says that none of the servers that a token names has let a newcomer in or refused it.
+var ErrNoMember = errors.New("no server of the cluster can take a new member")
+
+// ask tries the servers in turn, until one decides or ctx ends.
+func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
+	troubles := make([]error, len(t.Keys))
+	for i := 0; ctx.Err() == nil; i = (i + 1) % len(t.Keys) {
+		reply, err := askToJoin(ctx, t.Servers[i], t.Keys[i], cert, request)
+		switch {
+		case err == nil:
+			return reply, nil
+		case status.Code(err) == codes.FailedPrecondition:
+			return nil, &ChangeRefused{status.Convert(err).Message()}
+		case ctx.Err() == nil || troubles[i] == nil:
+			troubles[i] = fmt.Errorf("  %s", status.Convert(err).Message())
+		}
+		select {
+		case <-time.After(askAgain):
+		case <-ctx.Done():
+		}
+	}
+	return nil, errors.Join(ErrNoMember, errors.Join(troubles...))
+}
+
+func askToJoin(ctx context.Context, address string, want Key, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
+	cc, hangUp, err := dialOnce(ctx, address, cert, func(certs []*x509.Certificate) error {
+		if keyOf(certs[0]) != want {
+			return wrongKey(address, certs[0], want, "")
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer hangUp()
+	return wire.NewPeersClient(cc).Join(ctx, request)
+}
+
+// LocalHost is the address of this machine from which the token's first server is reached.
+func (t JoinToken) LocalHost() (string, error) {
+	conn, err := net.Dial("udp", t.Servers[0]) // sends nothing
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	host, _, err := net.SplitHostPort(conn.LocalAddr().String())
+	return host, err
+}
+
+// ---- The member.
+
+// mostJoining is how many strangers may wait for the leader's answer at once.
+const mostJoining = 16
+
+// Join implements the wire's Peers.
+func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
+	conn := connOf(ctx)
+	defer conn.account(func(b *buffered) { b.unread -= messageHead + proto.Size(r) })
+	keepPace(ctx, s.now(), 1)
+	if !conn.shown().known() {
+		return nil, status.Error(codes.FailedPrecondition, "a server joins with TLS, and shows its key")
+	}
+	if err := CheckAdvertised(r.GetAddress()); err != nil {
+		return nil, status.Error(codes.FailedPrecondition, err.Error())
+	}
+	defer s.joining.Add(-1)
+	if s.joining.Add(1) > mostJoining {
+		return nil, status.Errorf(codes.ResourceExhausted, "too many servers ask %s at once", NodeName(s.home.ID))
+	}
+	roster, err := s.change(ctx, replica.Change{Kind: replica.Join, Level: levelOf(r.GetLevel()),
+		Ticket: raft.Ticket{Hash: sha256.Sum256(r.GetCode())}, Server: raft.Server{Address: r.GetAddress(), Key: raft.Key(conn.key)}})
+	if err != nil {
+		s.refused(originOf(ctx), errors.New(status.Convert(err).Message()))
+		return nil, err
+	}
+	roster.Voucher = s.keys.vouch(replica.WithKey(s.roster.now(), raft.Key(conn.key)), conn.key)
+	return &wire.JoinReply{Birth: s.home.Token(), Roster: roster}, nil
+}

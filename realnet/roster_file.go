@@ -1,0 +1,114 @@
+package realnet
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"parley/core/raft"
+)
+
+// rosterName is the file with a server's roster. There is none until members or addresses change.
+const rosterName = "members.json"
+
+// rosterFile is a configuration as people can read it.
+type rosterFile struct {
+	Index   raft.Index   `json:"index"`
+	Next    raft.ID      `json:"next"`
+	Voters  []raft.ID    `json:"voters"`
+	Old     []raft.ID    `json:"old_voters,omitempty"`
+	Servers []serverFile `json:"servers"`
+}
+
+type serverFile struct {
+	ID        raft.ID `json:"id"`
+	Address   string  `json:"address"`
+	Key       Key     `json:"key"`
+	InsteadOf raft.ID `json:"instead_of,omitempty"`
+}
+
+func rosterFileOf(c *raft.Members) rosterFile {
+	f := rosterFile{Index: c.Index, Next: c.Next, Voters: c.Voters, Old: c.Old}
+	for _, s := range c.Servers {
+		f.Servers = append(f.Servers, serverFile{s.ID, s.Address, Key(s.Key), s.InsteadOf})
+	}
+	return f
+}
+
+func (f *rosterFile) members() *raft.Members {
+	c := &raft.Members{Index: f.Index, Next: f.Next, Voters: f.Voters, Old: f.Old}
+	for _, s := range f.Servers {
+		c.Servers = append(c.Servers, raft.Server{ID: s.ID, Address: s.Address, Key: raft.Key(s.Key), InsteadOf: s.InsteadOf})
+	}
+	return c
+}
+
+func writeRoster(dir string, c *raft.Members) error {
+	text, _ := json.MarshalIndent(rosterFileOf(c), "", "  ") // plain data
+	return replaceFile(filepath.Join(dir, rosterName), append(text, '\n'))
+}
+
+func readRoster(dir string) (*raft.Members, error) {
+	path := filepath.Join(dir, rosterName)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	var f rosterFile
+	if err = json.Unmarshal(text, &f); err == nil {
+		err = f.members().Check()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w. Remove the file: the server learns the members again, and its own address from --advertise", path, err)
+	}
+	return f.members(), nil
+}
+
+// Configuration is what the directory knew of the members when it was loaded. Members are the founders.
+func (h *Home) Configuration() *raft.Members {
+	if h.roster != nil {
+		return h.roster
+	}
+	return h.firstConfiguration()
+}
+
+// firstConfiguration is the one that this server began with.
+func (h *Home) firstConfiguration() *raft.Members {
+	if h.joined != nil {
+		return h.joined.members()
+	}
+	c := raft.Founders(h.Voters())
+	for i, m := range h.Members {
+		c.Servers[i].Address = m.Address
+	}
+	return c
+}
+
+// Servers are the members of Configuration.
+func (h *Home) Servers() []Member { return serversOf(h.Configuration()) }
+
+// Address is where a member of Configuration is reached; empty if there is no such member.
+func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).Address }
+
+// Alone says that this server is the only voter.
+func (h *Home) Alone() bool { return h.Configuration().Alone(h.ID) }
+
+// listenFor is where to listen if nobody says: a server that began to listen at its own address goes on doing so.
+func (h *Home) listenFor(address string) string {
+	if h.Listen == h.firstConfiguration().Server(h.ID).Address {
+		return address
+	}
+	return h.Listen
+}
+
+func serversOf(c *raft.Members) (list []Member) {
+	for _, s := range c.Servers {
+		list = append(list, Member{s.ID, s.Address})
+	}
+	return list
+}

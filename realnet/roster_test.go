@@ -1,0 +1,109 @@
+package realnet
+
+import (
+	"crypto/tls"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/core/raft"
+	"parley/realnet/wire"
+)
+
+// tells is a dialer that links as a server and says that these are the members.
+func tells(as raft.ID, cert tls.Certificate, voucher []byte, ids ...raft.ID) dialer {
+	c := raft.Founders(ids)
+	c.Index = 100
+	c.Servers[c.Place(as)] = raft.Server{ID: as, Address: "127.0.0.1:1", Key: raft.Key(keyOf(cert.Leaf))}
+	d := showing(cert)
+	d.as, d.alter = as, func(h *wire.PeerHello) { h.Roster = &wire.Roster{Members: c.Encode(), Voucher: voucher} }
+	return d
+}
+
+func (p *pair) voucher(by raft.ID, signer tls.Certificate, own []byte, id raft.ID, cert tls.Certificate) []byte {
+	k := serverKeys{cert: signer, home: &Home{Birth: p.birth, ID: by, joined: &joinedFile{Voucher: own}}}
+	return k.vouch(id, keyOf(cert.Leaf))
+}
+
+const noMember = "is not another member"
+
+// A server that was away takes a newcomer for a member if a member has vouched for it, also through others that have come and gone.
+func TestLinkOfNewcomer(t *testing.T) {
+	p := newPair(t, false)
+	p.link(showing(p.n2), accepted)
+	n3, n4 := certificate(p.birth, 3), certificate(p.birth, 4)
+	ofN3 := p.voucher(2, p.n2, nil, 3, n3)
+	p.link(tells(4, n4, nil, 1, 4), noMember)
+	p.link(tells(4, n4, ofN3, 1, 4), noMember)
+	p.link(tells(4, n4, p.voucher(2, n4, nil, 4, n4), 1, 4), noMember)
+	p.link(tells(4, n4, p.voucher(3, n3, ofN3, 4, n4), 1, 4), accepted)
+	p.link(showing(p.n2), "no member any more")
+}
+
+// A removed server has its key, its voucher and the cluster's secret. None of them brings it back, under any name, after a restart either.
+func TestLinkOfRemovedServer(t *testing.T) {
+	p := newPair(t, false)
+	p.link(showing(p.n2), accepted)
+	n3, n4 := certificate(p.birth, 3), certificate(p.birth, 4)
+	ofN3 := p.voucher(2, p.n2, nil, 3, n3)
+	without := raft.Founders([]raft.ID{1, 2})
+	without.Index, without.Next = 9, 4
+	p.n1.roster.adopt(without)
+	p.stop()
+	p.start()
+	p.link(tells(3, n3, ofN3, 1, 2, 3), "no member any more")
+	p.link(tells(4, n3, ofN3, 1, 2, 4), noMember)
+	p.link(tells(4, n4, p.voucher(3, n3, ofN3, 4, n4), 1, 2, 4), noMember)
+	p.link(tells(2, n3, ofN3, 2), "its key has changed")
+	if c := p.n1.roster.now(); c.Index != 9 {
+		t.Errorf("n1 believes in %v", c)
+	}
+}
+
+// Members that are told in clear text do not count.
+func TestMembersInClearText(t *testing.T) {
+	p := newPair(t, true)
+	p.link(dialer{alter: tells(2, p.n2, nil, 1, 2).alter}, accepted)
+	if c := p.n1.roster.now(); c.Index != 0 {
+		t.Errorf("n1 believes in %v", c)
+	}
+}
+
+// A newcomer shows its code only to a server with the token's key, and a member takes nobody who shows no key.
+func TestJoinNeedsKeys(t *testing.T) {
+	p := newPair(t, true)
+	request := &wire.JoinRequest{Address: "127.0.0.1:1"}
+	if _, err := askToJoin(t.Context(), p.n1.Addr(), Key{1}, p.n2, request); !errors.As(err, new(*TLSError)) {
+		t.Errorf("with another key in the token: %v", err)
+	}
+	cc := must(dialServer(connKey{address: p.n1.Addr(), keys: NewKeyring(ClusterKeys{}, nil)}))
+	defer cc.Close()
+	if _, err := wire.NewPeersClient(cc).Join(t.Context(), request); err == nil || !strings.Contains(err.Error(), "shows its key") {
+		t.Errorf("in clear text: %v", err)
+	}
+}
+
+// A file with the members that cannot be read is named, with the way out.
+func TestDamagedRosterFile(t *testing.T) {
+	for _, text := range []string{"", "{}", `{"next":"n2","voters":["n7"]}`} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, rosterName), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := readRoster(dir); err == nil || !strings.Contains(err.Error(), "Remove the file") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+// What is read as a token is written and read again as the same.
+func FuzzJoinToken(f *testing.F) {
+	f.Add("'" + JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []Key{{1}}, Code: make([]byte, wire.InviteLen)}.String() + "'\r\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		if token, err := ParseJoinToken(text); err == nil && must(ParseJoinToken(token.String())).String() != token.String() {
+			t.Errorf("%q changes when it is read again", token)
+		}
+	})
+}

@@ -1,0 +1,49 @@
+package realnet
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// A copy of a directory looks like its server after a restart, and whoever met it would take the original for the older one. So
+// while a link from one life of a peer stands, no other life is met. The links of a process that has ended do not stand for long.
+
+// ErrTwin ends a server of which another copy runs.
+var ErrTwin = errors.New("another server with the same directory runs, and was there first")
+
+// twinFor is longer than the link of a machine stands that has lost its power: see serverOptions.
+const twinFor = 20 * time.Second
+
+// countLife counts a link in or out.
+func (p *peer) countLife(life []byte, n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lives[string(life)] += n; p.lives[string(life)] == 0 {
+		delete(p.lives, string(life))
+	}
+}
+
+func (p *peer) checkTwin(life []byte) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
+		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?", NodeName(p.server.home.ID), NodeName(p.id))
+	}
+	return nil
+}
+
+// noteTwin is told how each link ended. It ends a server that is refused as a twin again and again.
+func (s *sender) noteTwin(err error) {
+	switch srv := s.peer.server; {
+	case status.Code(err) != codes.AlreadyExists:
+		s.twinSince = 0
+	case s.twinSince == 0:
+		s.twinSince = srv.now()
+	case srv.now() >= s.twinSince+twinFor:
+		srv.fail("meet the other servers", ErrTwin)
+	}
+}
