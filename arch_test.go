@@ -57,12 +57,13 @@ var rooms = []room{
 	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
 		std: coreStd + " math sync sync/atomic testing", tests: rapid},
 
-	{name: "sim", ours: machines + " linearizability", std: simStd,
+	{name: "sim", ours: machines + " linearizability linearizability/transcribe", std: simStd,
 		// The wire is a codec of packets that tests plug in.
 		tests: "core/replica/storagetest realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/explore", ours: "core/raft", std: coreStd},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/encoding/unicode", tests: goCmp + " " + rapid},
+	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests: goCmp},
@@ -73,7 +74,7 @@ var rooms = []room{
 	{name: "realnet", ours: machines + " realnet/sqlite realnet/wire",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests:   "core/replica/storagetest realnet/realnettest " + goCmp},
-	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability realnet",
+	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
 		tests: "core/raft"},
 	{name: "realnet/diary", ours: "core/chat core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
@@ -96,7 +97,7 @@ var rooms = []room{
 
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
-	return name == "sim" || name == "sim/explore" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
+	return name == "sim" || name == "sim/explore" || name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 
 // Nothing that a binary contains may reach these.

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 )
 
 // errand is one thing that the client asked its machine for.
@@ -96,16 +97,12 @@ func needsSecret(cmd chat.Command) bool {
 }
 
 // ask gives a read to the machine.
-func (c *client) ask(q replica.Query, e lin.Event, after func(r *replica.Reply, code string)) {
+func (c *client) ask(q replica.Query, after func(r *replica.Reply, code string)) {
 	c.lastID++
 	id := c.lastID
 	c.w.tried()
 	c.queries[id] = q
-	er := &errand{after: after, told: c.w.checks.fresh.told}
-	if e.Op != "" {
-		er.op = c.w.history.begin(c.proc(), e)
-	}
-	c.open[id] = er
+	c.open[id] = &errand{op: c.called(transcribe.Query(q)), after: after, told: c.w.checks.fresh.told}
 	c.take(session.Ask{ID: id, Query: binary.BigEndian.AppendUint64(nil, id)})
 }
 
@@ -115,43 +112,14 @@ func (c *client) proc() uint64 {
 	return c.w.history.procs
 }
 
-func (c *client) record(cmd chat.Command) *operation {
-	e := lin.Event{Dev: device(c.dev.id)}
-	switch v := cmd.(type) {
-	case chat.Signup:
-		e.Op, e.Name = lin.OpSignup, v.Name
-	case chat.Login:
-		e.Op, e.Name, e.Takeover = lin.OpLogin, v.Name, v.Takeover
-	case chat.Logout:
-		e.Op = lin.OpLogout
-	case chat.Passwd:
-		e.Op, e.CloseOthers = lin.OpPasswd, v.CloseOthers
-	case chat.DeleteAccount:
-		e.Op = lin.OpDelete
-	case chat.Send:
-		e.Op, e.To, e.Body = lin.OpSend, v.To, v.Body
-	case chat.Void:
-		e.Op = lin.OpVoid
-	case chat.Block:
-		e.Op, e.Name = lin.OpBlock, v.Name
-	case chat.Unblock:
-		e.Op, e.Name = lin.OpUnblock, v.Name
-	case chat.CreateInvite:
-		e.Op, e.Kind = lin.OpAdmin, lin.AdminInvite
-	case chat.SetRole:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminDemote, v.Name
-		if v.Admin {
-			e.Kind = lin.AdminPromote
-		}
-	case chat.Suspend:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSuspend, v.Name
-	case chat.Set:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSet, v.Name+"="+v.Value
-	case chat.Resume:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminResume, v.Name
-	case chat.ResetPassword:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminReset, v.Name
+func (c *client) record(cmd chat.Command) *operation { return c.called(transcribe.Command(cmd)) }
+
+// called enters a call into the history. It returns nil for one that a history has no word for.
+func (c *client) called(e lin.Event) *operation {
+	if e.Op == "" {
+		return nil
 	}
+	e.Dev = device(c.dev.id)
 	return c.w.history.begin(c.proc(), e)
 }
 

@@ -8,7 +8,6 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	lin "parley/linearizability"
 )
 
 // persona is the person behind a client: what it is up to, crash or no crash.
@@ -110,9 +109,9 @@ func (c *client) do(op Op) {
 		c.browse(r, op)
 	case DoWhoami:
 		if r.ppm(500_000) {
-			c.read(replica.Barrier{}, lin.Event{})
+			c.read(replica.Barrier{})
 		} else {
-			c.read(replica.Whoami{}, lin.Event{})
+			c.read(replica.Whoami{})
 		}
 	case DoLogout:
 		c.submit(chat.Logout{}, false, c.answeredOp)
@@ -178,8 +177,7 @@ func (c *client) list(r *roll, op Op) {
 		after = name(r.upTo(len(c.w.clients)))
 		c.w.mark(ListContinued, c.name)
 	}
-	c.read(replica.List{Prefix: prefix, After: after, Limit: limit},
-		lin.Event{Op: lin.OpList, Dev: device(c.dev.id), Prefix: prefix, AfterKey: after, Limit: uint64(limit)})
+	c.read(replica.List{Prefix: prefix, After: after, Limit: limit})
 }
 
 func (c *client) history(r *roll, op Op) {
@@ -188,8 +186,7 @@ func (c *client) history(r *roll, op Op) {
 	}
 	conv := c.convs[r.upTo(len(c.convs))]
 	after, limit := uint64(r.upTo(4)*op.To), 1+r.upTo(c.w.plan.Knobs.Page)
-	c.read(replica.History{Members: conv, After: after, Limit: limit},
-		lin.Event{Op: lin.OpHistory, Dev: device(c.dev.id), Conv: pair(conv), After: after, Limit: uint64(limit)})
+	c.read(replica.History{Members: conv, After: after, Limit: limit})
 }
 
 // browse reads a conversation in the ways that the judge has no model for: backwards, or with whoever has a name
@@ -203,7 +200,7 @@ func (c *client) browse(r *roll, op Op) {
 		q.Before = 1 + r.next()%8
 	}
 	c.asking = true
-	c.ask(q, lin.Event{}, func(reply *replica.Reply, code string) {
+	c.ask(q, func(reply *replica.Reply, code string) {
 		c.asking = false
 		if reply != nil && reply.Thread != nil {
 			c.w.mark(HistoryBackwards, c.name)
@@ -213,12 +210,27 @@ func (c *client) browse(r *roll, op Op) {
 	})
 }
 
-func (c *client) read(q replica.Query, e lin.Event) {
+func (c *client) read(q replica.Query) {
 	c.asking = true
-	c.ask(q, e, func(r *replica.Reply, code string) {
+	c.ask(q, func(r *replica.Reply, code string) {
 		c.asking = false
 		c.answeredOp(r, code)
 	})
+}
+
+// everything lists the reads that show all that the person has met.
+func (c *client) everything() (list []replica.Query) {
+	for _, conv := range c.convs {
+		list = append(list, replica.History{Members: conv, Limit: 500})
+	}
+	return append(list, replica.List{Limit: 1000})
+}
+
+// readAll asks one query after the other, and is then finished.
+func (c *client) readAll(list []replica.Query) {
+	if c.asking, c.finished = len(list) > 0, len(list) == 0; c.asking {
+		c.ask(list[0], func(*replica.Reply, string) { c.readAll(list[1:]) })
+	}
 }
 
 // answeredOp draws the conclusions from an answer.

@@ -1,12 +1,11 @@
 package sim
 
 import (
-	"slices"
-
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 )
 
 // recorder writes the history that the judge reads. It stamps with a counter of its own, never with
@@ -87,7 +86,7 @@ func (r *recorder) begin(proc uint64, e lin.Event) *operation {
 	r.ops++
 	e.E, e.ID, e.P = lin.Inv, r.ops, proc
 	o := &operation{id: r.ops, inv: r.add(e), proc: proc, kind: e.Op}
-	if r.out != nil && e.Op != lin.OpHistory && e.Op != lin.OpList {
+	if r.out != nil && !e.IsRead() {
 		r.waiting = append(r.waiting, o)
 	}
 	return o
@@ -120,14 +119,8 @@ func (r *recorder) answer(o *operation, reply *replica.Reply) {
 		return
 	}
 	o.done = true
-	e := lin.Event{E: lin.OK, ID: o.id, Pos: uint64(reply.Pos.Index)}
-	switch {
-	case reply.Class == session.Rejected || reply.Code != "":
-		e.E, e.Code = lin.Err, reply.Code
-	default:
-		results(&e, o.kind, reply)
-	}
-	if o.info {
+	e := transcribe.Answer(o.kind, reply)
+	if e.ID = o.id; o.info {
 		e.E = lin.Resolved
 	}
 	r.add(e)
@@ -156,30 +149,6 @@ func (r *recorder) burnt(o *operation, code string, at uint64) {
 	r.add(e)
 }
 
-func results(e *lin.Event, op lin.Op, reply *replica.Reply) {
-	res := &reply.Result
-	switch op {
-	case lin.OpSignup, lin.OpBlock, lin.OpUnblock:
-		e.UID = uint64(res.UID)
-	case lin.OpLogin:
-		e.UID, e.Epoch, e.Cursor = uint64(res.UID), res.Epoch, res.Cursor
-	case lin.OpSend:
-		e.Conv, e.Seq = pair(res.Members), res.Seq
-	case lin.OpList:
-		e.Names, e.More = reply.Page.Names, reply.Page.More
-	case lin.OpHistory:
-		e.Last = reply.Thread.Last
-		for _, m := range reply.Thread.Messages {
-			e.Rows = append(e.Rows, lin.Row{Seq: m.Seq, Pos: m.Index, From: uint64(m.Author), Body: m.Body})
-		}
-	}
-}
-
-// pair lists the uids of a conversation; one who talks to himself is alone in it.
-func pair(members [2]chat.UID) []uint64 {
-	return slices.Compact([]uint64{uint64(members[0]), uint64(members[1])})
-}
-
 // end closes the history. Its lines are counted from the meta line on.
 func (r *recorder) end() {
 	r.add(lin.Event{E: lin.End, Lines: uint64(r.written+len(r.h.Events)) + 1})
@@ -202,19 +171,7 @@ func (r *recorder) ack(sub, n uint64) { r.add(lin.Event{E: lin.Ack, Sub: sub, N:
 
 func (r *recorder) close(sub uint64, why string) { r.add(lin.Event{E: lin.Close, Sub: sub, Why: why}) }
 
-func (r *recorder) push(sub uint64, p *replica.Push) {
-	e := lin.Event{E: lin.Push, Sub: sub, N: p.Event.N, Pos: p.Event.Index}
-	switch p.Event.Kind {
-	case chat.MessageEvent:
-		e.Kind, e.Conv, e.Seq = lin.PushMessage, pair(p.Members), p.Message.Seq
-		e.From, e.Body = uint64(p.Message.Author), p.Message.Body
-	case chat.CatchUpEvent:
-		e.Kind, e.Conv, e.Seq, e.ToSeq = lin.PushCatchUp, pair(p.Members), p.Event.From, p.Event.To
-	default:
-		e.Kind = "undeliverable"
-	}
-	r.add(e)
-}
+func (r *recorder) push(sub uint64, p *replica.Push) { r.add(transcribe.Push(sub, p)) }
 
 // entries records what only the log knows: where commands of unknown outcome stand, and which leases were renewed or ended. A
 // command whose number was not the next of an open device is not one that stands there: it was refused, and is sent again or never.

@@ -251,31 +251,11 @@ func (w *world) finalReads() {
 		if !c.member || c.machine.Stopped() != "" {
 			continue
 		}
-		c.finished = false
-		c.readAll(slices.Clone(c.convs))
+		c.readAll(c.everything())
 	}
 	if !w.runUntil(60*time.Second, w.finished) {
 		w.fail("liveness", "the final reads: %s", w.unfinished())
 	}
-}
-
-func (c *client) readAll(convs [][2]chat.UID) {
-	then := func(*replica.Reply, string) {
-		c.asking = false
-		if len(convs) == 0 {
-			c.finished = true
-			return
-		}
-		c.readAll(convs[1:])
-	}
-	c.asking = true
-	if len(convs) == 0 {
-		c.ask(replica.List{Limit: 1000}, lin.Event{Op: lin.OpList, Dev: device(c.dev.id), Limit: 1000}, then)
-		return
-	}
-	conv := convs[0]
-	c.ask(replica.History{Members: conv, Limit: 500},
-		lin.Event{Op: lin.OpHistory, Dev: device(c.dev.id), Conv: pair(conv), Limit: 500}, then)
 }
 
 // meta says under which rules the history is to be read.

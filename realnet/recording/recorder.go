@@ -15,14 +15,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 	"parley/realnet"
 )
 
@@ -46,9 +45,8 @@ type Recorder struct {
 type call struct {
 	id, p uint64
 	op    lin.Op
+	read  bool
 }
-
-func (c call) isRead() bool { return c.op == lin.OpList || c.op == lin.OpHistory }
 
 // request is what makes a command one operation, however often it is asked.
 type request struct {
@@ -123,10 +121,14 @@ func deviceName(d session.DeviceID) string { return hex.EncodeToString(d[:]) }
 // called begins an operation. A command that was given up and is taken up again goes on as the
 // operation it was; a Void of its number is an operation of its own.
 func (r *Recorder) called(o *realnet.Observation) {
-	e := lin.Event{E: lin.Inv, ID: o.Op, Dev: deviceName(o.Device), Dseq: o.DSeq}
-	if !arguments(&e, o) {
+	e := transcribe.Command(o.Command)
+	if o.Query != nil {
+		e = transcribe.Query(o.Query)
+	}
+	if e.Op == "" {
 		return
 	}
+	e.E, e.ID, e.Dev, e.Dseq = lin.Inv, o.Op, deviceName(o.Device), o.DSeq
 	again := request{o.Device, o.DSeq}
 	if e.Op == lin.OpVoid {
 		r.voided[again] = true
@@ -135,7 +137,7 @@ func (r *Recorder) called(o *realnet.Observation) {
 		return
 	}
 	e.P = r.process()
-	r.calls[o.Op] = call{o.Op, e.P, e.Op}
+	r.calls[o.Op] = call{o.Op, e.P, e.Op, e.IsRead()}
 	r.write(e)
 }
 
@@ -148,62 +150,6 @@ func (r *Recorder) process() uint64 {
 	}
 	r.procs++
 	return r.procs
-}
-
-// arguments fills in what is asked; false: a history has no word for it.
-func arguments(e *lin.Event, o *realnet.Observation) bool {
-	switch c := o.Command.(type) {
-	case chat.Signup:
-		e.Op, e.Name = lin.OpSignup, c.Name
-	case chat.Login:
-		e.Op, e.Name, e.Takeover = lin.OpLogin, c.Name, c.Takeover
-	case chat.Logout:
-		e.Op = lin.OpLogout
-	case chat.DeleteAccount:
-		e.Op = lin.OpDelete
-	case chat.Passwd:
-		e.Op, e.CloseOthers = lin.OpPasswd, c.CloseOthers
-	case chat.Void:
-		e.Op = lin.OpVoid
-	case chat.Block:
-		e.Op, e.Name = lin.OpBlock, c.Name
-	case chat.Unblock:
-		e.Op, e.Name = lin.OpUnblock, c.Name
-	case chat.CreateInvite:
-		e.Op, e.Kind = lin.OpAdmin, lin.AdminInvite
-	case chat.SetRole:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminDemote, c.Name
-		if c.Admin {
-			e.Kind = lin.AdminPromote
-		}
-	case chat.Suspend:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSuspend, c.Name
-	case chat.Set:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminSet, c.Name+"="+c.Value
-	case chat.Resume:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminResume, c.Name
-	case chat.ResetPassword:
-		e.Op, e.Kind, e.Name = lin.OpAdmin, lin.AdminReset, c.Name
-	case chat.Send:
-		e.Op, e.To, e.Body = lin.OpSend, c.To, c.Body
-	}
-	switch q := o.Query.(type) {
-	case replica.List:
-		e.Op, e.Prefix, e.AfterKey, e.Limit = lin.OpList, q.Prefix, q.After, uint64(q.Limit)
-	case replica.History:
-		if q.With != "" || q.Before != 0 || q.Latest {
-			return false // the history knows pages by uid and forwards
-		}
-		e.Op, e.Conv, e.After, e.Limit = lin.OpHistory, conversation(q.Members), q.After, uint64(q.Limit)
-	}
-	return e.Op != ""
-}
-
-// conversation is the uids of a conversation, one if it is with oneself.
-func conversation(members [2]chat.UID) []uint64 {
-	list := []uint64{uint64(members[0]), uint64(members[1])}
-	slices.Sort(list)
-	return slices.Compact(list)
 }
 
 // over takes an operation off the list of those under way. late: it has been given up before, and
@@ -291,7 +237,7 @@ func (r *Recorder) unsettled(o *realnet.Observation) {
 	c, late, ok := r.over(o)
 	switch {
 	case !ok || late:
-	case c.isRead():
+	case c.read:
 		r.idle = append(r.idle, c.p)
 		r.write(lin.Event{E: lin.Fail, ID: c.id, Why: o.Why})
 	default:
@@ -304,56 +250,22 @@ func (r *Recorder) unsettled(o *realnet.Observation) {
 
 // result writes an answer with the fields of its operation.
 func (r *Recorder) result(kind lin.Kind, c call, reply *replica.Reply) {
-	e := lin.Event{E: kind, ID: c.id, Pos: uint64(reply.Pos.Index), Code: reply.Code}
-	switch {
-	case reply.Code == "":
-		results(&e, c.op, reply)
-	case kind == lin.OK:
-		e.E = lin.Err
+	e := transcribe.Answer(c.op, reply)
+	if e.ID = c.id; kind == lin.Resolved {
+		e.E = kind
 	}
 	r.write(e)
-}
-
-func results(e *lin.Event, op lin.Op, reply *replica.Reply) {
-	switch res := &reply.Result; {
-	case op == lin.OpSignup || op == lin.OpBlock || op == lin.OpUnblock:
-		e.UID = uint64(res.UID)
-	case op == lin.OpLogin:
-		e.UID, e.Epoch, e.Cursor = uint64(res.UID), res.Epoch, res.Cursor
-	case op == lin.OpSend:
-		e.Conv, e.Seq = conversation(res.Members), res.Seq
-	case op == lin.OpList && reply.Page != nil:
-		e.Names, e.More = reply.Page.Names, reply.Page.More
-	case op == lin.OpHistory && reply.Thread != nil:
-		e.Last = reply.Thread.Last
-		for _, m := range reply.Thread.Messages {
-			e.Rows = append(e.Rows, lin.Row{Seq: m.Seq, Pos: m.Index, From: uint64(m.Author), Body: m.Body})
-		}
-	}
 }
 
 // feed is what happens on a feed that was granted.
 func (r *Recorder) feed(o *realnet.Observation) {
 	switch o.Kind {
 	case realnet.Pushed:
-		r.write(push(o))
+		r.write(transcribe.Push(o.Feed, o.Push))
 	case realnet.Acked:
 		r.write(lin.Event{E: lin.Ack, Sub: o.Feed, N: o.N})
 	case realnet.FeedClosed:
 		delete(r.feeds, o.Feed)
 		r.write(lin.Event{E: lin.Close, Sub: o.Feed, Why: o.Why})
 	}
-}
-
-func push(o *realnet.Observation) lin.Event {
-	p := o.Push
-	e := lin.Event{E: lin.Push, Sub: o.Feed, N: p.Event.N, Pos: p.Event.Index, Kind: "undeliverable"}
-	switch {
-	case p.Event.Kind == chat.MessageEvent && p.Message != nil:
-		e.Kind, e.Conv, e.Seq = lin.PushMessage, conversation(p.Members), p.Message.Seq
-		e.From, e.Body = uint64(p.Message.Author), p.Message.Body
-	case p.Event.Kind == chat.CatchUpEvent:
-		e.Kind, e.Conv, e.Seq, e.ToSeq = lin.PushCatchUp, conversation(p.Members), p.Event.From, p.Event.To
-	}
-	return e
 }

@@ -1,0 +1,219 @@
+// Package transcribe turns Parley's calls, replies and pushes into the events of a history. The simulator and the recorder of
+// real clients both use it; the judge does not. It leaves ids, devices and times to its caller.
+package transcribe
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	lin "parley/linearizability"
+)
+
+// Command returns the call of a command. Its Op is empty if a history has no word for it.
+func Command(cmd chat.Command) lin.Event {
+	switch c := cmd.(type) {
+	case chat.Signup:
+		return lin.Event{Op: lin.OpSignup, Name: c.Name}
+	case chat.Login:
+		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: c.Takeover}
+	case chat.Logout:
+		return lin.Event{Op: lin.OpLogout}
+	case chat.DeleteAccount:
+		return lin.Event{Op: lin.OpDelete}
+	case chat.Passwd:
+		return lin.Event{Op: lin.OpPasswd, CloseOthers: c.CloseOthers}
+	case chat.Void:
+		return lin.Event{Op: lin.OpVoid}
+	case chat.Block:
+		return lin.Event{Op: lin.OpBlock, Name: c.Name}
+	case chat.Unblock:
+		return lin.Event{Op: lin.OpUnblock, Name: c.Name}
+	case chat.Send:
+		if chat.IsRoom(c.To) {
+			return lin.Event{Op: lin.OpRoom, Kind: lin.RoomSend, To: c.To, Room: uint64(c.ToUID), Body: c.Body}
+		}
+		return lin.Event{Op: lin.OpSend, To: c.To, Body: c.Body}
+	case chat.ChangeRoom:
+		return changeRoom(c)
+	case chat.Edit:
+		return in(c.In, lin.Event{Kind: lin.RoomEdit, Seq: c.Seq, Body: c.Body})
+	case chat.Unsend:
+		return in(c.In, lin.Event{Kind: lin.RoomUnsend, Seq: c.Seq})
+	case chat.MarkRead:
+		return in(c.In, lin.Event{Kind: either(c.Back, lin.RoomMarkUnread, lin.RoomMarkRead), Seq: c.Seq})
+	}
+	return administration(cmd)
+}
+
+func administration(cmd chat.Command) lin.Event {
+	switch c := cmd.(type) {
+	case chat.CreateInvite:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminInvite}
+	case chat.SetRole:
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Admin, lin.AdminPromote, lin.AdminDemote), Name: c.Name}
+	case chat.Suspend:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSuspend, Name: c.Name}
+	case chat.Set:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSet, Name: c.Name + "=" + c.Value}
+	case chat.Resume:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminResume, Name: c.Name}
+	case chat.ResetPassword:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminReset, Name: c.Name}
+	}
+	return lin.Event{}
+}
+
+func changeRoom(c chat.ChangeRoom) lin.Event {
+	switch c.Op {
+	case chat.CreateRoom:
+		return in(chat.Where{Name: c.Room.Name}, lin.Event{Kind: either(c.Private, lin.RoomCreatePrivate, lin.RoomCreate), Body: c.Topic})
+	case chat.SetTopic:
+		return in(c.Room, lin.Event{Kind: lin.RoomTopic, Body: c.Topic})
+	case chat.ArchiveRoom:
+		return in(c.Room, lin.Event{Kind: lin.RoomArchive})
+	case chat.JoinRoom:
+		return in(c.Room, lin.Event{Kind: lin.RoomJoin})
+	case chat.LeaveRoom:
+		return in(c.Room, lin.Event{Kind: lin.RoomLeave})
+	case chat.InviteMember:
+		return in(c.Room, lin.Event{Kind: lin.RoomInvite, Name: c.User})
+	case chat.RemoveMember:
+		return in(c.Room, lin.Event{Kind: lin.RoomRemove, Name: c.User})
+	case chat.SetMemberRole:
+		return in(c.Room, lin.Event{Kind: either(c.Owner, lin.RoomPromote, lin.RoomDemote), Name: c.User})
+	}
+	return lin.Event{}
+}
+
+// maxNumber is the largest that a history can hold. No conversation reaches it, so all larger ones mean the same.
+const maxNumber = 1<<53 - 1
+
+// in makes e a call about a conversation.
+func in(where chat.Where, e lin.Event) lin.Event {
+	e.Op, e.Room, e.Seq, e.After = lin.OpRoom, min(uint64(where.ID), maxNumber), min(e.Seq, maxNumber), min(e.After, maxNumber)
+	if where.ID == 0 {
+		e.To = where.Name
+	}
+	return e
+}
+
+func either(first bool, a, b string) string {
+	if first {
+		return a
+	}
+	return b
+}
+
+// Query returns the call of a read. Its Op is empty if a history has no word for it: pages backwards or by the partner's name,
+// lists of conversations and rooms, searches, whoami.
+func Query(query replica.Query) lin.Event {
+	switch q := query.(type) {
+	case replica.List:
+		return lin.Event{Op: lin.OpList, Prefix: q.Prefix, AfterKey: q.After, Limit: uint64(q.Limit)}
+	case replica.History:
+		switch {
+		case q.Before != 0 || q.Latest:
+		case q.Conversation != 0 || chat.IsRoom(q.With):
+			return in(chat.Where{Name: q.With, ID: q.Conversation}, lin.Event{Kind: lin.RoomMessages, After: q.After, Limit: uint64(q.Limit)})
+		case q.With == "":
+			return lin.Event{Op: lin.OpHistory, Conv: uids(q.Members), After: q.After, Limit: uint64(q.Limit)}
+		}
+	case replica.ListConversations:
+		if q.Only != (chat.Where{}) {
+			return in(q.Only, lin.Event{Kind: lin.RoomSummary})
+		}
+	case replica.ListMembers:
+		return in(q.Room, lin.Event{Kind: lin.RoomMembers})
+	}
+	return lin.Event{}
+}
+
+// uids names a direct conversation. One with oneself has a single uid.
+func uids(members [2]chat.UID) []uint64 {
+	return slices.Compact([]uint64{uint64(min(members[0], members[1])), uint64(max(members[0], members[1]))})
+}
+
+// Answer returns the OK or Err that a reply is to a call of op.
+func Answer(op lin.Op, reply *replica.Reply) lin.Event {
+	e := lin.Event{E: lin.OK, Pos: uint64(reply.Pos.Index), Code: reply.Code}
+	switch res := &reply.Result; {
+	case reply.Code != "":
+		e.E = lin.Err
+	case reply.Page != nil:
+		e.Names, e.More = reply.Page.Names, reply.Page.More
+	case reply.Thread != nil:
+		thread(&e, op, reply.Thread)
+	case reply.Listing != nil && len(reply.Listing.Conversations) == 1:
+		listing(&e, reply.Listing)
+	case op == lin.OpSignup || op == lin.OpBlock || op == lin.OpUnblock:
+		e.UID = uint64(res.UID)
+	case op == lin.OpLogin:
+		e.UID, e.Epoch, e.Cursor = uint64(res.UID), res.Epoch, res.Cursor
+	case op == lin.OpSend:
+		e.Conv, e.Seq = uids(res.Members), res.Seq
+	case op == lin.OpRoom:
+		e.Room, e.UID, e.Seq = uint64(res.Conversation), uint64(res.UID), res.Seq
+	}
+	return e
+}
+
+func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
+	if e.Last = t.Last; op == lin.OpRoom {
+		e.Room = min(uint64(t.Conversation), maxNumber)
+	}
+	for _, m := range t.Messages {
+		e.Rows = append(e.Rows, lin.Row{Seq: m.Seq, Pos: m.Index, From: uint64(m.Author), Body: m.Body, Edited: m.Edited != 0})
+	}
+}
+
+func listing(e *lin.Event, l *replica.Listing) {
+	c := &l.Conversations[0]
+	if e.Room = uint64(c.ID); len(l.Members) == 0 {
+		e.Seq, e.Last, e.Unread = c.Read, c.Last, c.Unread
+	}
+	for _, m := range l.Members {
+		e.Names = append(e.Names, either(m.Owner, "@", "")+m.Name)
+	}
+}
+
+// Push returns the line for an event of a feed.
+func Push(sub uint64, p *replica.Push) lin.Event {
+	e := lin.Event{E: lin.Push, Sub: sub, N: p.Event.N, Pos: p.Event.Index, Kind: PushKind(p)}
+	switch e.Kind {
+	case lin.PushMessage, lin.PushCatchUp:
+		e.Conv, e.Seq = uids(p.Members), p.Event.From
+	case lin.PushRoomMessage, lin.PushRoomCatchUp, lin.PushRoomEdit, lin.PushEdit, lin.PushJoined, lin.PushLeft:
+		e.Room, e.Seq = uint64(p.Event.Conversation), p.Event.From
+	default:
+		return e
+	}
+	if p.Event.Kind == chat.CatchUpEvent {
+		e.ToSeq = p.Event.To
+	} else if m := p.Message; m != nil {
+		e.Seq, e.From, e.Body, e.Edited = m.Seq, uint64(m.Author), m.Body, m.Edited != 0
+	}
+	return e
+}
+
+// PushKind returns the kind that an event has in a history.
+func PushKind(p *replica.Push) string {
+	switch inRoom := p.Room != ""; p.Event.Kind {
+	case chat.MessageEvent:
+		if p.Event.Conversation == 0 && slices.ContainsFunc(p.Names[:], func(name string) bool { return chat.IsRoom(name) || name == "system" }) {
+			return lin.PushUpgrade
+		}
+		return either(inRoom, lin.PushRoomMessage, lin.PushMessage)
+	case chat.CatchUpEvent:
+		return either(inRoom, lin.PushRoomCatchUp, lin.PushCatchUp)
+	case chat.EditEvent:
+		return either(inRoom, lin.PushRoomEdit, lin.PushEdit)
+	case chat.JoinedEvent:
+		return lin.PushJoined
+	case chat.LeftEvent, chat.RemovedEvent:
+		return lin.PushLeft
+	case chat.OwnerEvent, chat.MemberEvent:
+		return "role"
+	}
+	return "undeliverable"
+}
