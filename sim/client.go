@@ -129,7 +129,7 @@ func (c *client) begin() {
 	r := w.dice.roll(diceClock, 1<<62|uint64(c.n)<<32|uint64(c.life))
 	c.clock = clock{start: r.between(0, time.Hour), since: w.now, ppm: int64(r.upTo(2*w.plan.Knobs.DriftPpm+1) - w.plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.servers), Seed: r.next(), Window: w.plan.Knobs.Window,
-		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond}
+		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows()}
 	c.up = true
 	c.tickAt = noTick
 	w.tape.tell(Fact{Kind: FactBorn, On: person(c.n), N: uint64(c.life)})
@@ -293,6 +293,7 @@ func (c *client) save(s *session.Save) {
 
 // stored is what an outbox file does with a Save.
 func (c *client) stored(s session.Save) {
+	c.crossOutbox(&s)
 	drop := func(dseq uint64) {
 		c.box.Lines = slices.DeleteFunc(c.box.Lines, func(l session.Line) bool { return l.DSeq == dseq })
 	}

@@ -228,6 +228,9 @@ func (c *client) heard(e *errand, reply *replica.Reply) {
 }
 
 func (c *client) note(n session.ClientNote) {
+	if n.Kind == session.Restored {
+		c.crossed()
+	}
 	if n.Kind == session.Halted {
 		c.entering = false                          // a login that was under way when a crash came waits with the rest
 		c.later(time.Microsecond, "halted", c.next) // what was answered in the same step is heard first

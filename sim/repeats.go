@@ -66,7 +66,7 @@ func (c *client) double(r *roll) {
 		if _, send := cmd.(chat.Send); err != nil || !send {
 			continue
 		}
-		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through, Command: cmd}
+		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through, Pos: replica.Pos{Epoch: c.box.Pos.Epoch}, Command: cmd}
 		c.w.mark(Doubled, c.name)
 		c.aside(r.upTo(len(c.w.servers)), in)
 	}

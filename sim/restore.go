@@ -81,8 +81,11 @@ func (c *client) comeBack(r *roll) {
 		op.ID |= 1 << 31
 		c.script = append(c.script, op)
 	}
-	c.persona = persona{account: c.n, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}
 	c.box.Lines = nil
+	if c.follows() && c.member && r.upTo(2) == 0 {
+		c.unsettle()
+	}
+	c.persona = persona{account: c.n, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}
 	c.begin()
 	c.reattach()
 	c.rest(r.between(0, 500*time.Millisecond), func() {
@@ -98,6 +101,9 @@ func (c *client) startOver() {
 	if c.w.epoch == 1 {
 		c.w.fail("client", "c%d is told that it has seen another history, and nothing was restored", c.n)
 	}
+	if c.follows() {
+		c.w.checks.fail(ofRestore, "c%d has to log in again after the restore", c.n)
+	}
 	c.w.mark(ToldOfRestore, c.name)
 	c.member, c.relogin = false, false
 }
@@ -110,6 +116,7 @@ func (k *checks) rewind(to raft.Index, chain raft.Chain) {
 	}
 	*k = newChecks(k.w)
 	k.attempts, k.feed.shown, k.digest.states[to] = old.attempts, old.feed.shown, old.digest.states[to]
+	k.once.messages = old.once.messages
 	k.since, k.when = old.since[:to], old.when[:to]
 	for i := range to {
 		k.ghost, k.since[i] = old.ghost[:i+1], 0
