@@ -36,6 +36,9 @@ type account struct {
 	blocked       []*account      // by this one, by uid …
 	blockedBy     []*account      // … and those who have blocked it
 
+	rooms         []*membership // by the room's id
+	roomsDeferred int           // how many of them have something deferred
+
 	admin     bool
 	suspended bool // it has no devices, and gets none
 
@@ -107,6 +110,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	if invited {
 		s.useInvite(ev.Invite, a)
 	}
+	s.joinGeneral(a)
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
 }

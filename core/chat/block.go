@@ -12,7 +12,7 @@ import (
 // of a message; now an event costs a sixteenth of one.
 //
 // Block b of an account has the events b·blockEvents+1 … (b+1)·blockEvents. The bytes of an event are
-// its kind, one byte, then the numbers index, conversation, first, and how many follow that one.
+// its kind, one byte, then the numbers index, conversation, first, and how many follow that one. An EditEvent ends with Said.
 const blockEvents = 16
 
 // tailStart is the number of the event before the tail of a feed with so many events.
@@ -21,7 +21,11 @@ func tailStart(length uint64) uint64 { return length / blockEvents * blockEvents
 func appendEvent(b []byte, e *Event) []byte {
 	b = appendNumber(append(b, byte(e.Kind)), e.Index)
 	b = appendNumber(b, uint64(e.Conversation))
-	return appendNumber(appendNumber(b, e.From), e.To-e.From)
+	b = appendNumber(appendNumber(b, e.From), e.To-e.From)
+	if e.Kind == EditEvent {
+		b = appendNumber(b, e.Said)
+	}
+	return b
 }
 
 // decodeEvents reads the events of an account from after+1 on, and demands that there are n.
@@ -33,7 +37,10 @@ func decodeEvents(uid UID, after uint64, n int, bytes string) ([]Event, error) {
 		*e = Event{Account: uid, N: after + uint64(i) + 1, Kind: EventKind(r.byte()), Index: r.number(),
 			Conversation: ConversationID(r.number()), From: r.number()}
 		e.To = e.From + r.number()
-		if e.Kind < MessageEvent || e.Kind > CatchUpEvent {
+		if e.Kind == EditEvent {
+			e.Said = r.number()
+		}
+		if e.Kind < MessageEvent || e.Kind > MemberEvent {
 			r.fail(errKind)
 		}
 	}

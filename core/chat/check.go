@@ -39,6 +39,9 @@ func (s *State) Check() error {
 			return fmt.Errorf("invite %.4x: %w", s.invites[i].hash[:], err)
 		}
 	}
+	if err := s.checkRooms(); err != nil {
+		return err
+	}
 	return s.checkConversations()
 }
 

@@ -1,6 +1,10 @@
 package chat
 
-import "slices"
+import (
+	"slices"
+
+	"parley/core/row"
+)
 
 // Clone makes a state that is equal to s, with the same changes to flush, and shares nothing with it
 // that changes.
@@ -26,10 +30,15 @@ func (s *State) Clone() *State {
 	}
 	for _, conv := range s.conversations {
 		twin := *conv
-		twin.places = slices.Clone(conv.places)
+		twin.places, twin.marks = slices.Clone(conv.places), nil
 		twin.members = [2]*account{c.byUID[conv.members[0].uid], c.byUID[conv.members[1].uid]}
 		c.addConversation(&twin)
 	}
+	s.roomRows(func(r row.Row) {
+		if err := c.loadRoomRow(r.Table, r.Values); err != nil {
+			panic("chat: clone: " + err.Error())
+		}
+	})
 	c.cloneChanges(&s.changed)
 	return c
 }
@@ -37,6 +46,7 @@ func (s *State) Clone() *State {
 func (s *State) cloneAccount(a *account) {
 	twin := *a
 	twin.devices, twin.conversations, twin.deferred, twin.blocked, twin.blockedBy = nil, nil, nil, nil, nil
+	twin.rooms, twin.roomsDeferred = nil, 0
 	twin.tail = slices.Clone(a.tail)
 	s.accounts = append(s.accounts, &twin)
 	s.byUID[a.uid] = &twin
@@ -54,6 +64,7 @@ func (s *State) cloneAccount(a *account) {
 
 func (s *State) cloneChanges(of *changes) {
 	s.changed.level, s.changed.blocks = of.level, slices.Clone(of.blocks)
+	s.changed.rooms = slices.Clone(of.rooms)
 	s.changed.admin = slices.Clone(of.admin)
 	for _, a := range of.accounts {
 		s.changed.accounts = append(s.changed.accounts, s.byUID[a.uid])

@@ -77,6 +77,18 @@ func (r *reader) command(kind byte) Command {
 		return Resume{Name: r.text()}
 	case kindResetPassword:
 		return ResetPassword{Name: r.text()}
+	case kindChangeRoom:
+		c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(), Private: r.flag(), Owner: r.flag()}
+		if !c.Op.Known() {
+			r.fail(errKind)
+		}
+		return c
+	case kindEdit:
+		return Edit{In: r.where(), Seq: r.number(), Body: r.text()}
+	case kindUnsend:
+		return Unsend{In: r.where(), Seq: r.number()}
+	case kindMarkRead:
+		return MarkRead{In: r.where(), Seq: r.number(), Back: r.flag()}
 	case kindByOperator:
 		return r.byOperator()
 	case kindHeard:
@@ -91,6 +103,8 @@ func (r *reader) command(kind byte) Command {
 	r.fail(errKind)
 	return nil
 }
+
+func (r *reader) where() Where { return Where{Name: r.text(), ID: ConversationID(r.number())} }
 
 func (r *reader) byOperator() ByOperator {
 	c := ByOperator{Seq: r.number()}
@@ -158,7 +172,9 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	ev := Evidence{Hash: r.text(), Version: r.number()}
 	if ev == (Evidence{}) && len(r.rest) > 0 {
 		ev = Evidence{Invite: InviteHash(r.token()), Hash: r.text(), Version: r.number()}
-		if ev.Invite == (InviteHash{}) {
+		if len(r.rest) > 0 {
+			ev.Message = r.message()
+		} else if ev.Invite == (InviteHash{}) {
 			r.fail(errCanonical)
 		}
 	}
@@ -169,6 +185,15 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 		return Evidence{}, fmt.Errorf("evidence: %w", err)
 	}
 	return ev, nil
+}
+
+func (r *reader) message() *Message {
+	m := &Message{
+		Index: r.number(), Conversation: ConversationID(r.number()), Seq: r.number(), Author: UID(r.number()),
+		Time: unzigzag(r.number()), Date: unzigzag(r.number()), ReplyTo: r.number(), Notice: r.flag(),
+	}
+	copy(m.Chain[:], r.take(len(m.Chain)))
+	return m
 }
 
 // DecodeResult reads a result.

@@ -42,6 +42,7 @@ func (s *State) discard(at Stamp, a *account, out *Outcome) {
 func (s *State) forget(at Stamp, a *account) {
 	s.setAdmin(a, false)
 	s.forgetBlocks(a)
+	s.leaveAll(a)
 	delete(s.names, a.key)
 	s.removeKey(a.key)
 	s.deleted[a.key] = at.Date

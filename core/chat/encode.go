@@ -29,6 +29,10 @@ import (
 //	12 Suspend        name text
 //	13 Resume         name text
 //	14 ResetPassword  name text
+//	15 ChangeRoom     op byte, where, user text, topic text, private flag, owner flag; where is name text, id number
+//	16 Edit           where, seq number, body text
+//	17 Unsend         where, seq number
+//	18 MarkRead       where, seq number, back flag
 //	40 Set            name text, value text
 //	41 SetPassword    name text, hash text
 //	42 DeleteUser     name text, uid number, date signed
@@ -42,7 +46,8 @@ import (
 // Kinds below 64 are clients', those from 64 on the leader's own.
 //
 // Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
-// bytes of its hash stand before that.
+// bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
+// numbers, time and date signed, reply to number, notice flag, chain 16 bytes.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
@@ -63,6 +68,10 @@ const (
 	kindSuspend
 	kindResume
 	kindResetPassword
+	kindChangeRoom
+	kindEdit
+	kindUnsend
+	kindMarkRead
 )
 
 const (
@@ -138,6 +147,15 @@ func AppendCommand(b []byte, cmd Command) []byte {
 		return appendText(append(b, kindResume), c.Name)
 	case ResetPassword:
 		return appendText(append(b, kindResetPassword), c.Name)
+	case ChangeRoom:
+		b = appendText(appendText(appendWhere(append(b, kindChangeRoom, byte(c.Op)), c.Room), c.User), c.Topic)
+		return appendFlag(appendFlag(b, c.Private), c.Owner)
+	case Edit:
+		return appendText(appendNumber(appendWhere(append(b, kindEdit), c.In), c.Seq), c.Body)
+	case Unsend:
+		return appendNumber(appendWhere(append(b, kindUnsend), c.In), c.Seq)
+	case MarkRead:
+		return appendFlag(appendNumber(appendWhere(append(b, kindMarkRead), c.In), c.Seq), c.Back)
 	case ByOperator:
 		return AppendCommand(appendNumber(append(b, kindByOperator), c.Seq), c.Command)
 	case Heard:
@@ -159,6 +177,8 @@ func AppendCommand(b []byte, cmd Command) []byte {
 	}
 	panic("chat: encode a command of no known kind")
 }
+
+func appendWhere(b []byte, w Where) []byte { return appendNumber(appendText(b, w.Name), uint64(w.ID)) }
 
 func appendHeard(b []byte, c Heard) []byte {
 	b = appendNumber(b, uint64(len(c.Items)))
@@ -188,10 +208,18 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 	if ev == (Evidence{}) {
 		return b
 	}
-	if ev.Invite != (InviteHash{}) {
+	m := ev.Message
+	if ev.Invite != (InviteHash{}) || m != nil {
 		b = append(append(b, 0, 0), ev.Invite[:]...)
 	}
-	return appendNumber(appendText(b, ev.Hash), ev.Version)
+	b = appendNumber(appendText(b, ev.Hash), ev.Version)
+	if m == nil {
+		return b
+	}
+	for _, n := range [...]uint64{m.Index, uint64(m.Conversation), m.Seq, uint64(m.Author), zigzag(m.Time), zigzag(m.Date), m.ReplyTo} {
+		b = appendNumber(b, n)
+	}
+	return append(appendFlag(b, m.Notice), m.Chain[:]...)
 }
 
 // The bits of a result's mask, in the order of the fields.

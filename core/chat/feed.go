@@ -113,4 +113,5 @@ func (s *State) catchUp(at Stamp, a *account, out *Outcome) {
 		s.touchConversation(c)
 		s.tell(a, e, out)
 	}
+	s.catchUpRooms(at, a, out)
 }

@@ -19,6 +19,7 @@ type changes struct {
 	mailboxes     []*account
 	devices       []DeviceID
 	conversations []*conversation
+	rooms         []rowKey // these may be named again
 }
 
 func (s *State) touch(a *account) {
@@ -61,7 +62,7 @@ func (s *State) Flush(eff []row.Effect) []row.Effect {
 	eff = s.flushAccounts(eff)
 	eff = s.flushMailboxes(eff)
 	eff = s.flushDevices(eff)
-	return s.flushConversations(eff)
+	return s.flushRooms(s.flushConversations(eff))
 }
 
 func (s *State) flushAccounts(eff []row.Effect) []row.Effect {
@@ -166,7 +167,7 @@ func (s *State) conversationRow(c *conversation) row.Row {
 	v[3].Int, v[4].Str = int64(c.last), string(c.chain[:])
 	v[5].Int, v[6].Int = int64(c.sides[0].delivered), int64(c.sides[1].delivered)
 	v[7].Int, v[8].Int = int64(c.sides[0].deferred), int64(c.sides[1].deferred)
-	v[9].Str = string(c.places)
+	v[9].Str = c.placesColumn()
 	return row.Row{Table: conversationTable, Values: v}
 }
 
@@ -194,6 +195,7 @@ func (s *State) hotRows(f func(row.Row)) {
 	for _, c := range s.conversations {
 		f(s.conversationRow(c))
 	}
+	s.roomRows(f)
 }
 
 // Hash is a digest of all hot state: equal states have equal hashes, however they came about.

@@ -27,7 +27,7 @@ const (
 	Rooms uint8 = 6
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Members
+	NewestLevel = Rooms
 )
 
 // LevelOf is the level that a command needs: no entry of a lower one may hold it. A new kind of command, and an old one
@@ -42,6 +42,8 @@ func LevelOf(cmd Command) uint8 {
 		return Administrators
 	case Set, SetPassword, DeleteUser:
 		return Members
+	case ChangeRoom, Edit, Unsend, MarkRead:
+		return Rooms
 	case ByOperator:
 		switch c.Command.(type) {
 		case Suspend, Resume:
@@ -60,7 +62,10 @@ func (Raise) isCommand() {}
 // Level is the one in force.
 func (s *State) Level() uint8 { return max(s.level, FirstLevel) }
 
-func (s *State) raise(level uint8) {
+func (s *State) raise(at Stamp, level uint8) {
+	if level >= Rooms && s.level < Rooms {
+		s.openGeneral(at)
+	}
 	if level > s.Level() {
 		s.level, s.changed.level = level, true
 	}

@@ -41,6 +41,13 @@ func (s *State) Load(rows []row.Row) error {
 			return err
 		}
 	}
+	for _, t := range hotRoomTables() {
+		var these []row.Row
+		these, rest = split(rest, t)
+		if err := loadAll(these, t, func(v []row.Value) error { return s.loadRoomRow(t, v) }); err != nil {
+			return err
+		}
+	}
 	if len(rest) != 0 {
 		return fmt.Errorf("%d hot rows that are not the chat's or not in place, the first of %s",
 			len(rest), tableName(rest[0]))
@@ -183,11 +190,9 @@ func (l *loader) conversation(v []row.Value) error {
 			{delivered: uint64(v[5].Int), deferred: uint64(v[7].Int)},
 			{delivered: uint64(v[6].Int), deferred: uint64(v[8].Int)},
 		},
-		places: []byte(v[9].Str),
 	}
 	l.s.addConversation(c)
-	_, err := c.decodePlaces()
-	return err
+	return c.loadPlaces(v[9].Str)
 }
 
 // settle brings in what needed all the rows.

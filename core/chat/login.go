@@ -6,7 +6,7 @@ import "strings"
 // others.
 func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome) {
 	a, d := s.names[fold(c.Name)], s.devices[dev]
-	if out.Result = s.refuseLogin(a, d, c, ev); out.Result.Code != OK {
+	if out.Result = s.refuseLogin(at, a, d, c, ev); out.Result.Code != OK {
 		return
 	}
 	label := cleanLabel(c.Label)
@@ -17,6 +17,9 @@ func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome
 		if !s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
 			s.evict(a, out)
 		}
+		if s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
+			s.close(a.abandoned(at), DeviceClosed, out)
+		}
 		s.open(at, a, dev, label)
 		out.Opened = true
 	} else {
@@ -25,7 +28,7 @@ func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome
 	out.Result = Result{UID: a.uid, Epoch: a.epoch, Cursor: a.cursor, Queued: a.queued()}
 }
 
-func (s *State) refuseLogin(a *account, d *device, c Login, ev Evidence) Result {
+func (s *State) refuseLogin(at Stamp, a *account, d *device, c Login, ev Evidence) Result {
 	switch {
 	case a == nil:
 		return Result{Code: NoSuchUser}
@@ -37,7 +40,7 @@ func (s *State) refuseLogin(a *account, d *device, c Login, ev Evidence) Result 
 		return Result{Code: Suspended}
 	}
 	if s.settings.MultiLogin {
-		if d == nil && len(a.devices) >= s.settings.MaxDevices {
+		if d == nil && len(a.devices) >= s.settings.MaxDevices && a.abandoned(at) == nil {
 			return Result{Code: TooManyDevices}
 		}
 		return Result{}
@@ -46,6 +49,19 @@ func (s *State) refuseLogin(a *account, d *device, c Login, ev Evidence) Result 
 		return Result{Code: LoggedInElsewhere, Label: h.label, Since: h.since}
 	}
 	return Result{}
+}
+
+// abandonedNs is how long a device must have been unused to give its place to a new one.
+const abandonedNs = 30 * 24 * 3600 * second
+
+// abandoned is the longest-unused of such devices, nil if there is none.
+func (a *account) abandoned(at Stamp) (oldest *device) {
+	for _, d := range a.devices {
+		if at.Level >= Rooms && at.Time-d.seen >= abandonedNs && (oldest == nil || d.seen < oldest.seen) {
+			oldest = d
+		}
+	}
+	return oldest
 }
 
 // holder is a device that holds a lease, nil if none does. Under exclusive there is one at most.

@@ -13,8 +13,10 @@ type Outcome struct {
 	Lapsed  []DeviceID   // devices whose lease this entry ended because it had run out
 	Closed  []DeviceID   // devices closed by this entry, the caller's own included
 	Name    string       // DeleteAccount: the name that has become free. Logout: whose device it was
+	Edited  *Message     // Edit, Unsend: the message as it is now
+	Reader  UID          // MarkRead: whose mark it was
 
-	said Message // what Message points at
+	said Message // what Message or Edited points at
 }
 
 // Reset empties o and keeps its capacity.

@@ -58,6 +58,9 @@ const (
 	SetMemberRole
 )
 
+// Known says whether op is one of these.
+func (op RoomOp) Known() bool { return CreateRoom <= op && op <= SetMemberRole }
+
 // General is the room that new accounts join.
 const General = "#general"
 

@@ -18,6 +18,11 @@ type conversation struct {
 	sides   [2]side     // what differs between the members; with oneself only the first counts
 	places  []byte      // where its last messages are: see thread.go
 	dirty   bool
+
+	// These come with level Rooms.
+	edited  bool         // some message has a row in the edit table
+	authors uint64       // a 1, then the side that wrote each of the last messages: see noteAuthor. 0: none
+	marks   *[2]readMark // by side, without those messages; nil: never written
 }
 
 // side is one member's part in a conversation.
@@ -52,6 +57,10 @@ func (c *conversation) uids() [2]UID { return [2]UID{c.members[0].uid, c.members
 
 // send says something to an account: a message row, and one event for every member.
 func (s *State) send(at Stamp, d *device, c *Send, out *Outcome) {
+	if at.Level >= Rooms && IsRoom(c.To) {
+		s.sendToRoom(at, d.owner, c, out)
+		return
+	}
 	from, to := d.owner, s.recipient(c.To)
 	if out.Result = s.refuseSend(at, from, to, c); out.Result.Code != OK {
 		return
@@ -60,6 +69,9 @@ func (s *State) send(at Stamp, d *device, c *Send, out *Outcome) {
 	out.said = s.say(at, conv, from, c)
 	m := &out.said
 	s.place(conv, at.Index, out)
+	if s.level >= Rooms {
+		s.noteAuthor(conv, from)
+	}
 	out.Message = m
 	out.Effects = append(out.Effects, s.insertMessage(m))
 	e := Event{Kind: MessageEvent, Index: at.Index, Conversation: conv.id, From: m.Seq, To: m.Seq}
@@ -118,13 +130,15 @@ func (s *State) refuseBody(body string) Code {
 	switch {
 	case body == "":
 		return Empty
-	case strings.IndexByte(body, 0) >= 0 || !utf8.ValidString(body):
+	case !validText(body):
 		return BadText
 	case len(body) > s.settings.MaxBody:
 		return TooLarge
 	}
 	return OK
 }
+
+func validText(text string) bool { return strings.IndexByte(text, 0) < 0 && utf8.ValidString(text) }
 
 // conversation finds or opens the conversation of two accounts.
 func (s *State) conversation(at Stamp, a, b *account) *conversation {

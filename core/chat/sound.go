@@ -30,7 +30,7 @@ type Lost struct {
 	What         LostKind
 	Account      string         // whose
 	Conversation ConversationID // of a message …
-	Members      [2]string      // … and who they are
+	Members      [2]string      // … and who they are, or first the name of the room
 	Seq          uint64
 	Date         int64 // of the message before; 0: not known
 }
@@ -45,6 +45,7 @@ const (
 	LostFeed                         // which events wait to be delivered: whatever was not delivered is told again
 	LostConversation                 // how far it was delivered, and perhaps with whom it was
 	LostMessage                      // its text: a note takes its place
+	LostRoom                         // its name and topic: it becomes private
 )
 
 func (l Lost) String() string {
@@ -57,6 +58,11 @@ func (l Lost) String() string {
 		return fmt.Sprintf("what waits to be delivered to %s: all that is not known to be delivered is announced again", l.Account)
 	case LostConversation:
 		return fmt.Sprintf("how far the messages of conversation %d, between %s and %s, were delivered", l.Conversation, l.Members[0], l.Members[1])
+	case LostRoom:
+		return fmt.Sprintf("the name and topic of a room, now private and called %s", l.Members[0])
+	}
+	if IsRoom(l.Members[0]) {
+		return fmt.Sprintf("message %d of %s", l.Seq, l.Members[0])
 	}
 	return fmt.Sprintf("message %d of conversation %d, between %s and %s", l.Seq, l.Conversation, l.Members[0], l.Members[1])
 }
@@ -93,6 +99,7 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 	for _, id := range m.order {
 		m.conversation(id, m.threads[id])
 	}
+	m.roomRows(by)
 	m.announce()
 	return m.rows(), m.lost
 }
@@ -134,6 +141,7 @@ func gathered(left Remains) (*mender, map[*row.Table][]row.Row) {
 		slices.SortFunc(by[t], func(a, b row.Row) int { return row.CompareKeys(t, a.Key(), b.Key()) })
 	}
 	m.learn(by)
+	m.learnRooms(by)
 	return m, by
 }
 
@@ -158,6 +166,9 @@ type remainder struct {
 	last    uint64
 	places  map[uint64]uint64 // the index of each message, by number
 	members []UID             // those who wrote in it or were told of it
+	authors uint64            // as in conversation
+	isRoom  bool
+	room    *room // as its row has it; nil: there is none
 }
 
 func (m *mender) lose(l Lost) { m.lost = append(m.lost, l) }
@@ -185,7 +196,11 @@ func (m *mender) learn(by map[*row.Table][]row.Row) {
 		t.row = v
 		m.note(t, last, 0)
 		start := placesStart(last)
-		places, err := decodePlaces(id, int(last-start), []byte(v[9].Str))
+		c := conversation{id: id, last: last}
+		if c.loadPlaces(v[9].Str) == nil {
+			t.authors = c.authors
+		}
+		places, err := c.decodePlaces()
 		for i := 0; i < len(places) && err == nil; i++ {
 			m.note(t, start+uint64(i)+1, places[i])
 		}
@@ -202,7 +217,10 @@ func (m *mender) learn(by map[*row.Table][]row.Row) {
 			m.messages[msg.Index] = &msg
 			t := m.thread(msg.Conversation)
 			m.note(t, msg.Seq, msg.Index)
-			t.members = append(t.members, msg.Author)
+			t.isRoom = t.isRoom || msg.Notice
+			if msg.Author != 0 {
+				t.members = append(t.members, msg.Author)
+			}
 		}
 	}
 	for _, r := range slices.Concat(by[feedTable], by[mailboxTable]) {
@@ -220,9 +238,8 @@ func (m *mender) learn(by map[*row.Table][]row.Row) {
 		for _, e := range events {
 			t := m.thread(e.Conversation)
 			t.members = append(t.members, uid)
-			if m.note(t, e.To, 0); e.Kind == MessageEvent {
-				m.note(t, e.From, e.Index)
-			}
+			t.isRoom = t.isRoom || e.Kind >= JoinedEvent
+			m.note(t, e.To, e.MessageIndex())
 		}
 	}
 }
@@ -308,6 +325,9 @@ func (m *mender) renumber(a *account, blocks map[uint64]row.Row) {
 			n += t.last // each may have been an event of its own
 		}
 	}
+	if m.s.level >= Rooms { // joins and edits were events, too
+		n += m.left.Applied
+	}
 	n = (n/feedBlock + 1) * feedBlock
 	a.length, a.cursor, a.floor, a.tail = n, n, n, nil
 	m.broken = append(m.broken, a)
@@ -348,6 +368,10 @@ func (m *mender) devices(rows []row.Row) {
 
 // conversation puts one together, with all its messages.
 func (m *mender) conversation(id ConversationID, t *remainder) {
+	if t.row == nil && (t.isRoom || len(t.members) > 2) {
+		m.room(id, t)
+		return
+	}
 	if len(t.members) == 0 || t.last == 0 {
 		return // nobody could read it
 	}
@@ -366,6 +390,7 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	c := &conversation{id: id, members: [2]*account{m.s.byUID[t.members[0]], m.s.byUID[t.members[1]]}, last: t.last}
 	if v := t.row; v != nil {
 		c.chain = Chain([]byte(v[4].Str))
+		c.authors = t.authors
 		c.sides = [2]side{{uint64(v[5].Int), uint64(v[7].Int)}, {uint64(v[6].Int), uint64(v[8].Int)}}
 		for i, a := range c.members {
 			if a.ended != 0 || slices.Contains(m.broken, a) {
@@ -436,7 +461,11 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 	said, known := m.left.Said[msg.Index]
 	if known {
 		msg.Body, msg.ReplyTo, msg.Time, msg.Date = said.Send.Body, said.Send.ReplyTo, said.Time, said.Date
-		for _, a := range c.members {
+		authors := c.members[:]
+		if IsRoom(authors[0].name) {
+			authors = m.s.accounts
+		}
+		for _, a := range authors {
 			msg.Author, msg.Chain = a.uid, before.Next(msg.Seq, a.uid, msg.Body)
 			if d := m.s.devices[said.Device]; d != nil && d.owner == a ||
 				next != nil && next.Chain == msg.Chain.Next(next.Seq, next.Author, next.Body) || next == nil && msg.Chain == end {
@@ -454,6 +483,7 @@ func (m *mender) again(c *conversation, msg Message, before Chain, next *Message
 func (m *mender) announce() {
 	var out Outcome
 	for _, a := range m.broken {
+		m.announceRooms(a, &out)
 		for _, c := range a.conversations {
 			if had := c.side(a).delivered; had < c.last {
 				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.left.Applied, Conversation: c.id, From: had + 1, To: c.last}, &out)
@@ -470,7 +500,7 @@ func (m *mender) rows() []row.Row {
 	rows := m.cold
 	m.s.hotRows(func(r row.Row) { rows = append(rows, r) })
 	for _, index := range slices.Sorted(maps.Keys(m.messages)) {
-		if msg := m.messages[index]; m.s.byID[msg.Conversation] != nil {
+		if msg := m.messages[index]; m.s.threadOf(msg.Conversation) != nil {
 			rows = append(rows, MessageRow(*msg))
 		}
 	}

@@ -9,7 +9,8 @@
 // Hot state changes in memory at once; Flush tells afterwards which hot rows differ, so that a row
 // that changed a hundred times in a batch is written once.
 //
-// The files: account, login, lease, send, feed, delete, blocking, invite, admin, name say what the commands do; read what may
+// The files: account, login, lease, send, feed, delete, blocking, invite, admin, name, room, room_feed, unread, edit
+// say what the commands do; read and view what may
 // be asked; encode and decode give bytes to commands, evidence and results; rows, flush and load
 // give rows to the state; check says what is always true.
 package chat
@@ -38,6 +39,9 @@ type State struct {
 	conversations []*conversation // by id
 	byID          map[ConversationID]*conversation
 	pairs         map[[2]UID]*conversation // members, sorted
+
+	rooms  rooms
+	unsent []unsent // by index, and so by time
 
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator
@@ -125,6 +129,14 @@ func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evide
 		s.unblock(d, c.Name, out)
 	case CreateInvite, SetRole, Suspend, Resume, ResetPassword, Set:
 		s.byAdmin(at, d.owner, cmd, ev, out)
+	case ChangeRoom:
+		s.changeRoom(at, d.owner, c, out)
+	case Edit:
+		s.revise(at, d.owner, c, false, ev.Message, out)
+	case Unsend:
+		s.revise(at, d.owner, Edit{In: c.In, Seq: c.Seq}, true, ev.Message, out)
+	case MarkRead:
+		s.markRead(d.owner, c, out)
 	case Send:
 		s.send(at, d, &c, out)
 	case *Send: // from Decode
@@ -136,6 +148,7 @@ func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evide
 // have become stale do nothing.
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 	s.expireInvites(at)
+	s.expireUnsent(at)
 	switch c := cmd.(type) {
 	case Heard:
 		for i := range c.Items {
@@ -150,7 +163,7 @@ func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 			s.closeIdle(at, dev, out)
 		}
 	case Raise:
-		s.raise(c.Level)
+		s.raise(at, c.Level)
 	case ByOperator:
 		s.byOperator(at, c, out)
 	}

@@ -2,11 +2,12 @@ package chat
 
 import "parley/core/row"
 
-// Tables lists the row kinds of the chat, hot ones first.
+// Tables lists the row kinds of the chat.
 func Tables() []*row.Table {
 	return []*row.Table{
 		settingTable, accountTable, mailboxTable, deviceTable, conversationTable,
 		messageTable, threadTable, feedTable,
+		roomTable, membershipTable, readMarkTable, unsentTable, editTable, editLogTable,
 	}
 }
 

@@ -54,10 +54,51 @@ func (c *conversation) decodePlaces() ([]uint64, error) {
 	return decodePlaces(c.id, int(c.last-placesStart(c.last)), c.places)
 }
 
+// lastIndex is the position of the last message. There must be one.
+func (c *conversation) lastIndex() uint64 {
+	start := len(c.places) - 1
+	for start > 0 && c.places[start-1] >= 0x80 {
+		start--
+	}
+	r := reader{rest: c.places[start:]}
+	return uint64(c.id) + r.number()
+}
+
+// placesColumn is the places of a direct conversation, then authors and edited as one number, unless that is 0.
+func (c *conversation) placesColumn() string {
+	more := c.authors<<1 | bit(c.edited)
+	if more == 0 {
+		return string(c.places)
+	}
+	b := appendNumber(c.places, more)
+	c.places = b[:len(c.places)] // keep the capacity
+	return string(b)
+}
+
+// loadPlaces reads what placesColumn wrote. c.last is set.
+func (c *conversation) loadPlaces(column string) error {
+	r := reader{rest: []byte(column)}
+	for range c.last - placesStart(c.last) {
+		r.number()
+	}
+	c.places = []byte(column[:len(column)-len(r.rest)])
+	if len(r.rest) > 0 {
+		more := r.number()
+		c.authors, c.edited = more>>1, more&1 != 0
+		if n := c.notedAuthors(); more == 0 || c.authors == 1 || n >= maxAuthors || n > c.last {
+			r.fail(errTrailing)
+		}
+	}
+	if err := r.end(); err != nil {
+		return fmt.Errorf("places of conversation %d: %w", c.id, err)
+	}
+	return nil
+}
+
 // Places gives the entries of those of the messages from…to of a conversation whose places are in no
 // stored block: the last of them, perhaps all.
 func (s *State) Places(id ConversationID, from, to uint64) []uint64 {
-	c := s.byID[id]
+	c := s.threadOf(id)
 	start := placesStart(c.last)
 	if to <= start {
 		return nil

@@ -52,7 +52,7 @@ type (
 	// DeleteAccount ends the account (chat semantics: "Deleting an account").
 	DeleteAccount struct{}
 	// Send says something to an account. ToUID, if not 0, is whom the sender means: a namesake
-	// gets nothing, the sender E_RECREATED.
+	// gets nothing, the sender E_RECREATED. To may be "#room"; ToUID is then the room's id.
 	Send struct {
 		To      string
 		ToUID   UID
@@ -116,8 +116,8 @@ type Evidence struct {
 	Version uint64
 	// Invite is the hash of the code that came with a Signup, if one did.
 	Invite InviteHash
-	// Message is the one that an Edit or Unsend names, without Body and Edited: the rest never changes. Zero: there was none.
-	Message Message
+	// Message is the one that an Edit or Unsend names, without Body and Edited: the rest never changes. nil: there was none.
+	Message *Message
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -197,6 +197,8 @@ type Event struct {
 	Index        uint64 // of the entry that made it; a message event's message stands there too
 	Conversation ConversationID
 	From, To     uint64 // sequence numbers; equal for a message
+
+	Said uint64 // EditEvent: the position of the message
 }
 
 // Message is one message as it is stored.

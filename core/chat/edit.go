@@ -1,0 +1,152 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/core/row"
+)
+
+// A message's row keeps what was first said, which the chain covers. Its newest text is a row of the edit table. Unsend
+// empties both. Apply reads no rows, so what it needs of the message comes as evidence.
+
+// unsent is a message that was taken back, for as long as it could otherwise be edited.
+type unsent struct {
+	index uint64
+	time  int64 // when it was said
+}
+
+func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
+
+// revise executes an Edit, or with unsend an Unsend. said is the evidence.
+func (s *State) revise(at Stamp, a *account, c Edit, unsend bool, said *Message, out *Outcome) {
+	v, code := s.memberView(a, c.In)
+	if code == OK && !unsend {
+		code = s.refuseEdit(v, c.Body)
+	}
+	if code == OK {
+		code = s.refuseRevision(at, v, c.Seq, said)
+	}
+	if out.Result.Code = code; code != OK {
+		return
+	}
+	msg := *said
+	msg.Body, msg.Edited = c.Body, at.Index
+	out.said, out.Edited = msg, &out.said
+	out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq, Date: at.Date}
+	id := uint64(msg.Conversation)
+	edit := numberRow(editTable, id, msg.Seq, at.Index, msg.Index)
+	edit.Values[4].Str = c.Body
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: edit},
+		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, id, msg.Seq)})
+	if unsend {
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
+		s.unsent = insert(s.unsent, unsent{msg.Index, msg.Time}, msg.Index, compareUnsent)
+		s.touchUnsent(msg.Index)
+	}
+	v.thread.edited = true
+	s.tellEdit(v, &msg, out)
+}
+
+func (s *State) refuseEdit(v view, body string) Code {
+	switch {
+	case v.room != nil && v.room.archived:
+		return NoSuchRoom
+	case v.room == nil && v.viewer.blocks(v.thread.partner(v.viewer)):
+		return Blocked
+	}
+	return s.refuseBody(body)
+}
+
+func (s *State) refuseRevision(at Stamp, v view, seq uint64, msg *Message) Code {
+	switch {
+	case seq < v.first() || seq > v.thread.last:
+		return NoSuchMessage
+	case msg == nil || msg.Conversation != v.thread.id || msg.Seq != seq: // it was not there yet when the leader looked
+		return Retry
+	case msg.Author != v.viewer.uid || msg.Notice:
+		return NotAllowed
+	case at.Time-msg.Time >= EditWindowNs:
+		return TooLate
+	}
+	if _, gone := slices.BinarySearchFunc(s.unsent, msg.Index, compareUnsent); gone {
+		return Unsent
+	}
+	return OK
+}
+
+func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
+	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq, To: msg.Seq, Said: msg.Index}
+	if v.room != nil {
+		s.touchRoom(v.room)
+		for _, m := range v.room.members {
+			if msg.Unsent() {
+				s.forgetMention(m, msg.Seq)
+			}
+			if m.first() <= msg.Seq && s.follows(m) {
+				s.tell(m.account, e, out)
+			}
+		}
+		return
+	}
+	s.touchConversation(v.thread)
+	if s.feedOpen(v.viewer) {
+		s.tell(v.viewer, e, out)
+	}
+	if p := v.thread.partner(v.viewer); p != v.viewer && p.ended == 0 && !p.blocks(v.viewer) && s.feedOpen(p) {
+		s.tell(p, e, out)
+	}
+}
+
+// expireUnsent forgets the messages that are too old to be edited.
+func (s *State) expireUnsent(at Stamp) {
+	for len(s.unsent) > 0 && at.Time-s.unsent[0].time >= EditWindowNs {
+		s.touchUnsent(s.unsent[0].index)
+		s.unsent = s.unsent[1:]
+	}
+}
+
+// HasEdits says whether any message of a conversation was edited or taken back. If none was, readers need no EditRange.
+func (s *State) HasEdits(id ConversationID) bool {
+	t := s.threadOf(id)
+	return t != nil && t.edited
+}
+
+// Revision is an Edit or Unsend as it is stored.
+type Revision struct {
+	Index        uint64 // its position
+	Message      uint64 // that of the message
+	Conversation ConversationID
+	Seq          uint64
+	Body         string // empty: the message was taken back
+}
+
+// EditRange asks for the newest revisions of the messages from…to of a conversation.
+func EditRange(id ConversationID, from, to uint64) row.Range {
+	return row.Range{Table: editTable, Eq: int64(id), From: int64(from), To: int64(to)}
+}
+
+// EditLogRange asks for the revisions at the positions from…to, without their bodies.
+func EditLogRange(from, to uint64) row.Range {
+	return row.Range{Table: editLogTable, From: int64(from), To: int64(to)}
+}
+
+// RevisionOf reads a row of an EditRange or an EditLogRange.
+func RevisionOf(r row.Row) (Revision, error) {
+	n := func(i int) uint64 { return uint64(r.Values[i].Int) }
+	if r.Table == editLogTable && fits(r, editLogTable) == nil {
+		return Revision{Index: n(0), Message: n(1), Conversation: ConversationID(n(2)), Seq: n(3)}, nil
+	}
+	if err := fits(r, editTable); err != nil {
+		return Revision{}, err
+	}
+	return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: n(2), Message: n(3), Body: r.Values[4].Str}, nil
+}
+
+// MessageIndex is the position of the message that an event shows, 0 if it shows none.
+func (e *Event) MessageIndex() uint64 {
+	if e.Kind == MessageEvent {
+		return e.Index
+	}
+	return e.Said
+}

@@ -1,0 +1,288 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// room is a conversation with a name and a list of members.
+type room struct {
+	// thread numbers, chains and places the messages as in a direct conversation. Its members and sides stay empty.
+	thread   conversation
+	name     string // with '#', as it was spelt
+	key      string // the name, folded: unique among those that are not archived
+	topic    string
+	private  bool
+	archived bool
+	members  []*membership // by uid
+}
+
+// membership is one account's part in a room, from a join until it leaves.
+type membership struct {
+	room    *room
+	account *account
+	joined  uint64 // the room's last number at the join
+	// deferred, if not 0, is the first message that is not in the member's feed. All later ones wait, too.
+	// Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
+	deferred    uint64
+	unannounced bool // the JoinedEvent waits
+	owner       bool
+	readMark
+}
+
+// rooms are all that ever were.
+type rooms struct {
+	all         []*room // by id
+	live        []*room // those that are not archived, by key
+	memberships int
+}
+
+func compareRoomKey(r *room, key string) int             { return strings.Compare(r.key, key) }
+func compareRoomID(r *room, id ConversationID) int       { return cmp.Compare(r.thread.id, id) }
+func compareMember(m *membership, uid UID) int           { return cmp.Compare(m.account.uid, uid) }
+func compareJoined(m *membership, id ConversationID) int { return cmp.Compare(m.room.thread.id, id) }
+
+// lookup, insert and without work on a sorted list. lookup gives nil if the key is not in it.
+func lookup[T, K any](list []*T, key K, compare func(*T, K) int) *T {
+	if i, found := slices.BinarySearchFunc(list, key, compare); found {
+		return list[i]
+	}
+	return nil
+}
+
+func insert[T, K any](list []T, item T, key K, compare func(T, K) int) []T {
+	i, _ := slices.BinarySearchFunc(list, key, compare)
+	return slices.Insert(list, i, item)
+}
+
+func without[T, K any](list []T, key K, compare func(T, K) int) []T {
+	i, _ := slices.BinarySearchFunc(list, key, compare)
+	return slices.Delete(list, i, i+1)
+}
+
+func (s *State) roomByID(id ConversationID) *room { return lookup(s.rooms.all, id, compareRoomID) }
+
+// room finds a room, whoever may see it.
+func (s *State) room(w Where) *room {
+	if w.ID != 0 {
+		return s.roomByID(w.ID)
+	}
+	return lookup(s.rooms.live, fold(w.Name), compareRoomKey)
+}
+
+func (r *room) member(a *account) *membership { return lookup(r.members, a.uid, compareMember) }
+
+func (r *room) readableBy(a *account) bool { return !r.private || r.member(a) != nil }
+
+func (r *room) managedBy(a *account) bool {
+	if m := r.member(a); m != nil && m.owner {
+		return true
+	}
+	return a.admin && !slices.ContainsFunc(r.members, func(m *membership) bool { return m.owner })
+}
+
+// first is the first number that the member may read.
+func (m *membership) first() uint64 {
+	if m.room.private {
+		return m.joined + 1
+	}
+	return 1
+}
+
+func validRoomName(name string) bool { return IsRoom(name) && validName(name[1:]) }
+
+func (op RoomOp) needsManager() bool {
+	return op == SetTopic || op == ArchiveRoom || op == RemoveMember || op == SetMemberRole
+}
+
+func (op RoomOp) namesUser() bool {
+	return op == InviteMember || op == RemoveMember || op == SetMemberRole
+}
+
+func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
+	if c.Op == CreateRoom {
+		s.createRoom(at, caller, c, out)
+		return
+	}
+	r, user := s.room(c.Room), caller
+	if c.Op.namesUser() {
+		user = s.recipient(c.User)
+	}
+	if out.Result.Code = s.refuseChange(r, caller, user, c); out.Result.Code != OK {
+		return
+	}
+	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
+	switch m := r.member(user); c.Op {
+	case SetTopic:
+		r.topic = strings.Clone(c.Topic)
+		s.post(at, r, caller, Message{Notice: true, Body: topicNotice(c.Topic)}, out)
+	case ArchiveRoom:
+		s.archive(r)
+		s.post(at, r, caller, Message{Notice: true, Body: "archived the room"}, out)
+	case JoinRoom, InviteMember:
+		if m == nil && !user.blocks(caller) { // a refusal would give the block away
+			s.tellJoined(at, s.join(r, user), out)
+		}
+	case LeaveRoom, RemoveMember:
+		s.tellLeft(at, m, user != caller, out)
+		s.leave(m)
+	case SetMemberRole:
+		if m.owner != c.Owner {
+			m.owner = c.Owner
+			s.touchMembership(m)
+			s.tellRole(at, m, out)
+		}
+	}
+}
+
+func topicNotice(topic string) string {
+	if topic == "" {
+		return "removed the topic"
+	}
+	return "set the topic: " + topic
+}
+
+// refuseChange checks a command of caller that concerns user. An outsider cannot tell a private room from none.
+func (s *State) refuseChange(r *room, caller, user *account, c ChangeRoom) Code {
+	if r == nil || r.archived && c.Op != LeaveRoom {
+		return NoSuchRoom
+	}
+	manages := c.Op.needsManager() && r.managedBy(caller)
+	joins := c.Op == JoinRoom || c.Op == InviteMember
+	switch {
+	case !manages && !r.readableBy(caller):
+		return NoSuchRoom
+	case user == nil:
+		return NoSuchUser
+	case !manages && c.Op != JoinRoom && r.member(caller) == nil, !joins && c.Op.namesUser() && r.member(user) == nil:
+		return NotMember
+	case !manages && c.Op.needsManager():
+		return NotAllowed
+	case joins && r.member(user) == nil:
+		return s.refuseJoin(r, user)
+	case c.Op == SetTopic:
+		return refuseTopic(c.Topic)
+	}
+	return OK
+}
+
+func (s *State) refuseJoin(r *room, a *account) Code {
+	switch {
+	case len(r.members) >= MaxMembers:
+		return RoomFull
+	case s.inTooManyRooms(a):
+		return TooManyRooms
+	}
+	return OK
+}
+
+func (s *State) inTooManyRooms(a *account) bool {
+	return len(a.rooms) >= MaxRoomsEach || s.rooms.memberships >= MaxMemberships
+}
+
+func refuseTopic(topic string) Code {
+	switch {
+	case !validText(topic):
+		return BadText
+	case len(topic) > MaxTopic:
+		return TooLarge
+	}
+	return OK
+}
+
+func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
+	if out.Result.Code = s.refuseCreate(caller, c); out.Result.Code != OK {
+		return
+	}
+	r := s.openRoom(at, strings.Clone(c.Room.Name))
+	r.topic, r.private = strings.Clone(c.Topic), c.Private
+	s.join(r, caller).owner = true
+	s.post(at, r, caller, Message{Notice: true, Body: "created the room"}, out)
+}
+
+func (s *State) refuseCreate(caller *account, c ChangeRoom) Code {
+	switch name := c.Room.Name; {
+	case !validRoomName(name):
+		return BadName
+	case s.room(Where{Name: name}) != nil:
+		return NameTaken
+	case fold(name) == General && !caller.admin: // its owner would get every newcomer
+		return NotAllowed
+	case len(s.rooms.live) >= MaxRooms || s.inTooManyRooms(caller):
+		return TooManyRooms
+	}
+	return refuseTopic(c.Topic)
+}
+
+func (s *State) openRoom(at Stamp, name string) *room {
+	r := &room{thread: conversation{id: ConversationID(at.Index)}, name: name, key: fold(name)}
+	s.addRoom(r)
+	s.touchRoom(r)
+	return r
+}
+
+// addRoom enters r into the indexes; ids only grow.
+func (s *State) addRoom(r *room) {
+	s.rooms.all = append(s.rooms.all, r)
+	if !r.archived {
+		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
+	}
+}
+
+func (s *State) archive(r *room) {
+	r.archived = true
+	s.rooms.live = without(s.rooms.live, r.key, compareRoomKey)
+	s.touchRoom(r)
+}
+
+// openGeneral belongs to the entry that puts rooms in force.
+func (s *State) openGeneral(at Stamp) {
+	if s.room(Where{Name: General}) == nil {
+		s.openRoom(at, General)
+	}
+	for _, a := range s.accounts {
+		if a.ended == 0 {
+			s.joinGeneral(a)
+		}
+	}
+}
+
+func (s *State) joinGeneral(a *account) {
+	if r := s.room(Where{Name: General}); r != nil && !r.private && r.member(a) == nil && s.refuseJoin(r, a) == OK {
+		s.join(r, a)
+	}
+}
+
+func (s *State) join(r *room, a *account) *membership {
+	m := s.addMembership(r, a, r.thread.last)
+	s.touchMembership(m)
+	return m
+}
+
+func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
+	m := &membership{room: r, account: a, joined: joined, readMark: readMark{read: joined}}
+	r.members = insert(r.members, m, a.uid, compareMember)
+	a.rooms = insert(a.rooms, m, r.thread.id, compareJoined)
+	s.rooms.memberships++
+	return m
+}
+
+func (s *State) leave(m *membership) {
+	r, a := m.room, m.account
+	m.deferFrom(0)
+	r.members = without(r.members, a.uid, compareMember)
+	a.rooms = without(a.rooms, r.thread.id, compareJoined)
+	s.rooms.memberships--
+	s.touchMembership(m)
+	s.touchMark(a, r.thread.id)
+	if r.private && !r.archived && len(r.members) == 0 { // nobody could get in again
+		s.archive(r)
+	}
+}
+
+func (s *State) leaveAll(a *account) {
+	for len(a.rooms) > 0 {
+		s.leave(a.rooms[len(a.rooms)-1])
+	}
+}

@@ -1,0 +1,82 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// The part of Sound that is about rooms, read marks and edits.
+
+// learnRooms notes what the rows of level Rooms say of conversations, and which of them are rooms.
+func (m *mender) learnRooms(by map[*row.Table][]row.Row) {
+	for _, stored := range by[roomTable] {
+		r := roomOf(stored.Values)
+		t := m.thread(r.thread.id)
+		if t.isRoom = true; r.check() != nil {
+			continue
+		}
+		t.room = r
+		places, _ := r.thread.decodePlaces() // check has read them
+		for i, index := range places {
+			m.note(t, placesStart(r.thread.last)+uint64(i)+1, index)
+		}
+	}
+	for _, r := range by[membershipTable] {
+		v := r.Values
+		t := m.thread(ConversationID(v[0].Int))
+		t.isRoom, t.members = true, append(t.members, UID(v[1].Int))
+		m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0) // an unannounced join defers a message that is yet to come
+	}
+	for _, r := range slices.Concat(by[editTable], by[editLogTable]) {
+		if rev, err := RevisionOf(r); err == nil {
+			m.note(m.thread(rev.Conversation), rev.Seq, rev.Message)
+		}
+	}
+}
+
+// room puts a room together. One whose row is gone becomes private: it may have been.
+func (m *mender) room(id ConversationID, t *remainder) {
+	r := t.room
+	if r == nil {
+		name := fmt.Sprintf("#lost-%d", id)
+		r = &room{name: name, key: name, private: true}
+		m.lose(Lost{What: LostRoom, Conversation: id, Members: [2]string{name}})
+	}
+	nobody := &account{name: r.name} // stands for the authors of lost messages
+	c := conversation{id: id, last: t.last, members: [2]*account{nobody, nobody}}
+	m.fill(&c, t)
+	r.thread = conversation{id: id, last: c.last, chain: c.chain, places: c.places}
+	if earlier := m.s.room(Where{Name: r.name}); earlier != nil && !r.archived {
+		m.s.archive(earlier)
+	}
+	m.s.addRoom(r)
+	m.s.level = max(m.s.level, Rooms)
+}
+
+// roomRows brings in the rows that refer to conversations, as far as they fit.
+func (m *mender) roomRows(by map[*row.Table][]row.Row) {
+	for _, r := range slices.Concat(by[membershipTable], by[readMarkTable], by[unsentTable]) {
+		_ = m.s.loadRoomRow(r.Table, r.Values) // an account that is gone is no member, and has read nothing
+	}
+	for _, r := range slices.Concat(by[editTable], by[editLogTable]) {
+		if rev, err := RevisionOf(r); err == nil && m.s.threadOf(rev.Conversation) != nil {
+			m.s.threadOf(rev.Conversation).edited = true
+			m.cold = append(m.cold, r)
+			if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
+				msg.Body = "" // the log must not bring back what was taken back
+			}
+		}
+	}
+}
+
+// announceRooms tells an account whose feed begins anew what it has not read.
+func (m *mender) announceRooms(a *account, out *Outcome) {
+	for _, member := range a.rooms {
+		if !member.unannounced {
+			member.deferFrom(max(member.read, member.joined) + 1)
+		}
+		m.s.tellDeferred(Stamp{Index: m.left.Applied}, member, out)
+	}
+}

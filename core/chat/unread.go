@@ -1,0 +1,169 @@
+package chat
+
+import (
+	"iter"
+	"math/bits"
+	"slices"
+	"strings"
+)
+
+// readMark says how far an account has read a conversation. The last KeptNumbers own messages and mentions are kept on both
+// sides of the mark, because it can go back.
+type readMark struct {
+	read          uint64
+	own, mentions numberSet
+}
+
+// numberSet holds rising message numbers, each as its distance from the one before: about a byte each.
+type numberSet string
+
+// setOf keeps the last KeptNumbers of a rising list.
+func setOf(list []uint64) numberSet {
+	b, before := make([]byte, 0, 2*KeptNumbers), uint64(0)
+	for _, seq := range list[max(len(list)-KeptNumbers, 0):] {
+		b, before = appendNumber(b, seq-before), seq
+	}
+	return numberSet(b)
+}
+
+func (n numberSet) appendTo(list []uint64) []uint64 {
+	for r, seq := (reader{rest: []byte(n)}), uint64(0); len(r.rest) > 0; {
+		seq += r.number()
+		list = append(list, seq)
+	}
+	return list
+}
+
+func (n numberSet) list() []uint64 { return n.appendTo(make([]uint64, 0, KeptNumbers+maxAuthors)) }
+
+func (n numberSet) countAfter(seq uint64) uint64 {
+	list := n.list()
+	i, _ := slices.BinarySearch(list, seq+1)
+	return uint64(len(list) - i)
+}
+
+// wrote notes own messages. The mark passes those that are not kept, or they would count as unread.
+func (m *readMark) wrote(seqs ...uint64) {
+	list := append(m.own.list(), seqs...)
+	if dropped := len(list) - KeptNumbers; dropped > 0 {
+		m.read = max(m.read, list[dropped-1])
+	}
+	m.own = setOf(list)
+}
+
+// A direct message must not cost a further row. So its author is noted as one bit in the conversation's row, which is written
+// anyway, and the bits go into the read marks when there are maxAuthors of them.
+const maxAuthors = 62
+
+// noteAuthor notes who wrote the last message of a direct conversation.
+func (s *State) noteAuthor(c *conversation, from *account) {
+	c.authors = max(c.authors, 1)<<1 | uint64(c.sideOf(from))
+	if c.notedAuthors() == maxAuthors {
+		s.settleMarks(c)
+	}
+}
+
+func (c *conversation) notedAuthors() uint64 { return uint64(max(bits.Len64(c.authors)-1, 0)) }
+
+func (c *conversation) sideOf(a *account) int {
+	if c.members[0] == a {
+		return 0
+	}
+	return 1
+}
+
+// markOf is the present read mark of one side. What was said before level Rooms counts as read.
+func (c *conversation) markOf(side int) readMark {
+	settled := c.last - c.notedAuthors()
+	m := readMark{read: settled}
+	if c.marks != nil {
+		m = c.marks[side]
+	}
+	own := make([]uint64, 0, maxAuthors)
+	for seq := settled + 1; seq <= c.last; seq++ {
+		if c.authors>>(c.last-seq)&1 == uint64(side) {
+			own = append(own, seq)
+		}
+	}
+	m.wrote(own...)
+	return m
+}
+
+func (s *State) settleMarks(c *conversation) {
+	c.marks, c.authors = &[2]readMark{c.markOf(0), c.markOf(1)}, 0
+	s.touchConversation(c)
+	for _, a := range c.members {
+		s.touchMark(a, c.id)
+	}
+}
+
+func (s *State) markRead(a *account, c MarkRead, out *Outcome) {
+	v, code := s.memberView(a, c.In)
+	if out.Result.Code = code; code != OK {
+		return
+	}
+	var m *readMark
+	if v.room != nil {
+		m = &v.member.readMark
+	} else {
+		s.settleMarks(v.thread)
+		m = &v.thread.marks[v.thread.sideOf(a)]
+	}
+	if seq := min(max(c.Seq, v.first()-1), v.thread.last); c.Back == (seq < m.read) {
+		m.read = seq
+		s.touchMark(a, v.thread.id)
+	}
+	out.Result = Result{Conversation: v.thread.id, Seq: m.read}
+	out.Reader = a.uid
+}
+
+// mentioned gives the names behind '@' in a body. A name may end in a full stop, and so may a sentence: both are given.
+func mentioned(body string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for at := range len(body) {
+			if body[at] != '@' || at > 0 && alphanumeric(body[at-1]) {
+				continue
+			}
+			end := at + 1
+			for end < len(body) && (alphanumeric(body[end]) || strings.IndexByte(".-_", body[end]) >= 0) {
+				end++
+			}
+			name := body[at+1 : end]
+			if short := strings.TrimRight(name, ".-_"); short != "" && (!yield(name) || short != name && !yield(short)) {
+				return
+			}
+		}
+	}
+}
+
+// Mentions says whether a body mentions the account of that name.
+func Mentions(body, name string) bool {
+	for other := range mentioned(body) {
+		if fold(other) == fold(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// mention counts the room's last message for the members that it names.
+func (s *State) mention(r *room, from *account, body string) {
+	for name := range mentioned(body) {
+		a := s.recipient(name)
+		if a == nil || a == from || a.blocks(from) {
+			continue
+		}
+		if m := r.member(a); m != nil && m.mentions.countAfter(r.thread.last-1) == 0 {
+			m.mentions = setOf(append(m.mentions.list(), r.thread.last))
+			s.touchMark(a, r.thread.id)
+		}
+	}
+}
+
+func (s *State) forgetMention(m *membership, seq uint64) {
+	list := m.mentions.list()
+	if i, found := slices.BinarySearch(list, seq); found {
+		m.mentions = setOf(slices.Delete(list, i, i+1))
+		s.touchMark(m.account, m.room.thread.id)
+	}
+}

@@ -1,0 +1,208 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// view is a conversation that an account may read.
+type view struct {
+	viewer *account
+	thread *conversation
+	room   *room       // nil: it is a direct conversation
+	member *membership // nil: that, or a public room that the viewer has not joined
+}
+
+// view finds a conversation for a. What a may not read is refused like what is not there.
+func (s *State) view(a *account, w Where) (view, Code) {
+	if w.ID == 0 && !IsRoom(w.Name) {
+		other := s.recipient(w.Name)
+		if other == nil {
+			return view{}, NoSuchUser
+		}
+		if c := s.pairs[pairOf(a.uid, other.uid)]; c != nil {
+			return view{viewer: a, thread: c}, OK
+		}
+		return view{}, NoSuchMessage
+	}
+	if c := s.byID[w.ID]; c != nil && c.has(a) {
+		return view{viewer: a, thread: c}, OK
+	}
+	if r := s.room(w); r != nil && r.readableBy(a) {
+		return r.view(a), OK
+	}
+	return view{}, NoSuchRoom
+}
+
+func (r *room) view(a *account) view { return view{a, &r.thread, r, r.member(a)} }
+
+func (s *State) memberView(a *account, w Where) (view, Code) {
+	v, code := s.view(a, w)
+	if v.room != nil && v.member == nil {
+		return view{}, NotMember
+	}
+	return v, code
+}
+
+func (v view) first() uint64 {
+	switch {
+	case v.member != nil:
+		return v.member.first()
+	case v.room != nil && v.room.private: // an administrator who only manages it
+		return v.thread.last + 1
+	}
+	return 1
+}
+
+func (v view) summary() Summary {
+	t := v.thread
+	sum := Summary{ID: t.id, First: v.first(), Last: t.last}
+	if sum.First <= t.last {
+		sum.LastIndex = t.lastIndex()
+	}
+	if r := v.room; r != nil {
+		sum.Name, sum.Topic, sum.Members, sum.Private, sum.Archived = r.name, r.topic, len(r.members), r.private, r.archived
+		if v.member != nil {
+			sum.Owner = v.member.owner
+			sum.count(v.member.readMark)
+		}
+		return sum
+	}
+	p := t.partner(v.viewer)
+	sum.Name, sum.Partner = p.shownName(), p.uid
+	sum.count(t.markOf(t.sideOf(v.viewer)))
+	return sum
+}
+
+func (sum *Summary) count(m readMark) {
+	sum.Member, sum.Read = true, m.read
+	sum.Unread, sum.Mentions = sum.Last-m.read-m.own.countAfter(m.read), m.mentions.countAfter(m.read)
+}
+
+func (a *account) shownName() string {
+	if a.ended != 0 {
+		return a.name + " (deleted)"
+	}
+	return a.name
+}
+
+// ShownName is an author's name as people see it: "alice", "alice (deleted)", or "system" if there never was such an account.
+func (s *State) ShownName(uid UID) string {
+	if a := s.byUID[uid]; a != nil {
+		return a.shownName()
+	}
+	return "system"
+}
+
+// threadOf finds a conversation of either kind.
+func (s *State) threadOf(id ConversationID) *conversation {
+	if c := s.byID[id]; c != nil {
+		return c
+	}
+	if r := s.roomByID(id); r != nil {
+		return &r.thread
+	}
+	return nil
+}
+
+// RoomName is the name of a room, empty if the conversation is none.
+func (s *State) RoomName(id ConversationID) string {
+	if r := s.roomByID(id); r != nil {
+		return r.name
+	}
+	return ""
+}
+
+// Audience is how many members a room has, 0 if there is none. It is for the server's own accounting.
+func (s *State) Audience(w Where) int {
+	if r := s.room(w); r != nil {
+		return len(r.members)
+	}
+	return 0
+}
+
+// Find describes a conversation that an account may read.
+func (s *State) Find(uid UID, w Where) (Summary, Code) {
+	a := s.byUID[uid]
+	if a == nil {
+		return Summary{}, NoSuchUser
+	}
+	v, code := s.view(a, w)
+	if code != OK {
+		return Summary{}, code
+	}
+	return v.summary(), OK
+}
+
+// Readable lists all that an account may read, by id. Here and below, the account must exist.
+func (s *State) Readable(uid UID) (list []Span) {
+	a := s.byUID[uid]
+	for _, c := range a.conversations {
+		list = append(list, Span{c.id, 1})
+	}
+	for _, r := range s.rooms.all {
+		if r.readableBy(a) {
+			list = append(list, Span{r.thread.id, r.view(a).first()})
+		}
+	}
+	slices.SortFunc(list, func(a, b Span) int { return cmp.Compare(a.Conversation, b.Conversation) })
+	return list
+}
+
+// Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks are left out.
+func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
+	a := s.byUID[uid]
+	direct, rooms := following(a.conversations, after, compareConversation), following(a.rooms, after, compareJoined)
+	for len(direct)+len(rooms) > 0 {
+		v := view{viewer: a}
+		if len(direct) == 0 || len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id {
+			v, rooms = rooms[0].room.view(a), rooms[1:]
+		} else if v.thread, direct = direct[0], direct[1:]; a.blocks(v.thread.partner(a)) {
+			continue
+		}
+		if len(list) == limit {
+			return list, true
+		}
+		list = append(list, v.summary())
+	}
+	return list, false
+}
+
+// ListRooms gives a page of the rooms that an account may read and that are not archived, by name.
+func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
+	a := s.byUID[uid]
+	for _, r := range following(s.rooms.live, fold(after), compareRoomKey) {
+		if !r.readableBy(a) {
+			continue
+		}
+		if len(list) == limit {
+			return list, true
+		}
+		list = append(list, r.view(a).summary())
+	}
+	return list, false
+}
+
+// following is the part of a sorted list behind a key.
+func following[T, K any](list []T, key K, compare func(T, K) int) []T {
+	i, found := slices.BinarySearchFunc(list, key, compare)
+	if found {
+		i++
+	}
+	return list[i:]
+}
+
+// RoomMembers describes a room and its members, by name, to an account that may read or manage it.
+func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
+	a, r := s.byUID[uid], s.room(w)
+	if r == nil || !r.readableBy(a) && !r.managedBy(a) {
+		return Summary{}, nil, NoSuchRoom
+	}
+	var list []RoomMember
+	byName := func(a, b *membership) int { return strings.Compare(a.account.key, b.account.key) }
+	for _, m := range slices.SortedFunc(slices.Values(r.members), byName) {
+		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner})
+	}
+	return r.view(a).summary(), list, OK
+}
