@@ -313,6 +313,7 @@ const (
 	Halted                            // no commands are sent any more: see Stopped
 	Settled                           // this number, for which nobody waits, got its answer: Reply
 	Restored                          // the client has followed a restore: what was acknowledged before may be gone
+	FeedRefused                       // Server takes no more feeds of this account: Cause
 )
 
 // Events gives the news. News that nobody reads is dropped.

@@ -308,7 +308,7 @@ func (f *Feed) attach() {
 	if !c.cfg.FollowRestore || f.pos.Epoch == 0 || f.pos.Epoch == c.pos.Epoch && f.pos.Index < c.pos.Index {
 		f.pos = c.pos
 	}
-	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos}
+	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos, Rooms: f.from.Rooms, Reads: f.from.Reads}
 	if f.from.Cursor && !f.everAt {
 		a.FromCursor, a.After = true, 0
 	}
@@ -330,6 +330,9 @@ func (f *Feed) attached(a replica.Attached) {
 	}
 	f.granted, f.tries, f.deadline = true, 0, 0
 	c.record(Observation{Kind: FeedOpened, Feed: f.id, After: a.After, Server: c.servers[f.server].address})
+	if f.everAt && f.from.Reads {
+		f.hand(replica.Push{Pos: a.Pos, Read: &chat.Summary{}})
+	}
 	if !f.everAt {
 		f.everAt = true
 		f.mu.Lock()
@@ -344,6 +347,11 @@ func (f *Feed) attached(a replica.Attached) {
 
 // push is an event: new, or seen before on another server.
 func (f *Feed) push(p replica.Push) {
+	if p.Read != nil {
+		f.client.saw(p.Pos)
+		f.hand(p)
+		return
+	}
 	fresh, err := f.reader.Take(p.Event.N)
 	switch {
 	case err != nil:
@@ -379,6 +387,9 @@ func (f *Feed) closing(cl replica.Closing) {
 		f.client.saw(cl.Pos)
 		f.end(&FeedEndedError{cl.Why, cl.By, cl.Pos})
 		return
+	}
+	if server := f.client.servers[f.server].address; cl.By != "" {
+		f.client.tell(Note{Kind: FeedRefused, Server: server, Cause: &LimitError{server, cl.By}})
 	}
 	f.elsewhere("resume")
 }

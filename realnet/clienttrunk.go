@@ -207,6 +207,7 @@ func (t *trunk) flush() error {
 		t.greeted = true
 		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent, Cluster: []byte(t.cluster)}
 	}
+	t.refuseRoomCalls()
 	for t.unwritten.Unwritten() < wire.AtOnce { // if not, it tells us when
 		n := t.ready()
 		f := &t.next
@@ -226,8 +227,9 @@ func (t *trunk) flush() error {
 // ready counts the calls that may go in the next frame.
 func (t *trunk) ready() (n int) {
 	most := min(len(t.calls), wire.MaxItems, maxOpen-t.open)
-	for size := 0; n < most && size < maxCallBytes; n++ {
-		size += 128 + len(t.calls[n].GetPassword()) + len(t.calls[n].GetSend().GetBody())
+	for size := 0; n < most && size < maxCallBytes && !t.awaitsHello(t.calls[n]); n++ {
+		size += 128 + len(t.calls[n].GetPassword()) + len(t.calls[n].GetSend().GetBody()) +
+			len(t.calls[n].GetEdit().GetBody()) + len(t.calls[n].GetChangeRoom().GetTopic())
 	}
 	return n
 }
@@ -251,6 +253,7 @@ func (t *trunk) sent(calls int) {
 func (t *trunk) receive(f *wire.ServerFrame) error {
 	if f.Hello != nil {
 		t.hello = f.Hello
+		t.touch() // calls may have waited for it
 		for _, l := range t.links {
 			if err := l.client.greet(l, f.Hello); err != nil {
 				return err

@@ -199,6 +199,10 @@ func (o *outbox) reply(r *replica.Reply, leader string) {
 
 func replySize(w *wire.Reply) int {
 	n := partOverhead + 64*len(w.GetPage().GetNames())
+	n += 64 * len(w.GetListing().GetMembers())
+	for _, c := range w.GetListing().GetConversations() {
+		n += partOverhead + len(c.GetTopic())
+	}
 	for _, m := range w.GetThread().GetMessages() {
 		n += partOverhead + len(m.GetBody())
 	}

@@ -108,6 +108,8 @@ type Server struct {
 	aborted       context.Context
 	hung          chan struct{} // closed when a call to the disk does not come back
 	hang          sync.Once
+
+	pushes wire.PushEncoder // the loop's
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.

@@ -15,6 +15,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -274,7 +275,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 func (s *Server) hello() *wire.ServerHello {
 	h := &wire.ServerHello{
 		Protocol: wire.Protocol, Version: Version, Cluster: s.home.Cluster[:], ClusterName: s.home.Name,
-		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(),
+		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(), Level: uint32(chat.NewestLevel),
 	}
 	h.Members, h.MembersIndex = s.roster.forClients()
 	s.home.tellAncestors(h)
@@ -412,7 +413,7 @@ func (c *chatSession) push(p *replica.Push) bool {
 	if _, open := c.subs[p.Sub]; !open {
 		return true // closed a moment ago: the machine does not know yet
 	}
-	if c.out.push(wire.EncodePush(p)) {
+	if c.out.push(c.server.pushes.Encode(p)) {
 		return true
 	}
 	c.closing(&replica.Closing{Conn: c.conn, Sub: p.Sub, Why: replica.Resume, Pos: p.Pos})

@@ -114,14 +114,6 @@ func (s *State) RoomName(id ConversationID) string {
 	return ""
 }
 
-// Audience is how many members a room has, 0 if there is none. It is for the server's own accounting.
-func (s *State) Audience(w Where) int {
-	if r := s.room(w); r != nil {
-		return len(r.members)
-	}
-	return 0
-}
-
 // Find describes a conversation that an account may read.
 func (s *State) Find(uid UID, w Where) (Summary, Code) {
 	a := s.byUID[uid]

@@ -186,6 +186,9 @@ func (h *Hub) unlist(account uint64, id Sub) {
 // Readers is the number of subscriptions to an account's feed.
 func (h *Hub) Readers(account uint64) int { return len(h.byAccount[account]) }
 
+// Subs are these subscriptions. The list is good until the next Step.
+func (h *Hub) Subs(account uint64) []Sub { return h.byAccount[account] }
+
 // Acknowledged tells how far a subscription has acknowledged.
 func (h *Hub) Acknowledged(id Sub) uint64 {
 	if s := h.find(id); s != nil {

@@ -60,7 +60,7 @@ func (q *quiet) lead() {
 		if kind == PreVoteReply {
 			term++
 		}
-		for i := 1; i < (len(q.m.cfg.Voters)/2+1); i++ {
+		for i := 1; i < (len(q.m.cfg.Voters)/2 + 1); i++ {
 			q.hear(Message{Kind: kind, From: ID(i + 1), Term: term})
 		}
 	}

@@ -28,8 +28,12 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 		m.applyMembers(e)
 	}
 	m.door.passed(m, e.Term, out)
+	if n := len(m.outcome.Events); n > 2 && m.chat.Level() >= chat.Rooms { // a short entry can make many rows
+		m.store.bytes += n * perEvent
+	}
 	m.keep(now, e, m.outcome.Effects)
 	m.feeds.grow(m, out)
+	m.pushReads(out)
 	m.feeds.end(m, m.outcome.Endings, out)
 	if e.Term == m.role.Term && m.leads() {
 		m.ready = true

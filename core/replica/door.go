@@ -15,15 +15,15 @@ import (
 // Refusals that depend on the state (an unknown device, a wrong password) are given only after a
 // read index was granted: a leader deposed without knowing it must not turn anybody away.
 type door struct {
-	held    []held                     // no leader, or one not ready: tried again
-	batch   []waiting                  // to be proposed at the end of this Step
-	waiting map[ask]callers            // proposed: who gets the answer
-	placed  []placed                   // proposed here, by index
-	secrets map[uint64]waiting         // a password is being checked or hashed
-	nextID  uint64                     // of Verify and Hash
-	rates   map[chat.UID]time.Duration // when the account's bucket will be full again
-	origins map[string]contacts        // the same for first contacts, by address
-	guesses map[guesser]guessed        // the same for wrong passwords
+	held    []held                  // no leader, or one not ready: tried again
+	batch   []waiting               // to be proposed at the end of this Step
+	waiting map[ask]callers         // proposed: who gets the answer
+	placed  []placed                // proposed here, by index
+	secrets map[uint64]waiting      // a password is being checked or hashed
+	nextID  uint64                  // of Verify and Hash
+	rates   map[usage]time.Duration // when the account's bucket will be full again
+	origins map[string]contacts     // the same for first contacts, by address
+	guesses map[guesser]guessed     // the same for wrong passwords
 }
 
 type held struct {
@@ -41,6 +41,7 @@ type waiting struct {
 	finger   uint64 // their fingerprint
 	evidence chat.Evidence
 	guesses  []guesser // whom it costs a guess if its password is wrong
+	lookup   lookup    // what is still to be read for the evidence
 }
 
 func (w *waiting) ask() ask { return ask{w.call.Device, w.call.DSeq, w.finger} }
@@ -65,7 +66,7 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	}
 	who := m.who(c)
 	m.shares.saw(who.uid, now)
-	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c), &m.cfg)
+	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c)+m.fanOut(who.uid, c.Command), &m.cfg)
 	switch {
 	case known:
 	case why != "":
@@ -87,15 +88,21 @@ func said(c *Call) int {
 		return 0
 	case chat.Send:
 		return perMessage + len(cmd.Body)
+	case chat.Edit:
+		return perMessage + len(cmd.Body)
+	case chat.ChangeRoom:
+		return perMessage + len(cmd.Topic)
 	}
 	return perMessage
 }
 
 // numbered tells the commands that clients may give from the leader's own.
 func numbered(cmd chat.Command) bool {
-	switch cmd.(type) {
+	switch cmd := cmd.(type) {
 	case chat.Heard, chat.Expire, chat.CloseIdle, chat.Raise, chat.ByOperator, chat.SetPassword, chat.DeleteUser:
 		return false
+	case chat.ChangeRoom:
+		return cmd.Op.Known()
 	}
 	return true
 }
@@ -205,6 +212,7 @@ func (m *Machine) enqueue(w waiting, out *Output) {
 	those := m.door.waiting[a]
 	m.door.waiting[a] = those.and(who)
 	if !those.some {
+		w.lookup = m.lookupFor(&w.call)
 		m.door.batch = append(m.door.batch, w)
 	}
 }
@@ -217,7 +225,10 @@ func (m *Machine) propose(now time.Duration, out *Output) {
 	}
 	batch, later := d.batch, []waiting(nil)
 	if m.leads() {
+		var unread []waiting
+		batch, unread = m.withEvidence(batch, out)
 		batch, later = m.share(batch)
+		later = append(later, unread...)
 	}
 	if d.batch = later; len(batch) == 0 {
 		return

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -22,6 +23,7 @@ type feeds struct {
 	waiting  []attaching // not applied far enough, or no leader: tried again
 
 	leaderlessSince time.Duration // meaningful while no leader is known
+	anyReads        bool          // some subscription has asked for Push.Read, or had
 }
 
 type subscription struct {
@@ -35,6 +37,9 @@ type subscription struct {
 	marks  []chat.Mark   // told or not, but not in the state yet
 	risen  bool          // some of them are not told
 	waits  bool          // the reader waits until all is decided
+
+	rooms, reads bool // see Attach
+	roomEvents   int  // pushed since an acknowledgement was last hurried
 }
 
 type attaching struct {
@@ -102,7 +107,8 @@ func (m *Machine) decline(in Attach, why Why, out *Output) {
 func (m *Machine) subscribe(now time.Duration, in Attach, a chat.Attachment, after uint64, out *Output) {
 	f := &m.feeds
 	f.lastSub++
-	s := subscription{sub: f.lastSub, conn: in.Conn, client: in.Sub, device: chat.DeviceID(in.Device)}
+	s := subscription{sub: f.lastSub, conn: in.Conn, client: in.Sub, device: chat.DeviceID(in.Device), rooms: in.Rooms, reads: in.Reads}
+	f.anyReads = f.anyReads || in.Reads
 	f.subs = append(f.subs, s)
 	if f.byConn == nil {
 		f.byConn, f.byDevice = map[Conn][]feed.Sub{}, map[chat.DeviceID][]feed.Sub{}
@@ -158,6 +164,11 @@ func (m *Machine) stepHub(in feed.Input, atHand []Push, out *Output) {
 		invariant(i >= 0, "event %d of subscription %d is not at hand", p.N, p.Sub)
 		s := f.find(p.Sub)
 		push := atHand[i]
+		if push.Room != "" || push.Event.Kind == chat.EditEvent {
+			if s.roomEvents++; !s.rooms {
+				push = m.asDirectMessage(push)
+			}
+		}
 		push.Conn, push.Sub = s.conn, s.client
 		out.Pushes = append(out.Pushes, push)
 	}
@@ -169,29 +180,38 @@ func (m *Machine) stepHub(in feed.Input, atHand []Push, out *Output) {
 }
 
 // grow hands the hub the events of the entry just applied.
-func (m *Machine) grow(e chat.Event, out *Output) {
-	if m.feeds.hub.Len() == 0 {
-		return
-	}
-	m.stepHub(feed.Grown{Account: uint64(e.Account), N: e.N}, []Push{m.whole(e, m.outcome.Message)}, out)
-}
-
 func (f *feeds) grow(m *Machine, out *Output) {
+	var shared *chat.Message // by all pushes; the outcome's own is used again
 	for _, e := range m.outcome.Events {
-		m.grow(e, out)
+		if f.hub.Readers(uint64(e.Account)) == 0 {
+			continue
+		}
+		if msg := cmp.Or(m.outcome.Message, m.outcome.Edited); shared == nil && msg != nil {
+			shared = new(*msg)
+		}
+		m.stepHub(feed.Grown{Account: uint64(e.Account), N: e.N}, []Push{m.whole(e, shared)}, out)
 	}
 }
 
 // whole makes an event what a client can show.
 func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 	p := Push{Event: e, Pos: m.pos(raft.Index(e.Index))}
-	p.Members, _ = m.chat.Members(e.Conversation)
+	if e.MessageIndex() != 0 {
+		if msg == nil || msg.Seq != e.From || msg.Conversation != e.Conversation {
+			invariant(false, "event %d of account %d without its message", e.N, e.Account)
+		}
+		p.Message = msg
+	}
+	var direct bool
+	if p.Members, direct = m.chat.Members(e.Conversation); !direct {
+		if p.Room = m.chat.RoomName(e.Conversation); p.Message != nil {
+			p.Author = m.chat.ShownName(msg.Author)
+		}
+		return p
+	}
 	p.Names = m.names(p.Members)
 	if e.Kind == chat.MessageEvent {
-		invariant(msg != nil && msg.Seq == e.From && msg.Conversation == e.Conversation,
-			"event %d of account %d without its message", e.N, e.Account)
-		said := *msg
-		p.Message, p.Recreated = &said, m.chat.Recreated(e.Account, e.Conversation, e.From)
+		p.Recreated = m.chat.Recreated(e.Account, e.Conversation, e.From)
 		if m.modern() {
 			p.Recreated = m.chat.Warning(e.Account, e.Conversation, e.From)
 		}
@@ -207,6 +227,9 @@ func (m *Machine) ack(now time.Duration, in Ack, out *Output) {
 		}
 		m.stepHub(feed.Acked{Sub: sub, N: in.N}, nil, out)
 		s.waits = s.waits || in.Now
+		if s.roomEvents >= chat.RoomQueue/2 { // else a busy room would defer what this reader could take
+			s.waits, s.roomEvents = true, 0
+		}
 		m.heard.hurry = m.heard.hurry || s.waits || m.feeds.hub.Acknowledged(sub) >= s.told+urgentAfter
 		uid, _, _ := m.chat.DeviceState(s.device)
 		for _, mark := range in.Marks {

@@ -36,6 +36,10 @@ type fetch struct {
 	size     int       // … and the bytes of their bodies
 	fresh    []row.Row // those of this piece that the store did not have when it was asked
 
+	// A third step gets their edits, if there can be any.
+	editing bool
+	edits   edits
+
 	load *load // a feed's Load
 
 	place    int // whose turn it was
@@ -86,7 +90,7 @@ func (f *fetch) atOnce() int {
 // rangesAtLeast is how many messages cost the store little more than one.
 const rangesAtLeast = 16
 
-// fetchMore gets the next piece. No message ever changes, so what is not stored yet is taken from memory, often all.
+// fetchMore gets the next piece. What is not stored yet is taken from memory, often all.
 func (m *Machine) fetchMore(f fetch, out *Output) {
 	n := min(len(f.left), f.atOnce())
 	entries := f.left[:n]
@@ -118,7 +122,9 @@ func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 	}
 	m.charge(&m.turns.people[f.place], reading, time.Duration(len(rows)+len(f.fresh))*costOfMessage+time.Duration(size)*costOfReading)
 	if len(f.left) == 0 {
-		m.found(f, f.got, out)
+		if !m.fetchEdits(f, out) {
+			m.found(f, f.got, out)
+		}
 		return
 	}
 	f.size += size
@@ -129,6 +135,7 @@ func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 	i := slices.IndexFunc(m.fetches.out, func(f fetch) bool { return f.id == in.ID })
 	if i < 0 {
+		m.lookupFetched(in)
 		return
 	}
 	f := m.fetches.out[i]
@@ -138,7 +145,7 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 		"fetch %d asked for %d sets at %d, got %d at %d", f.id, len(f.ranges), f.at, len(in.Rows.Sets), in.Rows.Index)
 	var rows []row.Row
 	for i, r := range f.ranges {
-		if set := in.Rows.Sets[i]; f.messages {
+		if set := in.Rows.Sets[i]; f.messages && !f.editing {
 			rows = append(rows, set...)
 		} else {
 			rows = append(rows, m.overlay.merge(r, in.Rows.Index, set)...)
@@ -148,6 +155,8 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 	switch {
 	case f.call == nil && f.load == nil: // who asked has gone
 		m.done(&f)
+	case f.editing:
+		m.editsFetched(f, rows, out)
 	case f.messages:
 		m.pieceFound(f, rows, out)
 	default:
@@ -187,6 +196,10 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read history: %d messages of conversation %d where %d belong; verify the store", len(rows), id, len(f.places))
 		return
 	}
+	if f.edits.after(f.reply.Pos) { // the text of that position is gone: read again
+		m.await(f.call)
+		return
+	}
 	r, t := *f.reply, *f.reply.Thread
 	r.Thread, t.Messages = &t, make([]chat.Message, len(rows))
 	for i := range rows {
@@ -198,7 +211,10 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 			m.stop("read history: %v", err)
 			return
 		}
-		t.Messages[i] = msg
+		t.Messages[i] = f.edits.applied(msg)
+		if t.Room != "" {
+			t.Authors = append(t.Authors, m.chat.ShownName(msg.Author))
+		}
 	}
 	m.reply(f.call, r, out)
 }

@@ -108,6 +108,9 @@ func needs(c *Call) uint8 {
 	if o, ok := c.Query.(Operate); ok {
 		return chat.LevelOf(chat.ByOperator{Command: o.Command})
 	}
+	if send, ok := c.Command.(chat.Send); ok && chat.IsRoom(send.To) {
+		return chat.Rooms
+	}
 	if c.Command != nil {
 		return chat.LevelOf(c.Command)
 	}
@@ -121,8 +124,17 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	if m.unfit() || level <= m.chat.Level() {
 		return false
 	}
+	if _, ok := c.Command.(chat.Send); ok && !m.modern() {
+		return false // in old input logs "#ops" is an unknown account
+	}
 	if c.Command != nil && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
 		return false // a stranger raises no level: identify turns the call away
+	}
+	if _, ok := c.Command.(chat.MarkRead); ok { // only a leader that has applied its log knows that the level is missing
+		if m.leads() && m.ready {
+			m.refuseReading(c, out)
+		}
+		return m.leads() && m.ready
 	}
 	if why := m.whoIsBehind(level); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)

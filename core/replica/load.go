@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"parley/core/chat"
 	"parley/core/feed"
 	"parley/core/row"
@@ -46,7 +48,7 @@ func (m *Machine) loadFetched(f fetch, rows []row.Row, out *Output) {
 		}
 		messages[i] = msg
 	}
-	m.pushLoaded(l, messages, out)
+	m.pushLoaded(l, messages, f.edits, out)
 }
 
 func (m *Machine) eventsFetched(f fetch, rows []row.Row, out *Output) {
@@ -83,10 +85,12 @@ func (m *Machine) eventsFetched(f fetch, rows []row.Row, out *Output) {
 func (m *Machine) loadMessages(f fetch, events []chat.Event, out *Output) {
 	var entries []uint64
 	for _, e := range events {
-		if e.Kind == chat.MessageEvent {
-			entries = append(entries, e.Index)
+		if index := e.MessageIndex(); index != 0 {
+			entries = append(entries, index)
 		}
 	}
+	slices.Sort(entries) // edits point back
+	entries = slices.Compact(entries)
 	f.load = &load{load: f.load.load, events: events}
 	m.fetchMessages(f, entries, out)
 }
@@ -98,17 +102,18 @@ func (m *Machine) dropped(l feed.Load) bool {
 	return code != chat.OK || a.Floor >= l.From
 }
 
-// pushLoaded hands the hub events that were loaded. Messages come in the order of the events.
-func (m *Machine) pushLoaded(l *load, messages []chat.Message, out *Output) {
+// pushLoaded hands the hub events that were loaded. Messages come in the order of the log.
+func (m *Machine) pushLoaded(l *load, messages []chat.Message, edits edits, out *Output) {
 	pushes := make([]Push, 0, len(l.events))
 	for _, e := range l.events {
 		var msg *chat.Message
-		if e.Kind == chat.MessageEvent {
-			if len(messages) == 0 || messages[0].Index != e.Index {
-				m.stop("feed of account %d: event %d points at a message that is not there: entry %d", e.Account, e.N, e.Index)
+		if index := e.MessageIndex(); index != 0 {
+			i, found := slices.BinarySearchFunc(messages, index, func(msg chat.Message, index uint64) int { return compareUint(msg.Index, index) })
+			if !found {
+				m.stop("feed of account %d: event %d points at a message that is not there: entry %d", e.Account, e.N, index)
 				return
 			}
-			msg, messages = &messages[0], messages[1:]
+			msg = m.shown(&e, messages[i], edits)
 		}
 		pushes = append(pushes, m.whole(e, msg))
 	}

@@ -27,18 +27,29 @@ type contacts struct{ all, vain time.Duration }
 // maxBuckets bounds what is remembered; forgetting is generous, never unfair.
 const maxBuckets = 1 << 16
 
-// rateSend says how long a Send must wait; 0 lets it pass.
+// marksPerSend is how many read marks an account may set for each message that it may send. They have a bucket of their own.
+const marksPerSend = 4
+
+// rateSend says how long a message, an edit, a change of a room or a read mark must wait; 0 lets it pass.
 func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	set := m.chat.Settings()
-	if _, ok := c.Command.(chat.Send); !ok || set.SendPerSec == 0 {
+	kind, times := writing, 1
+	switch c.Command.(type) {
+	case chat.Send, chat.ChangeRoom, chat.Edit, chat.Unsend:
+	case chat.MarkRead:
+		kind, times = reading, marksPerSend
+	default:
+		return 0
+	}
+	if set.SendPerSec == 0 {
 		return 0
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	if m.door.rates == nil || len(m.door.rates) >= maxBuckets {
-		m.door.rates = map[chat.UID]time.Duration{}
+		m.door.rates = map[usage]time.Duration{}
 	}
-	full, after := spend(now, m.door.rates[uid], time.Second/time.Duration(set.SendPerSec), set.SendBurst)
-	m.door.rates[uid] = full
+	full, after := spend(now, m.door.rates[usage{uid, kind}], time.Second/time.Duration(times*set.SendPerSec), times*set.SendBurst)
+	m.door.rates[usage{uid, kind}] = full
 	return after
 }
 

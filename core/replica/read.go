@@ -183,6 +183,10 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		m.rejectQuery(c, code, out)
 		return
 	}
+	if NeedsRooms(nil, c.Query) && m.modern() {
+		m.readRooms(f, c, uid, out)
+		return
+	}
 	switch q := c.Query.(type) {
 	case List:
 		limit := clampPage(q.Limit, 100, m.chat.Settings().PageAccounts)
@@ -212,8 +216,7 @@ func clampPage(limit, usual, most int) int {
 	return min(limit, most)
 }
 
-// thread begins to answer a History. What it shows is fixed here, at this applied index: bodies
-// never change, so fetching them later does not matter.
+// thread begins to answer a History.
 func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output) {
 	members := q.Members
 	if members == ([2]chat.UID{}) {
@@ -230,8 +233,15 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 	}
 	id, last, _ := m.chat.Conversation(members[0], members[1])
 	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
+	m.page(f, c, q, t, out)
+}
+
+// page fetches the messages of t that q asks for. Which they are is fixed here, at this applied index.
+func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
+	id, last := t.Conversation, t.Last
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
 	from, to := q.span(last, uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages)))
+	from = max(from, t.First)
 	if from > to {
 		m.reply(c, r, out)
 		return

@@ -359,6 +359,8 @@ func (m *Machine) price(r *turn) (messages, bytes int) {
 	case History:
 		n := clampPage(q.Limit, 50, m.chat.Settings().PageMessages)
 		return min(n, loadingEach), n * each
+	case ListConversations, ListRooms, ListMembers:
+		return 0, maxListing * (perMessage + chat.MaxTopic)
 	case List:
 		return 0, clampPage(q.Limit, 100, m.chat.Settings().PageAccounts) * perName
 	}
@@ -383,6 +385,9 @@ func (r *Reply) size() int {
 	n := 0
 	if r.Page != nil {
 		n = perName * len(r.Page.Names)
+	}
+	if r.Listing != nil {
+		n = r.Listing.size()
 	}
 	if r.Thread != nil {
 		for i := range r.Thread.Messages {

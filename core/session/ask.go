@@ -94,7 +94,7 @@ func (c *Client) askAnswered(from int, r Reply, out *ClientOutput) {
 // passing tells the refusals that will be over some time from those that need somebody's attention.
 func passing(code string) bool {
 	switch code {
-	case string(NoSession), string(SeqGap), badPassword, otherHistory:
+	case string(NoSession), string(SeqGap), badPassword, otherHistory, olderServer:
 		return false
 	}
 	return true

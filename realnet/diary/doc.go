@@ -52,6 +52,7 @@ var closed = []any{
 	replica.Hangup{}, replica.Resign{}, replica.Disk{}, replica.Loaded{}, replica.Staged{}, replica.Scrubbed{},
 
 	replica.List{}, replica.History{}, replica.Whoami{}, replica.Barrier{},
+	replica.ListConversations{}, replica.ListRooms{}, replica.ListMembers{}, chat.ChangeRoom{}, chat.Edit{}, chat.Unsend{}, chat.MarkRead{},
 
 	chat.Signup{}, chat.Login{}, chat.Logout{}, chat.Passwd{}, chat.DeleteAccount{}, chat.Send{}, chat.Void{},
 	chat.Heard{}, chat.Expire{}, chat.CloseIdle{},

@@ -50,6 +50,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.History]():     {6, 6},
 	reflect.TypeFor[replica.Thread]():      {5, 5},
 	reflect.TypeFor[replica.Push]():        {8, 8},
+	reflect.TypeFor[chat.Event]():          {7, 7},
 	reflect.TypeFor[chat.Message]():        {9, 9},
 	reflect.TypeFor[replica.Output]():      {18},
 }

@@ -28,7 +28,8 @@ type conn struct {
 	// The text of statements on ranges, of each alone and of several at once.
 	ranges  map[rangeKind]string
 	several map[*row.Table]string
-	buf     []byte // for the bytes of one row
+	buf     []byte            // for the bytes of one row
+	made    map[string]uint32 // the tables that it has seen: see lacks
 }
 
 // uri is the name of a file with what SQLite must know to open it.

@@ -52,6 +52,9 @@ func (c *conn) apply(tables []*row.Table, effects []row.Effect, digest *row.Dige
 }
 
 func (c *conn) applyTable(t *row.Table, effects []row.Effect, digest *row.Digest) error {
+	if len(effects) == 0 {
+		return nil
+	}
 	nets, err := collect(t, effects)
 	if err != nil {
 		return err

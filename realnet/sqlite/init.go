@@ -183,7 +183,9 @@ func (c *conn) birth(id Identity, tables []*row.Table, fill func(c *conn) (head,
 func (c *conn) begin(tables []*row.Table) error {
 	statements := []string{"BEGIN IMMEDIATE"}
 	for _, t := range append(localTables[:len(localTables):len(localTables)], tables...) {
-		statements = append(statements, schema(t))
+		if !t.Later {
+			statements = append(statements, schema(t))
+		}
 	}
 	statements = append(statements,
 		fmt.Sprintf("PRAGMA application_id = %d", applicationID), fmt.Sprintf("PRAGMA user_version = %d", userVersion))

@@ -130,9 +130,6 @@ func (s *Store) checkVersion() error {
 // checkSchema compares the tables there are with those there must be.
 func (c *conn) checkSchema(tables []*row.Table) error {
 	var want, got []string
-	for _, t := range append(slices.Clone(localTables), tables...) {
-		want = append(want, schema(t))
-	}
 	s, err := c.prepare("SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL")
 	if err != nil {
 		return err
@@ -144,6 +141,11 @@ func (c *conn) checkSchema(tables []*row.Table) error {
 	})
 	if err != nil {
 		return err
+	}
+	for _, t := range append(slices.Clone(localTables), tables...) {
+		if !t.Later || slices.Contains(got, schema(t)) {
+			want = append(want, schema(t))
+		}
 	}
 	slices.Sort(want)
 	slices.Sort(got)

@@ -52,6 +52,9 @@ func showKey(r row.Row) string {
 
 // rows runs a query whose columns are those of t, with the sum behind.
 func (c *conn) rows(t *row.Table, sql string, fn func(row.Row) error, args ...int64) error {
+	if lacks, err := c.lacks(t); lacks || err != nil {
+		return err
+	}
 	s, err := c.prepare(sql)
 	if err != nil {
 		return err
@@ -91,6 +94,9 @@ func largest(replace bool) int {
 
 // on gives the verbs of t, preparing them the first time.
 func (c *conn) on(t *row.Table) (*verbs, error) {
+	if err := c.provide(t); err != nil {
+		return nil, err
+	}
 	if v, ok := c.verbs[t]; ok {
 		return v, nil
 	}

@@ -124,7 +124,7 @@ func (c *conn) install(tables []*row.Table, h *head, s *replica.Snapshot, from r
 		}
 	}
 	for _, t := range tables {
-		if err := c.run(clearSQL(t)); err != nil {
+		if err := c.clear(t); err != nil {
 			return err
 		}
 	}

@@ -142,6 +142,9 @@ func scrubbed(verdict Verdict, at raft.Index, err error) (replica.Scrubbed, erro
 
 // piece gives fn n rows of t at most, those behind a key.
 func (c *conn) piece(t *row.Table, after []row.Value, n int, fn func(row.Row) error) error {
+	if lacks, err := c.lacks(t); lacks || err != nil {
+		return err
+	}
 	key := keyColumns(t)
 	where := ""
 	if after != nil {

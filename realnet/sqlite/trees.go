@@ -100,7 +100,9 @@ func (c *conn) roots() (map[string]uint32, error) {
 func (p *pageFile) trees(tables []*row.Table, roots map[string]uint32) ([]tree, error) {
 	var list []tree
 	for _, t := range tables {
-		list = append(list, tree{file: p, table: t, root: roots[t.Name]})
+		if _, made := roots[t.Name]; made || !t.Later {
+			list = append(list, tree{file: p, table: t, root: roots[t.Name]})
+		}
 	}
 	for name, root := range roots {
 		if !slices.ContainsFunc(tables, func(t *row.Table) bool { return t.Name == name }) {

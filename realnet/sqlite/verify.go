@@ -66,6 +66,9 @@ func (s *Store) verifyRows(rec *replica.Recovered) error {
 
 // verifyTable reads all rows of t and counts them into the digest. It gives the rows of a hot table.
 func (c *conn) verifyTable(t *row.Table, digest *row.Digest) (hot []row.Row, err error) {
+	if lacks, err := c.lacks(t); lacks || err != nil {
+		return nil, err
+	}
 	all, err := c.prepare(allSQL(t))
 	if err != nil {
 		return nil, err

@@ -80,7 +80,9 @@ func encodeCommand(w *Call, c chat.Command, s *Secrets) error {
 	case chat.ResetPassword:
 		w.What = &Call_ResetPassword{&ResetPassword{Name: c.Name}}
 	default:
-		return fmt.Errorf("%T is not a client's command", c)
+		if w.What = encodeRoomCall(c); w.What == nil {
+			return fmt.Errorf("%T is not a client's command", c)
+		}
 	}
 	return nil
 }
@@ -91,7 +93,7 @@ func encodeQuery(w *Call, q replica.Query) error {
 		w.What = &Call_List{&List{Prefix: q.Prefix, After: q.After, Limit: uint32(max(q.Limit, 0))}}
 	case replica.History:
 		w.What = &Call_History{&History{
-			With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]),
+			With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]), Conversation: uint64(q.Conversation),
 			After: q.After, Before: q.Before, Latest: q.Latest, Limit: uint32(max(q.Limit, 0)),
 		}}
 	case replica.Search:
@@ -101,7 +103,9 @@ func encodeQuery(w *Call, q replica.Query) error {
 	case replica.ListBlocked:
 		w.What = &Call_ListBlocked{&ListBlocked{}}
 	default:
-		return fmt.Errorf("%T is not a query", q)
+		if w.What = encodeRoomCall(q); w.What == nil {
+			return fmt.Errorf("%T is not a query", q)
+		}
 	}
 	return nil
 }
@@ -176,7 +180,7 @@ func Check(cmd chat.Command, q replica.Query, s *Secrets) error {
 	case replica.History:
 		return text("with", q.With)
 	}
-	return nil
+	return errors.Join(checkRoomCall(cmd), checkRoomCall(q))
 }
 
 func checkNumbers(c *replica.Call) error {
@@ -229,6 +233,9 @@ func decodeWhat(w *Call, token chat.Token) (chat.Command, replica.Query, error) 
 	case *Call_ResetPassword:
 		return chat.ResetPassword{Name: what.ResetPassword.GetName()}, nil, nil
 	}
+	if cmd, q := decodeRoomCall(w); cmd != nil || q != nil {
+		return cmd, q, nil
+	}
 	q, err := decodeQuery(w)
 	return nil, q, err
 }
@@ -242,7 +249,7 @@ func decodeQuery(w *Call) (replica.Query, error) {
 	case *Call_History:
 		h := what.History
 		return replica.History{
-			With: h.GetWith(), Members: members(h.GetMemberA(), h.GetMemberB()),
+			With: h.GetWith(), Members: members(h.GetMemberA(), h.GetMemberB()), Conversation: chat.ConversationID(h.GetConversation()),
 			After: h.GetAfter(), Before: h.GetBefore(), Latest: h.GetLatest(), Limit: limit(h.GetLimit()),
 		}, nil
 	case *Call_Search:
@@ -264,14 +271,14 @@ func members(a, b uint64) [2]chat.UID { return [2]chat.UID{chat.UID(a), chat.UID
 func EncodeAttach(a *replica.Attach, secret [SecretLen]byte) *Attach {
 	return &Attach{
 		Sub: a.Sub, Device: clone(a.Device[:]), Secret: secret[:], After: a.After,
-		FromCursor: a.FromCursor, Epoch: a.Pos.Epoch, Index: uint64(a.Pos.Index),
+		FromCursor: a.FromCursor, Epoch: a.Pos.Epoch, Index: uint64(a.Pos.Index), Rooms: a.Rooms, Reads: a.Reads,
 	}
 }
 
 // DecodeAttach reads a request for a feed.
 func DecodeAttach(w *Attach) (replica.Attach, error) {
 	a := replica.Attach{
-		Sub: w.GetSub(), After: w.GetAfter(), FromCursor: w.GetFromCursor(),
+		Sub: w.GetSub(), After: w.GetAfter(), FromCursor: w.GetFromCursor(), Rooms: w.GetRooms(), Reads: w.GetReads(),
 		Pos: pos(w.GetEpoch(), w.GetIndex()),
 	}
 	var secret [SecretLen]byte

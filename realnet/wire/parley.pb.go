@@ -100,6 +100,73 @@ func (RaftKind) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{0}
 }
 
+type RoomOp int32
+
+const (
+	RoomOp_ROOM_OP_UNSPECIFIED RoomOp = 0
+	RoomOp_ROOM_OP_CREATE      RoomOp = 1
+	RoomOp_ROOM_OP_TOPIC       RoomOp = 2
+	RoomOp_ROOM_OP_ARCHIVE     RoomOp = 3
+	RoomOp_ROOM_OP_JOIN        RoomOp = 4
+	RoomOp_ROOM_OP_LEAVE       RoomOp = 5
+	RoomOp_ROOM_OP_INVITE      RoomOp = 6
+	RoomOp_ROOM_OP_REMOVE      RoomOp = 7
+	RoomOp_ROOM_OP_ROLE        RoomOp = 8
+)
+
+// Enum value maps for RoomOp.
+var (
+	RoomOp_name = map[int32]string{
+		0: "ROOM_OP_UNSPECIFIED",
+		1: "ROOM_OP_CREATE",
+		2: "ROOM_OP_TOPIC",
+		3: "ROOM_OP_ARCHIVE",
+		4: "ROOM_OP_JOIN",
+		5: "ROOM_OP_LEAVE",
+		6: "ROOM_OP_INVITE",
+		7: "ROOM_OP_REMOVE",
+		8: "ROOM_OP_ROLE",
+	}
+	RoomOp_value = map[string]int32{
+		"ROOM_OP_UNSPECIFIED": 0,
+		"ROOM_OP_CREATE":      1,
+		"ROOM_OP_TOPIC":       2,
+		"ROOM_OP_ARCHIVE":     3,
+		"ROOM_OP_JOIN":        4,
+		"ROOM_OP_LEAVE":       5,
+		"ROOM_OP_INVITE":      6,
+		"ROOM_OP_REMOVE":      7,
+		"ROOM_OP_ROLE":        8,
+	}
+)
+
+func (x RoomOp) Enum() *RoomOp {
+	p := new(RoomOp)
+	*p = x
+	return p
+}
+
+func (x RoomOp) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RoomOp) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[1].Descriptor()
+}
+
+func (RoomOp) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[1]
+}
+
+func (x RoomOp) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RoomOp.Descriptor instead.
+func (RoomOp) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{1}
+}
+
 type Class int32
 
 const (
@@ -136,11 +203,11 @@ func (x Class) String() string {
 }
 
 func (Class) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[1].Descriptor()
+	return file_parley_proto_enumTypes[2].Descriptor()
 }
 
 func (Class) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[1]
+	return &file_parley_proto_enumTypes[2]
 }
 
 func (x Class) Number() protoreflect.EnumNumber {
@@ -149,7 +216,7 @@ func (x Class) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Class.Descriptor instead.
 func (Class) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{1}
+	return file_parley_proto_rawDescGZIP(), []int{2}
 }
 
 type EventKind int32
@@ -159,6 +226,12 @@ const (
 	EventKind_EVENT_KIND_MESSAGE       EventKind = 1
 	EventKind_EVENT_KIND_UNDELIVERABLE EventKind = 2
 	EventKind_EVENT_KIND_CATCH_UP      EventKind = 3
+	EventKind_EVENT_KIND_EDIT          EventKind = 4
+	EventKind_EVENT_KIND_JOINED        EventKind = 5
+	EventKind_EVENT_KIND_LEFT          EventKind = 6
+	EventKind_EVENT_KIND_REMOVED       EventKind = 7
+	EventKind_EVENT_KIND_OWNER         EventKind = 8
+	EventKind_EVENT_KIND_MEMBER        EventKind = 9
 )
 
 // Enum value maps for EventKind.
@@ -168,12 +241,24 @@ var (
 		1: "EVENT_KIND_MESSAGE",
 		2: "EVENT_KIND_UNDELIVERABLE",
 		3: "EVENT_KIND_CATCH_UP",
+		4: "EVENT_KIND_EDIT",
+		5: "EVENT_KIND_JOINED",
+		6: "EVENT_KIND_LEFT",
+		7: "EVENT_KIND_REMOVED",
+		8: "EVENT_KIND_OWNER",
+		9: "EVENT_KIND_MEMBER",
 	}
 	EventKind_value = map[string]int32{
 		"EVENT_KIND_UNSPECIFIED":   0,
 		"EVENT_KIND_MESSAGE":       1,
 		"EVENT_KIND_UNDELIVERABLE": 2,
 		"EVENT_KIND_CATCH_UP":      3,
+		"EVENT_KIND_EDIT":          4,
+		"EVENT_KIND_JOINED":        5,
+		"EVENT_KIND_LEFT":          6,
+		"EVENT_KIND_REMOVED":       7,
+		"EVENT_KIND_OWNER":         8,
+		"EVENT_KIND_MEMBER":        9,
 	}
 )
 
@@ -188,11 +273,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[2].Descriptor()
+	return file_parley_proto_enumTypes[3].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[2]
+	return &file_parley_proto_enumTypes[3]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -201,7 +286,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{2}
+	return file_parley_proto_rawDescGZIP(), []int{3}
 }
 
 type Why int32
@@ -255,11 +340,11 @@ func (x Why) String() string {
 }
 
 func (Why) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[3].Descriptor()
+	return file_parley_proto_enumTypes[4].Descriptor()
 }
 
 func (Why) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[3]
+	return &file_parley_proto_enumTypes[4]
 }
 
 func (x Why) Number() protoreflect.EnumNumber {
@@ -268,7 +353,7 @@ func (x Why) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Why.Descriptor instead.
 func (Why) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{3}
+	return file_parley_proto_rawDescGZIP(), []int{4}
 }
 
 type Role int32
@@ -307,11 +392,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_parley_proto_enumTypes[4].Descriptor()
+	return file_parley_proto_enumTypes[5].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_parley_proto_enumTypes[4]
+	return &file_parley_proto_enumTypes[5]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -320,7 +405,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{4}
+	return file_parley_proto_rawDescGZIP(), []int{5}
 }
 
 // PeerFrame is one write on a link.
@@ -2860,6 +2945,13 @@ type Call struct {
 	//	*Call_Suspend
 	//	*Call_Resume
 	//	*Call_ResetPassword
+	//	*Call_ChangeRoom
+	//	*Call_Edit
+	//	*Call_Unsend
+	//	*Call_MarkRead
+	//	*Call_ListConversations
+	//	*Call_ListRooms
+	//	*Call_ListMembers
 	//	*Call_List
 	//	*Call_History
 	//	*Call_Whoami
@@ -3104,6 +3196,69 @@ func (x *Call) GetResetPassword() *ResetPassword {
 	return nil
 }
 
+func (x *Call) GetChangeRoom() *ChangeRoom {
+	if x != nil {
+		if x, ok := x.What.(*Call_ChangeRoom); ok {
+			return x.ChangeRoom
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetEdit() *Edit {
+	if x != nil {
+		if x, ok := x.What.(*Call_Edit); ok {
+			return x.Edit
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetUnsend() *Unsend {
+	if x != nil {
+		if x, ok := x.What.(*Call_Unsend); ok {
+			return x.Unsend
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetMarkRead() *MarkRead {
+	if x != nil {
+		if x, ok := x.What.(*Call_MarkRead); ok {
+			return x.MarkRead
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListConversations() *ListConversations {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListConversations); ok {
+			return x.ListConversations
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListRooms() *ListRooms {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListRooms); ok {
+			return x.ListRooms
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListMembers() *ListMembers {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListMembers); ok {
+			return x.ListMembers
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetList() *List {
 	if x != nil {
 		if x, ok := x.What.(*Call_List); ok {
@@ -3218,6 +3373,34 @@ type Call_ResetPassword struct {
 	ResetPassword *ResetPassword `protobuf:"bytes,29,opt,name=reset_password,json=resetPassword,proto3,oneof"`
 }
 
+type Call_ChangeRoom struct {
+	ChangeRoom *ChangeRoom `protobuf:"bytes,30,opt,name=change_room,json=changeRoom,proto3,oneof"`
+}
+
+type Call_Edit struct {
+	Edit *Edit `protobuf:"bytes,31,opt,name=edit,proto3,oneof"`
+}
+
+type Call_Unsend struct {
+	Unsend *Unsend `protobuf:"bytes,32,opt,name=unsend,proto3,oneof"`
+}
+
+type Call_MarkRead struct {
+	MarkRead *MarkRead `protobuf:"bytes,33,opt,name=mark_read,json=markRead,proto3,oneof"`
+}
+
+type Call_ListConversations struct {
+	ListConversations *ListConversations `protobuf:"bytes,34,opt,name=list_conversations,json=listConversations,proto3,oneof"`
+}
+
+type Call_ListRooms struct {
+	ListRooms *ListRooms `protobuf:"bytes,35,opt,name=list_rooms,json=listRooms,proto3,oneof"`
+}
+
+type Call_ListMembers struct {
+	ListMembers *ListMembers `protobuf:"bytes,36,opt,name=list_members,json=listMembers,proto3,oneof"`
+}
+
 type Call_List struct {
 	List *List `protobuf:"bytes,48,opt,name=list,proto3,oneof"`
 }
@@ -3269,6 +3452,20 @@ func (*Call_Suspend) isCall_What() {}
 func (*Call_Resume) isCall_What() {}
 
 func (*Call_ResetPassword) isCall_What() {}
+
+func (*Call_ChangeRoom) isCall_What() {}
+
+func (*Call_Edit) isCall_What() {}
+
+func (*Call_Unsend) isCall_What() {}
+
+func (*Call_MarkRead) isCall_What() {}
+
+func (*Call_ListConversations) isCall_What() {}
+
+func (*Call_ListRooms) isCall_What() {}
+
+func (*Call_ListMembers) isCall_What() {}
 
 func (*Call_List) isCall_What() {}
 
@@ -3691,6 +3888,7 @@ type History struct {
 	Before        uint64                 `protobuf:"varint,5,opt,name=before,proto3" json:"before,omitempty"`
 	Latest        bool                   `protobuf:"varint,6,opt,name=latest,proto3" json:"latest,omitempty"`
 	Limit         uint32                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
+	Conversation  uint64                 `protobuf:"varint,8,opt,name=conversation,proto3" json:"conversation,omitempty"` // instead of with, which may also be "#room"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3770,6 +3968,13 @@ func (x *History) GetLatest() bool {
 func (x *History) GetLimit() uint32 {
 	if x != nil {
 		return x.Limit
+	}
+	return 0
+}
+
+func (x *History) GetConversation() uint64 {
+	if x != nil {
+		return x.Conversation
 	}
 	return 0
 }
@@ -4430,6 +4635,748 @@ func (x *ResetPassword) GetName() string {
 	return ""
 }
 
+// Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
+// down to Listing. core/chat/room_types.go says what the fields mean.
+type Where struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Id            uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Where) Reset() {
+	*x = Where{}
+	mi := &file_parley_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Where) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Where) ProtoMessage() {}
+
+func (x *Where) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Where.ProtoReflect.Descriptor instead.
+func (*Where) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *Where) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Where) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+type ChangeRoom struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Op            RoomOp                 `protobuf:"varint,1,opt,name=op,proto3,enum=parley.v1.RoomOp" json:"op,omitempty"`
+	Room          *Where                 `protobuf:"bytes,2,opt,name=room,proto3" json:"room,omitempty"`
+	User          string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	Topic         []byte                 `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
+	Private       bool                   `protobuf:"varint,5,opt,name=private,proto3" json:"private,omitempty"`
+	Owner         bool                   `protobuf:"varint,6,opt,name=owner,proto3" json:"owner,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeRoom) Reset() {
+	*x = ChangeRoom{}
+	mi := &file_parley_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeRoom) ProtoMessage() {}
+
+func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
+func (*ChangeRoom) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *ChangeRoom) GetOp() RoomOp {
+	if x != nil {
+		return x.Op
+	}
+	return RoomOp_ROOM_OP_UNSPECIFIED
+}
+
+func (x *ChangeRoom) GetRoom() *Where {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+func (x *ChangeRoom) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ChangeRoom) GetTopic() []byte {
+	if x != nil {
+		return x.Topic
+	}
+	return nil
+}
+
+func (x *ChangeRoom) GetPrivate() bool {
+	if x != nil {
+		return x.Private
+	}
+	return false
+}
+
+func (x *ChangeRoom) GetOwner() bool {
+	if x != nil {
+		return x.Owner
+	}
+	return false
+}
+
+type Edit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Body          []byte                 `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Edit) Reset() {
+	*x = Edit{}
+	mi := &file_parley_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Edit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Edit) ProtoMessage() {}
+
+func (x *Edit) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Edit.ProtoReflect.Descriptor instead.
+func (*Edit) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *Edit) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *Edit) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Edit) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+type Unsend struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unsend) Reset() {
+	*x = Unsend{}
+	mi := &file_parley_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unsend) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unsend) ProtoMessage() {}
+
+func (x *Unsend) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
+func (*Unsend) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *Unsend) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *Unsend) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+type MarkRead struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Back          bool                   `protobuf:"varint,3,opt,name=back,proto3" json:"back,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MarkRead) Reset() {
+	*x = MarkRead{}
+	mi := &file_parley_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MarkRead) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MarkRead) ProtoMessage() {}
+
+func (x *MarkRead) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
+func (*MarkRead) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *MarkRead) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *MarkRead) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *MarkRead) GetBack() bool {
+	if x != nil {
+		return x.Back
+	}
+	return false
+}
+
+type ListConversations struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Only          *Where                 `protobuf:"bytes,1,opt,name=only,proto3" json:"only,omitempty"`
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListConversations) Reset() {
+	*x = ListConversations{}
+	mi := &file_parley_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListConversations) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListConversations) ProtoMessage() {}
+
+func (x *ListConversations) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
+func (*ListConversations) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *ListConversations) GetOnly() *Where {
+	if x != nil {
+		return x.Only
+	}
+	return nil
+}
+
+func (x *ListConversations) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *ListConversations) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListRooms struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRooms) Reset() {
+	*x = ListRooms{}
+	mi := &file_parley_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRooms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRooms) ProtoMessage() {}
+
+func (x *ListRooms) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
+func (*ListRooms) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *ListRooms) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListRooms) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListMembers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListMembers) Reset() {
+	*x = ListMembers{}
+	mi := &file_parley_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListMembers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListMembers) ProtoMessage() {}
+
+func (x *ListMembers) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
+func (*ListMembers) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *ListMembers) GetRoom() *Where {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+type Summary struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Partner       uint64                 `protobuf:"varint,3,opt,name=partner,proto3" json:"partner,omitempty"`
+	First         uint64                 `protobuf:"varint,4,opt,name=first,proto3" json:"first,omitempty"`
+	Last          uint64                 `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`
+	LastIndex     uint64                 `protobuf:"varint,6,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	Member        bool                   `protobuf:"varint,7,opt,name=member,proto3" json:"member,omitempty"`
+	Owner         bool                   `protobuf:"varint,8,opt,name=owner,proto3" json:"owner,omitempty"`
+	Read          uint64                 `protobuf:"varint,9,opt,name=read,proto3" json:"read,omitempty"`
+	Unread        uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"`
+	Mentions      uint64                 `protobuf:"varint,11,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	Topic         string                 `protobuf:"bytes,12,opt,name=topic,proto3" json:"topic,omitempty"`
+	Members       uint32                 `protobuf:"varint,13,opt,name=members,proto3" json:"members,omitempty"`
+	Private       bool                   `protobuf:"varint,14,opt,name=private,proto3" json:"private,omitempty"`
+	Archived      bool                   `protobuf:"varint,15,opt,name=archived,proto3" json:"archived,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Summary) Reset() {
+	*x = Summary{}
+	mi := &file_parley_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Summary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Summary) ProtoMessage() {}
+
+func (x *Summary) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Summary.ProtoReflect.Descriptor instead.
+func (*Summary) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *Summary) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Summary) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Summary) GetPartner() uint64 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *Summary) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *Summary) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *Summary) GetLastIndex() uint64 {
+	if x != nil {
+		return x.LastIndex
+	}
+	return 0
+}
+
+func (x *Summary) GetMember() bool {
+	if x != nil {
+		return x.Member
+	}
+	return false
+}
+
+func (x *Summary) GetOwner() bool {
+	if x != nil {
+		return x.Owner
+	}
+	return false
+}
+
+func (x *Summary) GetRead() uint64 {
+	if x != nil {
+		return x.Read
+	}
+	return 0
+}
+
+func (x *Summary) GetUnread() uint64 {
+	if x != nil {
+		return x.Unread
+	}
+	return 0
+}
+
+func (x *Summary) GetMentions() uint64 {
+	if x != nil {
+		return x.Mentions
+	}
+	return 0
+}
+
+func (x *Summary) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *Summary) GetMembers() uint32 {
+	if x != nil {
+		return x.Members
+	}
+	return 0
+}
+
+func (x *Summary) GetPrivate() bool {
+	if x != nil {
+		return x.Private
+	}
+	return false
+}
+
+func (x *Summary) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
+type RoomMember struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Owner         bool                   `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoomMember) Reset() {
+	*x = RoomMember{}
+	mi := &file_parley_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoomMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoomMember) ProtoMessage() {}
+
+func (x *RoomMember) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
+func (*RoomMember) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *RoomMember) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *RoomMember) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RoomMember) GetOwner() bool {
+	if x != nil {
+		return x.Owner
+	}
+	return false
+}
+
+type Listing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversations []*Summary             `protobuf:"bytes,1,rep,name=conversations,proto3" json:"conversations,omitempty"`
+	Members       []*RoomMember          `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Listing) Reset() {
+	*x = Listing{}
+	mi := &file_parley_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Listing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Listing) ProtoMessage() {}
+
+func (x *Listing) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Listing.ProtoReflect.Descriptor instead.
+func (*Listing) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *Listing) GetConversations() []*Summary {
+	if x != nil {
+		return x.Conversations
+	}
+	return nil
+}
+
+func (x *Listing) GetMembers() []*RoomMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Listing) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
 // Attach asks for the feed of a device. A session may hold several; a sub is never used twice.
 type Attach struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4440,13 +5387,15 @@ type Attach struct {
 	FromCursor    bool                   `protobuf:"varint,5,opt,name=from_cursor,json=fromCursor,proto3" json:"from_cursor,omitempty"` // or where the device's cursor stands
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                             // epoch and index: serve only once applied this far
 	Index         uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
+	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"` // the client knows the events of rooms and edits; else they come as messages
+	Reads         bool                   `protobuf:"varint,9,opt,name=reads,proto3" json:"reads,omitempty"` // it wants pushes with read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4458,7 +5407,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4471,7 +5420,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -4523,6 +5472,20 @@ func (x *Attach) GetIndex() uint64 {
 	return 0
 }
 
+func (x *Attach) GetRooms() bool {
+	if x != nil {
+		return x.Rooms
+	}
+	return false
+}
+
+func (x *Attach) GetReads() bool {
+	if x != nil {
+		return x.Reads
+	}
+	return false
+}
+
 // Ack says that the device has stored its feed up to n, and the messages named by the marks.
 type Ack struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4536,7 +5499,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +5511,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +5524,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -4601,7 +5564,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4613,7 +5576,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4626,7 +5589,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -4650,7 +5613,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4662,7 +5625,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4675,7 +5638,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -4725,6 +5688,7 @@ type ServerHello struct {
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Members       []*Member              `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
 	Policy        *Policy                `protobuf:"bytes,8,opt,name=policy,proto3" json:"policy,omitempty"`
+	Level         uint32                 `protobuf:"varint,9,opt,name=level,proto3" json:"level,omitempty"`                                    // the newest feature level that the server knows; 0: one below 6
 	MembersIndex  uint64                 `protobuf:"varint,50,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"` // the log entry that members are of. A server says hello again when they change
 	Origin        []byte                 `protobuf:"bytes,51,opt,name=origin,proto3" json:"origin,omitempty"`                                  // a restored cluster: the id of its first ancestor. ClientHello.cluster may name that
 	Ancestors     []*Ancestor            `protobuf:"bytes,52,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
@@ -4734,7 +5698,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4746,7 +5710,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4759,7 +5723,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -4818,6 +5782,13 @@ func (x *ServerHello) GetPolicy() *Policy {
 	return nil
 }
 
+func (x *ServerHello) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
 func (x *ServerHello) GetMembersIndex() uint64 {
 	if x != nil {
 		return x.MembersIndex
@@ -4850,7 +5821,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4862,7 +5833,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4875,7 +5846,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -4904,7 +5875,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4916,7 +5887,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4929,7 +5900,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Member) GetId() uint64 {
@@ -4968,7 +5939,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4980,7 +5951,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4993,7 +5964,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -5058,13 +6029,14 @@ type Reply struct {
 	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                    // Search
 	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                        // E_OLDER_SERVER: who is behind, for people
 	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                      // the account that a Send or Login named, if it is spelled otherwise
+	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                // ListConversations, ListRooms, ListMembers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5076,7 +6048,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5089,7 +6061,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -5211,6 +6183,13 @@ func (x *Reply) GetName() string {
 	return ""
 }
 
+func (x *Reply) GetListing() *Listing {
+	if x != nil {
+		return x.Listing
+	}
+	return nil
+}
+
 // Result is the answer to a command; which fields count depends on it.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5236,7 +6215,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +6227,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,7 +6240,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Result) GetCode() string {
@@ -5387,7 +6366,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5399,7 +6378,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5412,7 +6391,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Page) GetNames() []string {
@@ -5439,13 +6418,16 @@ type Thread struct {
 	NameB         string                 `protobuf:"bytes,5,opt,name=name_b,json=nameB,proto3" json:"name_b,omitempty"`
 	Messages      []*Message             `protobuf:"bytes,6,rep,name=messages,proto3" json:"messages,omitempty"`
 	Last          uint64                 `protobuf:"varint,7,opt,name=last,proto3" json:"last,omitempty"`
+	Room          string                 `protobuf:"bytes,8,opt,name=room,proto3" json:"room,omitempty"`        // a room has these instead of members and names
+	First         uint64                 `protobuf:"varint,9,opt,name=first,proto3" json:"first,omitempty"`     // that the account may read
+	Authors       []string               `protobuf:"bytes,10,rep,name=authors,proto3" json:"authors,omitempty"` // of each message
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5457,7 +6439,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5470,7 +6452,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -5522,6 +6504,27 @@ func (x *Thread) GetLast() uint64 {
 	return 0
 }
 
+func (x *Thread) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Thread) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *Thread) GetAuthors() []string {
+	if x != nil {
+		return x.Authors
+	}
+	return nil
+}
+
 type Identity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
@@ -5537,7 +6540,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5549,7 +6552,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5562,7 +6565,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -5626,13 +6629,15 @@ type Message struct {
 	Body          []byte                 `protobuf:"bytes,7,opt,name=body,proto3" json:"body,omitempty"`
 	ReplyTo       uint64                 `protobuf:"varint,8,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	Chain         []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
+	Notice        bool                   `protobuf:"varint,10,opt,name=notice,proto3" json:"notice,omitempty"` // the room's own words about what the author did
+	Edited        uint64                 `protobuf:"varint,11,opt,name=edited,proto3" json:"edited,omitempty"` // position of the last edit; without a body it was taken back
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5644,7 +6649,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5657,7 +6662,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -5723,6 +6728,20 @@ func (x *Message) GetChain() []byte {
 	return nil
 }
 
+func (x *Message) GetNotice() bool {
+	if x != nil {
+		return x.Notice
+	}
+	return false
+}
+
+func (x *Message) GetEdited() uint64 {
+	if x != nil {
+		return x.Edited
+	}
+	return 0
+}
+
 // Event is one place in an account's feed.
 type Event struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5733,13 +6752,14 @@ type Event struct {
 	Conversation  uint64                 `protobuf:"varint,5,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	From          uint64                 `protobuf:"varint,6,opt,name=from,proto3" json:"from,omitempty"`
 	To            uint64                 `protobuf:"varint,7,opt,name=to,proto3" json:"to,omitempty"`
+	Said          uint64                 `protobuf:"varint,8,opt,name=said,proto3" json:"said,omitempty"` // an edit: the position of its message
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5751,7 +6771,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5764,7 +6784,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -5816,6 +6836,13 @@ func (x *Event) GetTo() uint64 {
 	return 0
 }
 
+func (x *Event) GetSaid() uint64 {
+	if x != nil {
+		return x.Said
+	}
+	return 0
+}
+
 // Attached grants an Attach: events follow from after+1.
 type Attached struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5831,7 +6858,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5843,7 +6870,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5856,7 +6883,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -5914,13 +6941,16 @@ type Push struct {
 	NameB         string                 `protobuf:"bytes,8,opt,name=name_b,json=nameB,proto3" json:"name_b,omitempty"`
 	Message       *Message               `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"` // message events
 	Recreated     int64                  `protobuf:"varint,10,opt,name=recreated,proto3" json:"recreated,omitempty"`
+	Room          string                 `protobuf:"bytes,11,opt,name=room,proto3" json:"room,omitempty"` // a room's event has these instead of members and names
+	Author        string                 `protobuf:"bytes,12,opt,name=author,proto3" json:"author,omitempty"`
+	Read          *Summary               `protobuf:"bytes,13,opt,name=read,proto3" json:"read,omitempty"` // instead of an event: the present state of a conversation
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5932,7 +6962,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5945,7 +6975,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -6018,6 +7048,27 @@ func (x *Push) GetRecreated() int64 {
 	return 0
 }
 
+func (x *Push) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Push) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *Push) GetRead() *Summary {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
 // Closing ends a feed from the server's side. A Detach need not follow.
 type Closing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6032,7 +7083,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6044,7 +7095,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6057,7 +7108,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -6103,7 +7154,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6115,7 +7166,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6128,7 +7179,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 // StatusReply describes one replica, for operators.
@@ -6177,7 +7228,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6189,7 +7240,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6202,7 +7253,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -6486,7 +7537,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6498,7 +7549,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6511,7 +7562,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -6613,7 +7664,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6625,7 +7676,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6638,7 +7689,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 type UpgradeRequest struct {
@@ -6649,7 +7700,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6661,7 +7712,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6674,7 +7725,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 type UpgradeReply struct {
@@ -6686,7 +7737,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6698,7 +7749,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6711,7 +7762,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -6732,7 +7783,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6744,7 +7795,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +7808,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -6787,7 +7838,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6799,7 +7850,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6812,7 +7863,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -7035,7 +8086,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xbc\t\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xc1\f\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -7061,7 +8112,16 @@ const file_parley_proto_rawDesc = "" +
 	"\bset_role\x18\x1a \x01(\v2\x12.parley.v1.SetRoleH\x00R\asetRole\x12.\n" +
 	"\asuspend\x18\x1b \x01(\v2\x12.parley.v1.SuspendH\x00R\asuspend\x12+\n" +
 	"\x06resume\x18\x1c \x01(\v2\x11.parley.v1.ResumeH\x00R\x06resume\x12A\n" +
-	"\x0ereset_password\x18\x1d \x01(\v2\x18.parley.v1.ResetPasswordH\x00R\rresetPassword\x12%\n" +
+	"\x0ereset_password\x18\x1d \x01(\v2\x18.parley.v1.ResetPasswordH\x00R\rresetPassword\x128\n" +
+	"\vchange_room\x18\x1e \x01(\v2\x15.parley.v1.ChangeRoomH\x00R\n" +
+	"changeRoom\x12%\n" +
+	"\x04edit\x18\x1f \x01(\v2\x0f.parley.v1.EditH\x00R\x04edit\x12+\n" +
+	"\x06unsend\x18  \x01(\v2\x11.parley.v1.UnsendH\x00R\x06unsend\x122\n" +
+	"\tmark_read\x18! \x01(\v2\x13.parley.v1.MarkReadH\x00R\bmarkRead\x12M\n" +
+	"\x12list_conversations\x18\" \x01(\v2\x1c.parley.v1.ListConversationsH\x00R\x11listConversations\x125\n" +
+	"\n" +
+	"list_rooms\x18# \x01(\v2\x14.parley.v1.ListRoomsH\x00R\tlistRooms\x12;\n" +
+	"\flist_members\x18$ \x01(\v2\x16.parley.v1.ListMembersH\x00R\vlistMembers\x12%\n" +
 	"\x04list\x180 \x01(\v2\x0f.parley.v1.ListH\x00R\x04list\x12.\n" +
 	"\ahistory\x181 \x01(\v2\x12.parley.v1.HistoryH\x00R\ahistory\x12+\n" +
 	"\x06whoami\x182 \x01(\v2\x11.parley.v1.WhoamiH\x00R\x06whoami\x12;\n" +
@@ -7090,7 +8150,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04List\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xaf\x01\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xd3\x01\n" +
 	"\aHistory\x12\x12\n" +
 	"\x04with\x18\x01 \x01(\tR\x04with\x12\x19\n" +
 	"\bmember_a\x18\x02 \x01(\x04R\amemberA\x12\x19\n" +
@@ -7098,7 +8158,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\x04R\x05after\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\x04R\x06before\x12\x16\n" +
 	"\x06latest\x18\x06 \x01(\bR\x06latest\x12\x14\n" +
-	"\x05limit\x18\a \x01(\rR\x05limit\"\b\n" +
+	"\x05limit\x18\a \x01(\rR\x05limit\x12\"\n" +
+	"\fconversation\x18\b \x01(\x04R\fconversation\"\b\n" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -7134,7 +8195,65 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Resume\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
 	"\rResetPassword\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xad\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"+\n" +
+	"\x05Where\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xaf\x01\n" +
+	"\n" +
+	"ChangeRoom\x12!\n" +
+	"\x02op\x18\x01 \x01(\x0e2\x11.parley.v1.RoomOpR\x02op\x12$\n" +
+	"\x04room\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x12\x14\n" +
+	"\x05topic\x18\x04 \x01(\fR\x05topic\x12\x18\n" +
+	"\aprivate\x18\x05 \x01(\bR\aprivate\x12\x14\n" +
+	"\x05owner\x18\x06 \x01(\bR\x05owner\"N\n" +
+	"\x04Edit\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04body\x18\x03 \x01(\fR\x04body\"<\n" +
+	"\x06Unsend\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"R\n" +
+	"\bMarkRead\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04back\x18\x03 \x01(\bR\x04back\"e\n" +
+	"\x11ListConversations\x12$\n" +
+	"\x04only\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04only\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"7\n" +
+	"\tListRooms\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"3\n" +
+	"\vListMembers\x12$\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\xec\x02\n" +
+	"\aSummary\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\apartner\x18\x03 \x01(\x04R\apartner\x12\x14\n" +
+	"\x05first\x18\x04 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x05 \x01(\x04R\x04last\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\x06 \x01(\x04R\tlastIndex\x12\x16\n" +
+	"\x06member\x18\a \x01(\bR\x06member\x12\x14\n" +
+	"\x05owner\x18\b \x01(\bR\x05owner\x12\x12\n" +
+	"\x04read\x18\t \x01(\x04R\x04read\x12\x16\n" +
+	"\x06unread\x18\n" +
+	" \x01(\x04R\x06unread\x12\x1a\n" +
+	"\bmentions\x18\v \x01(\x04R\bmentions\x12\x14\n" +
+	"\x05topic\x18\f \x01(\tR\x05topic\x12\x18\n" +
+	"\amembers\x18\r \x01(\rR\amembers\x12\x18\n" +
+	"\aprivate\x18\x0e \x01(\bR\aprivate\x12\x1a\n" +
+	"\barchived\x18\x0f \x01(\bR\barchived\"H\n" +
+	"\n" +
+	"RoomMember\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05owner\x18\x03 \x01(\bR\x05owner\"\x88\x01\n" +
+	"\aListing\x128\n" +
+	"\rconversations\x18\x01 \x03(\v2\x12.parley.v1.SummaryR\rconversations\x12/\n" +
+	"\amembers\x18\x02 \x03(\v2\x15.parley.v1.RoomMemberR\amembers\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\xd9\x01\n" +
 	"\x06Attach\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -7143,7 +8262,9 @@ const file_parley_proto_rawDesc = "" +
 	"\vfrom_cursor\x18\x05 \x01(\bR\n" +
 	"fromCursor\x12\x14\n" +
 	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05index\x18\a \x01(\x04R\x05index\"^\n" +
+	"\x05index\x18\a \x01(\x04R\x05index\x12\x14\n" +
+	"\x05rooms\x18\b \x01(\bR\x05rooms\x12\x14\n" +
+	"\x05reads\x18\t \x01(\bR\x05reads\"^\n" +
 	"\x03Ack\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12%\n" +
@@ -7156,7 +8277,7 @@ const file_parley_proto_rawDesc = "" +
 	"\battached\x18\x02 \x03(\v2\x13.parley.v1.AttachedR\battached\x12'\n" +
 	"\x06pushes\x18\x03 \x03(\v2\x0f.parley.v1.PushR\x06pushes\x12*\n" +
 	"\areplies\x18\x04 \x03(\v2\x10.parley.v1.ReplyR\areplies\x12.\n" +
-	"\bclosings\x18\x05 \x03(\v2\x12.parley.v1.ClosingR\bclosings\"\xee\x02\n" +
+	"\bclosings\x18\x05 \x03(\v2\x12.parley.v1.ClosingR\bclosings\"\x84\x03\n" +
 	"\vServerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x18\n" +
@@ -7165,7 +8286,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x02id\x18\x05 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12+\n" +
 	"\amembers\x18\a \x03(\v2\x11.parley.v1.MemberR\amembers\x12)\n" +
-	"\x06policy\x18\b \x01(\v2\x11.parley.v1.PolicyR\x06policy\x12#\n" +
+	"\x06policy\x18\b \x01(\v2\x11.parley.v1.PolicyR\x06policy\x12\x14\n" +
+	"\x05level\x18\t \x01(\rR\x05level\x12#\n" +
 	"\rmembers_index\x182 \x01(\x04R\fmembersIndex\x12\x16\n" +
 	"\x06origin\x183 \x01(\fR\x06origin\x121\n" +
 	"\tancestors\x184 \x03(\v2\x13.parley.v1.AncestorR\tancestors\"6\n" +
@@ -7184,7 +8306,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bmax_body\x18\x04 \x01(\x04R\amaxBody\x12!\n" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
-	"inviteOnly\"\x8b\x04\n" +
+	"inviteOnly\"\xb9\x04\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -7203,7 +8325,8 @@ const file_parley_proto_rawDesc = "" +
 	"\bidentity\x18\x0e \x01(\v2\x13.parley.v1.IdentityR\bidentity\x12&\n" +
 	"\x05found\x18< \x01(\v2\x10.parley.v1.FoundR\x05found\x12\x10\n" +
 	"\x03why\x18\x0f \x01(\tR\x03why\x12\x12\n" +
-	"\x04name\x18\x10 \x01(\tR\x04name\"\x86\x03\n" +
+	"\x04name\x18\x10 \x01(\tR\x04name\x12,\n" +
+	"\alisting\x18\x11 \x01(\v2\x12.parley.v1.ListingR\alisting\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -7224,7 +8347,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tdiscarded\x18\x10 \x01(\x04R\tdiscarded\"0\n" +
 	"\x04Page\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xd4\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x98\x02\n" +
 	"\x06Thread\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x19\n" +
 	"\bmember_a\x18\x02 \x01(\x04R\amemberA\x12\x19\n" +
@@ -7232,7 +8355,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x06name_a\x18\x04 \x01(\tR\x05nameA\x12\x15\n" +
 	"\x06name_b\x18\x05 \x01(\tR\x05nameB\x12.\n" +
 	"\bmessages\x18\x06 \x03(\v2\x12.parley.v1.MessageR\bmessages\x12\x12\n" +
-	"\x04last\x18\a \x01(\x04R\x04last\"\xa2\x01\n" +
+	"\x04last\x18\a \x01(\x04R\x04last\x12\x12\n" +
+	"\x04room\x18\b \x01(\tR\x04room\x12\x14\n" +
+	"\x05first\x18\t \x01(\x04R\x05first\x12\x18\n" +
+	"\aauthors\x18\n" +
+	" \x03(\tR\aauthors\"\xa2\x01\n" +
 	"\bIdentity\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -7240,7 +8367,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\x04R\x06cursor\x12\x16\n" +
 	"\x06queued\x18\x06 \x01(\x04R\x06queued\x12\x14\n" +
-	"\x05admin\x18\a \x01(\bR\x05admin\"\xda\x01\n" +
+	"\x05admin\x18\a \x01(\bR\x05admin\"\x8a\x02\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -7250,7 +8377,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x04date\x18\x06 \x01(\x03R\x04date\x12\x12\n" +
 	"\x04body\x18\a \x01(\fR\x04body\x12\x19\n" +
 	"\breply_to\x18\b \x01(\x04R\areplyTo\x12\x14\n" +
-	"\x05chain\x18\t \x01(\fR\x05chain\"\xb7\x01\n" +
+	"\x05chain\x18\t \x01(\fR\x05chain\x12\x16\n" +
+	"\x06notice\x18\n" +
+	" \x01(\bR\x06notice\x12\x16\n" +
+	"\x06edited\x18\v \x01(\x04R\x06edited\"\xcb\x01\n" +
 	"\x05Event\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12(\n" +
@@ -7258,14 +8388,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x05 \x01(\x04R\fconversation\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\a \x01(\x04R\x02to\"\x93\x01\n" +
+	"\x02to\x18\a \x01(\x04R\x02to\x12\x12\n" +
+	"\x04said\x18\b \x01(\x04R\x04said\"\x93\x01\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12!\n" +
 	"\fdevice_epoch\x18\x03 \x01(\x04R\vdeviceEpoch\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05index\x18\x06 \x01(\x04R\x05index\"\x9c\x02\n" +
+	"\x05index\x18\x06 \x01(\x04R\x05index\"\xf0\x02\n" +
 	"\x04Push\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12&\n" +
 	"\x05event\x18\x02 \x01(\v2\x10.parley.v1.EventR\x05event\x12\x14\n" +
@@ -7277,7 +8408,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x06name_b\x18\b \x01(\tR\x05nameB\x12,\n" +
 	"\amessage\x18\t \x01(\v2\x12.parley.v1.MessageR\amessage\x12\x1c\n" +
 	"\trecreated\x18\n" +
-	" \x01(\x03R\trecreated\"y\n" +
+	" \x01(\x03R\trecreated\x12\x12\n" +
+	"\x04room\x18\v \x01(\tR\x04room\x12\x16\n" +
+	"\x06author\x18\f \x01(\tR\x06author\x12&\n" +
+	"\x04read\x18\r \x01(\v2\x12.parley.v1.SummaryR\x04read\"y\n" +
 	"\aClosing\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12 \n" +
 	"\x03why\x18\x02 \x01(\x0e2\x0e.parley.v1.WhyR\x03why\x12\x0e\n" +
@@ -7369,17 +8503,33 @@ const file_parley_proto_rawDesc = "" +
 	"\x14RAFT_KIND_SUCCESSORS\x10\b\x12\x18\n" +
 	"\x14RAFT_KIND_READ_INDEX\x10\t\x12\x1e\n" +
 	"\x1aRAFT_KIND_READ_INDEX_REPLY\x10\n" +
-	"*X\n" +
+	"*\xbc\x01\n" +
+	"\x06RoomOp\x12\x17\n" +
+	"\x13ROOM_OP_UNSPECIFIED\x10\x00\x12\x12\n" +
+	"\x0eROOM_OP_CREATE\x10\x01\x12\x11\n" +
+	"\rROOM_OP_TOPIC\x10\x02\x12\x13\n" +
+	"\x0fROOM_OP_ARCHIVE\x10\x03\x12\x10\n" +
+	"\fROOM_OP_JOIN\x10\x04\x12\x11\n" +
+	"\rROOM_OP_LEAVE\x10\x05\x12\x12\n" +
+	"\x0eROOM_OP_INVITE\x10\x06\x12\x12\n" +
+	"\x0eROOM_OP_REMOVE\x10\a\x12\x10\n" +
+	"\fROOM_OP_ROLE\x10\b*X\n" +
 	"\x05Class\x12\x11\n" +
 	"\rCLASS_UNKNOWN\x10\x00\x12\x11\n" +
 	"\rCLASS_APPLIED\x10\x01\x12\x12\n" +
 	"\x0eCLASS_REJECTED\x10\x02\x12\x15\n" +
-	"\x11CLASS_NOT_APPLIED\x10\x03*v\n" +
+	"\x11CLASS_NOT_APPLIED\x10\x03*\xfc\x01\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EVENT_KIND_MESSAGE\x10\x01\x12\x1c\n" +
 	"\x18EVENT_KIND_UNDELIVERABLE\x10\x02\x12\x17\n" +
-	"\x13EVENT_KIND_CATCH_UP\x10\x03*\xbd\x01\n" +
+	"\x13EVENT_KIND_CATCH_UP\x10\x03\x12\x13\n" +
+	"\x0fEVENT_KIND_EDIT\x10\x04\x12\x15\n" +
+	"\x11EVENT_KIND_JOINED\x10\x05\x12\x13\n" +
+	"\x0fEVENT_KIND_LEFT\x10\x06\x12\x16\n" +
+	"\x12EVENT_KIND_REMOVED\x10\a\x12\x14\n" +
+	"\x10EVENT_KIND_OWNER\x10\b\x12\x15\n" +
+	"\x11EVENT_KIND_MEMBER\x10\t*\xbd\x01\n" +
 	"\x03Why\x12\x13\n" +
 	"\x0fWHY_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -7423,206 +8573,236 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
 var file_parley_proto_goTypes = []any{
-	(RaftKind)(0),           // 0: parley.v1.RaftKind
-	(Class)(0),              // 1: parley.v1.Class
-	(EventKind)(0),          // 2: parley.v1.EventKind
-	(Why)(0),                // 3: parley.v1.Why
-	(Role)(0),               // 4: parley.v1.Role
-	(*PeerFrame)(nil),       // 5: parley.v1.PeerFrame
-	(*PeerChallenge)(nil),   // 6: parley.v1.PeerChallenge
-	(*PeerHello)(nil),       // 7: parley.v1.PeerHello
-	(*Roster)(nil),          // 8: parley.v1.Roster
-	(*JoinRequest)(nil),     // 9: parley.v1.JoinRequest
-	(*JoinReply)(nil),       // 10: parley.v1.JoinReply
-	(*ChangeRequest)(nil),   // 11: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),    // 12: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),         // 13: parley.v1.PeerKey
-	(*PeerSeen)(nil),        // 14: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),     // 15: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),     // 16: parley.v1.PeerMessage
-	(*OperatorCommand)(nil), // 17: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil), // 18: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),   // 19: parley.v1.SettingsReply
-	(*Setting)(nil),         // 20: parley.v1.Setting
-	(*AccountsRequest)(nil), // 21: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),   // 22: parley.v1.AccountsReply
-	(*Account)(nil),         // 23: parley.v1.Account
-	(*Missing)(nil),         // 24: parley.v1.Missing
-	(*Entries)(nil),         // 25: parley.v1.Entries
-	(*Digests)(nil),         // 26: parley.v1.Digests
-	(*VoterDigest)(nil),     // 27: parley.v1.VoterDigest
-	(*Refill)(nil),          // 28: parley.v1.Refill
-	(*RaftMessage)(nil),     // 29: parley.v1.RaftMessage
-	(*RaftMark)(nil),        // 30: parley.v1.RaftMark
-	(*Presence)(nil),        // 31: parley.v1.Presence
-	(*HeardItem)(nil),       // 32: parley.v1.HeardItem
-	(*Mark)(nil),            // 33: parley.v1.Mark
-	(*Chunk)(nil),           // 34: parley.v1.Chunk
-	(*ChunkAck)(nil),        // 35: parley.v1.ChunkAck
-	(*ClientFrame)(nil),     // 36: parley.v1.ClientFrame
-	(*ClientHello)(nil),     // 37: parley.v1.ClientHello
-	(*Call)(nil),            // 38: parley.v1.Call
-	(*Signup)(nil),          // 39: parley.v1.Signup
-	(*Login)(nil),           // 40: parley.v1.Login
-	(*Logout)(nil),          // 41: parley.v1.Logout
-	(*Passwd)(nil),          // 42: parley.v1.Passwd
-	(*DeleteAccount)(nil),   // 43: parley.v1.DeleteAccount
-	(*Send)(nil),            // 44: parley.v1.Send
-	(*Void)(nil),            // 45: parley.v1.Void
-	(*List)(nil),            // 46: parley.v1.List
-	(*History)(nil),         // 47: parley.v1.History
-	(*Whoami)(nil),          // 48: parley.v1.Whoami
-	(*Set)(nil),             // 49: parley.v1.Set
-	(*Search)(nil),          // 50: parley.v1.Search
-	(*Found)(nil),           // 51: parley.v1.Found
-	(*Hit)(nil),             // 52: parley.v1.Hit
-	(*Block)(nil),           // 53: parley.v1.Block
-	(*Unblock)(nil),         // 54: parley.v1.Unblock
-	(*ListBlocked)(nil),     // 55: parley.v1.ListBlocked
-	(*CreateInvite)(nil),    // 56: parley.v1.CreateInvite
-	(*SetRole)(nil),         // 57: parley.v1.SetRole
-	(*Suspend)(nil),         // 58: parley.v1.Suspend
-	(*Resume)(nil),          // 59: parley.v1.Resume
-	(*ResetPassword)(nil),   // 60: parley.v1.ResetPassword
-	(*Attach)(nil),          // 61: parley.v1.Attach
-	(*Ack)(nil),             // 62: parley.v1.Ack
-	(*Detach)(nil),          // 63: parley.v1.Detach
-	(*ServerFrame)(nil),     // 64: parley.v1.ServerFrame
-	(*ServerHello)(nil),     // 65: parley.v1.ServerHello
-	(*Ancestor)(nil),        // 66: parley.v1.Ancestor
-	(*Member)(nil),          // 67: parley.v1.Member
-	(*Policy)(nil),          // 68: parley.v1.Policy
-	(*Reply)(nil),           // 69: parley.v1.Reply
-	(*Result)(nil),          // 70: parley.v1.Result
-	(*Page)(nil),            // 71: parley.v1.Page
-	(*Thread)(nil),          // 72: parley.v1.Thread
-	(*Identity)(nil),        // 73: parley.v1.Identity
-	(*Message)(nil),         // 74: parley.v1.Message
-	(*Event)(nil),           // 75: parley.v1.Event
-	(*Attached)(nil),        // 76: parley.v1.Attached
-	(*Push)(nil),            // 77: parley.v1.Push
-	(*Closing)(nil),         // 78: parley.v1.Closing
-	(*StatusRequest)(nil),   // 79: parley.v1.StatusRequest
-	(*StatusReply)(nil),     // 80: parley.v1.StatusReply
-	(*MemberStatus)(nil),    // 81: parley.v1.MemberStatus
-	(*BackupRequest)(nil),   // 82: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),  // 83: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),    // 84: parley.v1.UpgradeReply
-	(*BackupPart)(nil),      // 85: parley.v1.BackupPart
-	(*BackupHead)(nil),      // 86: parley.v1.BackupHead
+	(RaftKind)(0),             // 0: parley.v1.RaftKind
+	(RoomOp)(0),               // 1: parley.v1.RoomOp
+	(Class)(0),                // 2: parley.v1.Class
+	(EventKind)(0),            // 3: parley.v1.EventKind
+	(Why)(0),                  // 4: parley.v1.Why
+	(Role)(0),                 // 5: parley.v1.Role
+	(*PeerFrame)(nil),         // 6: parley.v1.PeerFrame
+	(*PeerChallenge)(nil),     // 7: parley.v1.PeerChallenge
+	(*PeerHello)(nil),         // 8: parley.v1.PeerHello
+	(*Roster)(nil),            // 9: parley.v1.Roster
+	(*JoinRequest)(nil),       // 10: parley.v1.JoinRequest
+	(*JoinReply)(nil),         // 11: parley.v1.JoinReply
+	(*ChangeRequest)(nil),     // 12: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),      // 13: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),           // 14: parley.v1.PeerKey
+	(*PeerSeen)(nil),          // 15: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),       // 16: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),       // 17: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),   // 18: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),   // 19: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),     // 20: parley.v1.SettingsReply
+	(*Setting)(nil),           // 21: parley.v1.Setting
+	(*AccountsRequest)(nil),   // 22: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),     // 23: parley.v1.AccountsReply
+	(*Account)(nil),           // 24: parley.v1.Account
+	(*Missing)(nil),           // 25: parley.v1.Missing
+	(*Entries)(nil),           // 26: parley.v1.Entries
+	(*Digests)(nil),           // 27: parley.v1.Digests
+	(*VoterDigest)(nil),       // 28: parley.v1.VoterDigest
+	(*Refill)(nil),            // 29: parley.v1.Refill
+	(*RaftMessage)(nil),       // 30: parley.v1.RaftMessage
+	(*RaftMark)(nil),          // 31: parley.v1.RaftMark
+	(*Presence)(nil),          // 32: parley.v1.Presence
+	(*HeardItem)(nil),         // 33: parley.v1.HeardItem
+	(*Mark)(nil),              // 34: parley.v1.Mark
+	(*Chunk)(nil),             // 35: parley.v1.Chunk
+	(*ChunkAck)(nil),          // 36: parley.v1.ChunkAck
+	(*ClientFrame)(nil),       // 37: parley.v1.ClientFrame
+	(*ClientHello)(nil),       // 38: parley.v1.ClientHello
+	(*Call)(nil),              // 39: parley.v1.Call
+	(*Signup)(nil),            // 40: parley.v1.Signup
+	(*Login)(nil),             // 41: parley.v1.Login
+	(*Logout)(nil),            // 42: parley.v1.Logout
+	(*Passwd)(nil),            // 43: parley.v1.Passwd
+	(*DeleteAccount)(nil),     // 44: parley.v1.DeleteAccount
+	(*Send)(nil),              // 45: parley.v1.Send
+	(*Void)(nil),              // 46: parley.v1.Void
+	(*List)(nil),              // 47: parley.v1.List
+	(*History)(nil),           // 48: parley.v1.History
+	(*Whoami)(nil),            // 49: parley.v1.Whoami
+	(*Set)(nil),               // 50: parley.v1.Set
+	(*Search)(nil),            // 51: parley.v1.Search
+	(*Found)(nil),             // 52: parley.v1.Found
+	(*Hit)(nil),               // 53: parley.v1.Hit
+	(*Block)(nil),             // 54: parley.v1.Block
+	(*Unblock)(nil),           // 55: parley.v1.Unblock
+	(*ListBlocked)(nil),       // 56: parley.v1.ListBlocked
+	(*CreateInvite)(nil),      // 57: parley.v1.CreateInvite
+	(*SetRole)(nil),           // 58: parley.v1.SetRole
+	(*Suspend)(nil),           // 59: parley.v1.Suspend
+	(*Resume)(nil),            // 60: parley.v1.Resume
+	(*ResetPassword)(nil),     // 61: parley.v1.ResetPassword
+	(*Where)(nil),             // 62: parley.v1.Where
+	(*ChangeRoom)(nil),        // 63: parley.v1.ChangeRoom
+	(*Edit)(nil),              // 64: parley.v1.Edit
+	(*Unsend)(nil),            // 65: parley.v1.Unsend
+	(*MarkRead)(nil),          // 66: parley.v1.MarkRead
+	(*ListConversations)(nil), // 67: parley.v1.ListConversations
+	(*ListRooms)(nil),         // 68: parley.v1.ListRooms
+	(*ListMembers)(nil),       // 69: parley.v1.ListMembers
+	(*Summary)(nil),           // 70: parley.v1.Summary
+	(*RoomMember)(nil),        // 71: parley.v1.RoomMember
+	(*Listing)(nil),           // 72: parley.v1.Listing
+	(*Attach)(nil),            // 73: parley.v1.Attach
+	(*Ack)(nil),               // 74: parley.v1.Ack
+	(*Detach)(nil),            // 75: parley.v1.Detach
+	(*ServerFrame)(nil),       // 76: parley.v1.ServerFrame
+	(*ServerHello)(nil),       // 77: parley.v1.ServerHello
+	(*Ancestor)(nil),          // 78: parley.v1.Ancestor
+	(*Member)(nil),            // 79: parley.v1.Member
+	(*Policy)(nil),            // 80: parley.v1.Policy
+	(*Reply)(nil),             // 81: parley.v1.Reply
+	(*Result)(nil),            // 82: parley.v1.Result
+	(*Page)(nil),              // 83: parley.v1.Page
+	(*Thread)(nil),            // 84: parley.v1.Thread
+	(*Identity)(nil),          // 85: parley.v1.Identity
+	(*Message)(nil),           // 86: parley.v1.Message
+	(*Event)(nil),             // 87: parley.v1.Event
+	(*Attached)(nil),          // 88: parley.v1.Attached
+	(*Push)(nil),              // 89: parley.v1.Push
+	(*Closing)(nil),           // 90: parley.v1.Closing
+	(*StatusRequest)(nil),     // 91: parley.v1.StatusRequest
+	(*StatusReply)(nil),       // 92: parley.v1.StatusReply
+	(*MemberStatus)(nil),      // 93: parley.v1.MemberStatus
+	(*BackupRequest)(nil),     // 94: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 95: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 96: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 97: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 98: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
-	6,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	7,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	15, // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	16, // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	14, // 4: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	13, // 5: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	8,  // 6: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	8,  // 7: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
-	1,  // 8: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	14, // 9: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	13, // 10: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	8,  // 11: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	29, // 12: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	31, // 13: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	34, // 14: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	35, // 15: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	26, // 16: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	28, // 17: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	24, // 18: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	25, // 19: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	17, // 20: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	11, // 21: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	12, // 22: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	20, // 23: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	23, // 24: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	27, // 25: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,  // 26: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	32, // 27: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	33, // 28: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	30, // 29: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	30, // 30: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	37, // 31: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	38, // 32: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	61, // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	62, // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	63, // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	39, // 36: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	40, // 37: parley.v1.Call.login:type_name -> parley.v1.Login
-	41, // 38: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	42, // 39: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	43, // 40: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	44, // 41: parley.v1.Call.send:type_name -> parley.v1.Send
-	45, // 42: parley.v1.Call.void:type_name -> parley.v1.Void
-	53, // 43: parley.v1.Call.block:type_name -> parley.v1.Block
-	54, // 44: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	56, // 45: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	57, // 46: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	58, // 47: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	59, // 48: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	60, // 49: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	46, // 50: parley.v1.Call.list:type_name -> parley.v1.List
-	47, // 51: parley.v1.Call.history:type_name -> parley.v1.History
-	48, // 52: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	55, // 53: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	49, // 54: parley.v1.Call.set:type_name -> parley.v1.Set
-	50, // 55: parley.v1.Call.search:type_name -> parley.v1.Search
-	52, // 56: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	74, // 57: parley.v1.Hit.message:type_name -> parley.v1.Message
-	33, // 58: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	65, // 59: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	76, // 60: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	77, // 61: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	69, // 62: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	78, // 63: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	67, // 64: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	68, // 65: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	66, // 66: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	1,  // 67: parley.v1.Reply.class:type_name -> parley.v1.Class
-	70, // 68: parley.v1.Reply.result:type_name -> parley.v1.Result
-	71, // 69: parley.v1.Reply.page:type_name -> parley.v1.Page
-	72, // 70: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	73, // 71: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	51, // 72: parley.v1.Reply.found:type_name -> parley.v1.Found
-	74, // 73: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,  // 74: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	75, // 75: parley.v1.Push.event:type_name -> parley.v1.Event
-	74, // 76: parley.v1.Push.message:type_name -> parley.v1.Message
-	3,  // 77: parley.v1.Closing.why:type_name -> parley.v1.Why
-	4,  // 78: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	81, // 79: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	68, // 80: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	86, // 81: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	30, // 82: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	5,  // 83: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	9,  // 84: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	36, // 85: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	79, // 86: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	82, // 87: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	18, // 88: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	21, // 89: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	83, // 90: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	17, // 91: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	11, // 92: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	5,  // 93: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	10, // 94: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	64, // 95: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	80, // 96: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	85, // 97: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	19, // 98: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	22, // 99: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	84, // 100: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	69, // 101: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	8,  // 102: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	93, // [93:103] is the sub-list for method output_type
-	83, // [83:93] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	7,   // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	8,   // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	16,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	17,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	15,  // 4: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	14,  // 5: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	9,   // 6: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	9,   // 7: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	2,   // 8: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	15,  // 9: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	14,  // 10: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	9,   // 11: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	30,  // 12: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	32,  // 13: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	35,  // 14: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	36,  // 15: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	27,  // 16: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	29,  // 17: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	25,  // 18: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	26,  // 19: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	18,  // 20: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	12,  // 21: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	13,  // 22: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	21,  // 23: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	24,  // 24: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	28,  // 25: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,   // 26: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	33,  // 27: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	34,  // 28: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	31,  // 29: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	31,  // 30: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	38,  // 31: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	39,  // 32: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	73,  // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	74,  // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	75,  // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	40,  // 36: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	41,  // 37: parley.v1.Call.login:type_name -> parley.v1.Login
+	42,  // 38: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	43,  // 39: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	44,  // 40: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	45,  // 41: parley.v1.Call.send:type_name -> parley.v1.Send
+	46,  // 42: parley.v1.Call.void:type_name -> parley.v1.Void
+	54,  // 43: parley.v1.Call.block:type_name -> parley.v1.Block
+	55,  // 44: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	57,  // 45: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	58,  // 46: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	59,  // 47: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	60,  // 48: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	61,  // 49: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	63,  // 50: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	64,  // 51: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	65,  // 52: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	66,  // 53: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	67,  // 54: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	68,  // 55: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	69,  // 56: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	47,  // 57: parley.v1.Call.list:type_name -> parley.v1.List
+	48,  // 58: parley.v1.Call.history:type_name -> parley.v1.History
+	49,  // 59: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	56,  // 60: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	50,  // 61: parley.v1.Call.set:type_name -> parley.v1.Set
+	51,  // 62: parley.v1.Call.search:type_name -> parley.v1.Search
+	53,  // 63: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	86,  // 64: parley.v1.Hit.message:type_name -> parley.v1.Message
+	1,   // 65: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	62,  // 66: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	62,  // 67: parley.v1.Edit.in:type_name -> parley.v1.Where
+	62,  // 68: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	62,  // 69: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	62,  // 70: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	62,  // 71: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	70,  // 72: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	71,  // 73: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	34,  // 74: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	77,  // 75: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	88,  // 76: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	89,  // 77: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	81,  // 78: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	90,  // 79: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	79,  // 80: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	80,  // 81: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	78,  // 82: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	2,   // 83: parley.v1.Reply.class:type_name -> parley.v1.Class
+	82,  // 84: parley.v1.Reply.result:type_name -> parley.v1.Result
+	83,  // 85: parley.v1.Reply.page:type_name -> parley.v1.Page
+	84,  // 86: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	85,  // 87: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	52,  // 88: parley.v1.Reply.found:type_name -> parley.v1.Found
+	72,  // 89: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	86,  // 90: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	3,   // 91: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	87,  // 92: parley.v1.Push.event:type_name -> parley.v1.Event
+	86,  // 93: parley.v1.Push.message:type_name -> parley.v1.Message
+	70,  // 94: parley.v1.Push.read:type_name -> parley.v1.Summary
+	4,   // 95: parley.v1.Closing.why:type_name -> parley.v1.Why
+	5,   // 96: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	93,  // 97: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	80,  // 98: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	98,  // 99: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	31,  // 100: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	6,   // 101: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	10,  // 102: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	37,  // 103: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	91,  // 104: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	94,  // 105: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	19,  // 106: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	22,  // 107: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	95,  // 108: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	18,  // 109: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	12,  // 110: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	6,   // 111: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	11,  // 112: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	76,  // 113: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	92,  // 114: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	97,  // 115: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	20,  // 116: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	23,  // 117: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	96,  // 118: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	81,  // 119: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	9,   // 120: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	111, // [111:121] is the sub-list for method output_type
+	101, // [101:111] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -7658,6 +8838,13 @@ func file_parley_proto_init() {
 		(*Call_Suspend)(nil),
 		(*Call_Resume)(nil),
 		(*Call_ResetPassword)(nil),
+		(*Call_ChangeRoom)(nil),
+		(*Call_Edit)(nil),
+		(*Call_Unsend)(nil),
+		(*Call_MarkRead)(nil),
+		(*Call_ListConversations)(nil),
+		(*Call_ListRooms)(nil),
+		(*Call_ListMembers)(nil),
 		(*Call_List)(nil),
 		(*Call_History)(nil),
 		(*Call_Whoami)(nil),
@@ -7670,8 +8857,8 @@ func file_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   82,
+			NumEnums:      6,
+			NumMessages:   93,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

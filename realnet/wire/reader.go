@@ -110,6 +110,8 @@ func (r *reader) reply() *Reply {
 			m.Why = in.text()
 		case 16<<3 | block:
 			m.Name = in.text()
+		case 17<<3 | block:
+			m.Listing = once(&in, m.Listing, &Listing{})
 		default:
 			in.odd = true
 		}
@@ -194,6 +196,12 @@ func (r *reader) push() *Push {
 			in.message(m.Message)
 		case 10<<3 | number:
 			m.Recreated = int64(in.uint())
+		case 11<<3 | block:
+			m.Room = in.text()
+		case 12<<3 | block:
+			m.Author = in.text()
+		case 13<<3 | block:
+			m.Read = once(&in, m.Read, &Summary{})
 		default:
 			in.odd = true
 		}
@@ -220,6 +228,8 @@ func (r *reader) event(m *Event) {
 			m.From = in.uint()
 		case 7<<3 | number:
 			m.To = in.uint()
+		case 8<<3 | number:
+			m.Said = in.uint()
 		default:
 			in.odd = true
 		}
@@ -249,6 +259,10 @@ func (r *reader) message(m *Message) {
 			m.ReplyTo = in.uint()
 		case 9<<3 | block:
 			m.Chain = in.bytes()
+		case 10<<3 | number:
+			m.Notice = in.bool()
+		case 11<<3 | number:
+			m.Edited = in.uint()
 		default:
 			in.odd = true
 		}

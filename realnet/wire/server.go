@@ -26,6 +26,9 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	if r.Found != nil {
 		w.Found = encodeFound(r.Found)
 	}
+	if r.Listing != nil {
+		w.Listing = encodeListing(r.Listing)
+	}
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}
@@ -63,6 +66,9 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	}
 	if err == nil && w.Found != nil {
 		r.Found, err = decodeFound(w.Found)
+	}
+	if err == nil && w.Listing != nil {
+		r.Listing, err = decodeListing(w.Listing)
 	}
 	if err == nil && w.Thread != nil {
 		r.Thread, err = decodeThread(w.Thread)
@@ -134,6 +140,7 @@ func encodeThread(t *replica.Thread) *Thread {
 	w := &Thread{
 		Conversation: uint64(t.Conversation), MemberA: uint64(t.Members[0]), MemberB: uint64(t.Members[1]),
 		NameA: t.Names[0], NameB: t.Names[1], Last: t.Last, Messages: make([]*Message, len(t.Messages)),
+		Room: t.Room, First: t.First, Authors: clone(t.Authors),
 	}
 	for i := range t.Messages {
 		w.Messages[i] = encodeMessage(&t.Messages[i])
@@ -145,11 +152,12 @@ func decodeThread(w *Thread) (*replica.Thread, error) {
 	t := &replica.Thread{
 		Conversation: chat.ConversationID(w.GetConversation()), Members: members(w.GetMemberA(), w.GetMemberB()),
 		Names: [2]string{w.GetNameA(), w.GetNameB()}, Last: w.GetLast(),
+		Room: w.GetRoom(), First: w.GetFirst(), Authors: clone(w.GetAuthors()),
 	}
 	if err := atMost("messages", len(w.GetMessages()), MaxPage); err != nil {
 		return nil, err
 	}
-	if err := names(t.Names); err != nil {
+	if err := errors.Join(names(t.Names), checkAuthors(w)); err != nil {
 		return nil, err
 	}
 	for _, m := range w.GetMessages() {
@@ -186,6 +194,7 @@ func encodeMessage(m *chat.Message) *Message {
 	return &Message{
 		Index: m.Index, Conversation: uint64(m.Conversation), Seq: m.Seq, Author: uint64(m.Author),
 		Time: m.Time, Date: m.Date, Body: []byte(m.Body), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
+		Notice: m.Notice, Edited: m.Edited,
 	}
 }
 
@@ -193,7 +202,7 @@ func decodeMessage(w *Message) (chat.Message, error) {
 	m := chat.Message{
 		Index: w.GetIndex(), Conversation: chat.ConversationID(w.GetConversation()), Seq: w.GetSeq(),
 		Author: chat.UID(w.GetAuthor()), Time: w.GetTime(), Date: w.GetDate(), Body: string(w.GetBody()),
-		ReplyTo: w.GetReplyTo(),
+		ReplyTo: w.GetReplyTo(), Notice: w.GetNotice(), Edited: w.GetEdited(),
 	}
 	return m, fill("message chain", m.Chain[:], w.GetChain())
 }
@@ -215,33 +224,52 @@ func DecodeAttached(w *Attached) replica.Attached {
 }
 
 // EncodePush makes an event of a feed ready to be sent.
-func EncodePush(p *replica.Push) *Push {
+func EncodePush(p *replica.Push) *Push { return new(PushEncoder).Encode(p) }
+
+// PushEncoder is EncodePush for many: pushes in a row that share a message also share its copy.
+type PushEncoder struct {
+	last    *chat.Message
+	encoded *Message
+}
+
+// Encode makes p ready to be sent. Its message must not change afterwards.
+func (enc *PushEncoder) Encode(p *replica.Push) *Push {
+	if p.Read != nil {
+		return &Push{Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index), Read: encodeSummary(p.Read)}
+	}
 	e := p.Event
 	w := &Push{
 		Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index),
 		MemberA: uint64(p.Members[0]), MemberB: uint64(p.Members[1]),
-		NameA: p.Names[0], NameB: p.Names[1], Recreated: p.Recreated,
+		NameA: p.Names[0], NameB: p.Names[1], Recreated: p.Recreated, Room: p.Room, Author: p.Author,
 		Event: &Event{
 			Account: uint64(e.Account), N: e.N, Kind: EventKind(e.Kind), Index: e.Index,
-			Conversation: uint64(e.Conversation), From: e.From, To: e.To,
+			Conversation: uint64(e.Conversation), From: e.From, To: e.To, Said: e.Said,
 		},
 	}
 	if p.Message != nil {
-		w.Message = encodeMessage(p.Message)
+		if p.Message != enc.last {
+			enc.last, enc.encoded = p.Message, encodeMessage(p.Message)
+		}
+		w.Message = enc.encoded
 	}
 	return w
 }
 
 // DecodePush reads an event of a feed.
 func DecodePush(w *Push) (replica.Push, error) {
+	if w.GetRead() != nil {
+		read, err := decodeSummary(w.Read)
+		return replica.Push{Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()), Read: &read}, err
+	}
 	e := w.GetEvent()
 	p := replica.Push{
 		Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()),
 		Members: members(w.GetMemberA(), w.GetMemberB()), Names: [2]string{w.GetNameA(), w.GetNameB()},
-		Recreated: w.GetRecreated(),
+		Recreated: w.GetRecreated(), Room: w.GetRoom(), Author: w.GetAuthor(),
 		Event: chat.Event{
 			Account: chat.UID(e.GetAccount()), N: e.GetN(), Kind: chat.EventKind(e.GetKind()), Index: e.GetIndex(),
-			Conversation: chat.ConversationID(e.GetConversation()), From: e.GetFrom(), To: e.GetTo(),
+			Conversation: chat.ConversationID(e.GetConversation()), From: e.GetFrom(), To: e.GetTo(), Said: e.GetSaid(),
 		},
 	}
 	if err := checkPush(w); err != nil {
@@ -260,12 +288,12 @@ func DecodePush(w *Push) (replica.Push, error) {
 func checkPush(w *Push) error {
 	kind := w.GetEvent().GetKind()
 	switch {
-	case kind <= EventKind_EVENT_KIND_UNSPECIFIED || kind > EventKind_EVENT_KIND_CATCH_UP:
+	case kind <= EventKind_EVENT_KIND_UNSPECIFIED || kind > EventKind_EVENT_KIND_MEMBER:
 		return fmt.Errorf("kind %d is not known", kind)
-	case (kind == EventKind_EVENT_KIND_MESSAGE) != (w.Message != nil):
+	case (kind == EventKind_EVENT_KIND_MESSAGE || kind == EventKind_EVENT_KIND_EDIT) != (w.Message != nil):
 		return fmt.Errorf("kind %d with a message: %t", kind, w.Message != nil)
 	}
-	return names([2]string{w.GetNameA(), w.GetNameB()})
+	return errors.Join(names([2]string{w.GetNameA(), w.GetNameB()}), names([2]string{w.GetRoom(), w.GetAuthor()}))
 }
 
 // EncodeClosing makes the end of a feed ready to be sent.

@@ -91,6 +91,9 @@ func (w *writer) reply(m *Reply) {
 	}
 	w.text(15, m.Why)
 	w.text(16, m.Name)
+	if m.Listing != nil {
+		w.rare(17, m.Listing)
+	}
 	w.close(at)
 }
 
@@ -135,6 +138,11 @@ func (w *writer) push(m *Push) {
 		w.message(m.Message)
 	}
 	w.uint(10, uint64(m.Recreated))
+	w.text(11, m.Room)
+	w.text(12, m.Author)
+	if m.Read != nil {
+		w.rare(13, m.Read)
+	}
 	w.close(at)
 }
 
@@ -147,6 +155,7 @@ func (w *writer) event(m *Event) {
 	w.uint(5, m.Conversation)
 	w.uint(6, m.From)
 	w.uint(7, m.To)
+	w.uint(8, m.Said)
 	w.close(at)
 }
 
@@ -161,6 +170,8 @@ func (w *writer) message(m *Message) {
 	w.bytes(7, m.Body)
 	w.uint(8, m.ReplyTo)
 	w.bytes(9, m.Chain)
+	w.bool(10, m.Notice)
+	w.uint(11, m.Edited)
 	w.close(at)
 }
 

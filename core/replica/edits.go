@@ -1,0 +1,190 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/row"
+	"parley/core/session"
+)
+
+// Edits need the store twice. Before an Edit or Unsend is proposed, the leader reads its message as evidence. And whoever
+// reads messages also reads the edits beside them.
+
+// lookup is how far the leader is with reading the message of an Edit or Unsend. Nothing that it reads ever changes.
+type lookup struct {
+	conversation chat.ConversationID
+	seq          uint64
+	index        uint64 // of the message; 0: its place is read first
+	fetch        uint64 // that is under way; 0: none is
+}
+
+// maxLookups is how many of these fetches may be under way.
+const maxLookups = 16
+
+// lookupFor says what is to be read for a command. Zero: nothing, as Apply will not ask or will refuse it.
+func (m *Machine) lookupFor(c *Call) lookup {
+	var where chat.Where
+	var seq uint64
+	switch cmd := c.Command.(type) {
+	case chat.Edit:
+		where, seq = cmd.In, cmd.Seq
+	case chat.Unsend:
+		where, seq = cmd.In, cmd.Seq
+	default:
+		return lookup{}
+	}
+	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
+	in, code := m.chat.Find(uid, where)
+	if code != chat.OK || seq < in.First || seq > in.Last {
+		return lookup{}
+	}
+	l := lookup{conversation: in.ID, seq: seq}
+	if places := m.chat.Places(in.ID, seq, seq); len(places) > 0 {
+		l.index = places[0]
+	}
+	return l
+}
+
+// withEvidence takes those commands out of a batch that wait for the store, and the later ones of their devices: the log
+// refuses a number that comes before its turn.
+func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []waiting) {
+	first := 0
+	for first < len(batch) && batch[first].lookup.seq == 0 {
+		first++
+	}
+	ready = batch[:first]
+	fetches, stopped := 0, map[session.DeviceID]bool{}
+	for _, w := range batch[first:] {
+		if fetches < maxLookups {
+			m.lookUp(&w, out)
+		}
+		if w.lookup.seq != 0 {
+			fetches++
+			stopped[w.call.Device] = true
+		}
+		if stopped[w.call.Device] {
+			later = append(later, w)
+		} else {
+			ready = append(ready, w)
+		}
+	}
+	return ready, later
+}
+
+// lookUp goes on until the evidence is there or the store is asked.
+func (m *Machine) lookUp(w *waiting, out *Output) {
+	for l := &w.lookup; l.seq != 0 && l.fetch == 0 && m.fatal == ""; {
+		r := chat.ThreadRange(l.conversation, l.seq, l.seq)
+		if l.index != 0 {
+			r = chat.MessageAt(l.index)
+		}
+		if rows := m.overlay.merge(r, m.overlay.floor, nil); len(rows) > 0 {
+			m.lookedUp(w, rows)
+			continue
+		}
+		m.fetches.nextID++
+		l.fetch = m.fetches.nextID
+		out.Fetches = append(out.Fetches, Fetch{ID: l.fetch, At: m.store.durable, Ranges: []row.Range{r}})
+	}
+}
+
+// lookupFetched takes the store's answer, unless its command was sent to another leader meanwhile.
+func (m *Machine) lookupFetched(in Fetched) {
+	for i := range m.door.batch {
+		if w := &m.door.batch[i]; w.lookup.fetch != 0 && w.lookup.fetch == in.ID {
+			m.lookedUp(w, slices.Concat(in.Rows.Sets...))
+		}
+	}
+}
+
+func (m *Machine) lookedUp(w *waiting, rows []row.Row) {
+	l := w.lookup
+	if err := w.takeRows(rows); err != nil {
+		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
+	}
+}
+
+func (w *waiting) takeRows(rows []row.Row) error {
+	l := &w.lookup
+	if l.fetch = 0; l.index == 0 {
+		places, err := chat.PlacesOf(rows, l.conversation, l.seq, l.seq)
+		if err == nil {
+			l.index = places[0]
+		}
+		return err
+	}
+	if len(rows) != 1 {
+		return errors.New("its row is missing")
+	}
+	msg, err := chat.MessageOf(rows[0])
+	msg.Body = ""
+	w.evidence.Message, *l = &msg, lookup{}
+	return err
+}
+
+// fetchEdits is the third step of a fetch, for the messages in f.got. It says false if none of them can have an edit.
+func (m *Machine) fetchEdits(f fetch, out *Output) bool {
+	if m.chat.Level() < chat.Rooms {
+		return false
+	}
+	var ranges []row.Range
+	for _, r := range f.got {
+		msg, err := chat.MessageOf(r)
+		if err != nil || !m.chat.HasEdits(msg.Conversation) { // the error is met again, and reported
+			continue
+		}
+		next := chat.EditRange(msg.Conversation, msg.Seq, msg.Seq)
+		if i := slices.IndexFunc(ranges, func(r row.Range) bool { return r.Eq == next.Eq && r.To+1 == next.From }); i >= 0 {
+			ranges[i].To = next.To
+		} else {
+			ranges = append(ranges, next)
+		}
+	}
+	if f.editing = len(ranges) > 0; f.editing {
+		m.fetch(f, ranges, out)
+	}
+	return f.editing
+}
+
+func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
+	f.edits = make(edits, len(rows))
+	for i, r := range rows {
+		var err error
+		if f.edits[i], err = chat.RevisionOf(r); err != nil {
+			m.stop("read edits: %v; verify the store", err)
+			return
+		}
+	}
+	slices.SortFunc(f.edits, func(a, b chat.Revision) int { return cmp.Compare(a.Message, b.Message) })
+	m.found(f, f.got, out)
+}
+
+// edits are the newest revisions of some messages, by the position of the message.
+type edits []chat.Revision
+
+// applied gives a message as it is now.
+func (e edits) applied(msg chat.Message) chat.Message {
+	if i, found := slices.BinarySearchFunc(e, msg.Index, func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }); found {
+		msg.Body, msg.Edited = e[i].Body, e[i].Index
+	}
+	return msg
+}
+
+// after says whether one of them was made after a position. An answer for that position must not show it.
+func (e edits) after(pos Pos) bool {
+	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
+}
+
+// shown is the message of an event as its account gets it. Who has left a private room gets no text that is newer than the event.
+func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits) *chat.Message {
+	msg := edits.applied(first)
+	if msg.Edited > e.Index && !msg.Unsent() {
+		if in, code := m.chat.Find(e.Account, chat.Where{ID: e.Conversation}); code != chat.OK || msg.Seq < in.First {
+			msg = first
+		}
+	}
+	return &msg
+}

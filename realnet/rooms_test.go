@@ -1,0 +1,80 @@
+package realnet_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+func (p invitee) ask(q replica.Query) replica.Reply {
+	p.t.Helper()
+	r, err := p.Ask(p.t.Context(), q, false)
+	if err != nil || r.Code != "" {
+		p.t.Fatalf("%T: %q, %v", q, r.Code, err)
+	}
+	return r
+}
+
+// A room, its edits and its read marks outlive the leader and a restart of all, on real stores and sockets.
+func TestRoomSurvivesCrashes(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{})
+	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
+	defer cancel()
+	c.Until("rooms are in force", func() bool {
+		return min(c.Status(0).GetLevel(), c.Status(1).GetLevel(), c.Status(2).GetLevel()) >= uint32(chat.Rooms)
+	})
+	ada, bob := signUpWith(t, c, "ada", nil, chat.OK), signUpWith(t, c, "bob", nil, chat.OK)
+	ops := chat.Where{Name: "#ops"}
+	ada.must(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Topic: "on call", Private: true})
+	ada.must(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
+	ada.must(chat.Send{To: "#ops", Body: "helo @bob"})
+	ada.must(chat.Send{To: "#ops", Body: "wrong window"})
+	c.Level()
+	leader := c.Leader()
+	c.Abort(leader)
+	ada.must(chat.Edit{In: ops, Seq: 2, Body: "hello @bob"})
+	ada.must(chat.Unsend{In: ops, Seq: 3})
+	c.Restart(leader)
+	c.Level()
+	for i := range 3 {
+		c.Abort(i)
+		c.Restart(i)
+	}
+
+	l := bob.ask(replica.ListMembers{Room: ops}).Listing
+	room := l.Conversations[0]
+	if room.Topic != "on call" || room.First != 2 || room.Unread != 2 || room.Mentions != 1 || len(l.Members) != 2 || !l.Members[0].Owner {
+		t.Errorf("listed: %+v", l)
+	}
+	if msg, author, err := bob.Quote(ctx, room.ID, 2); err != nil || msg.Body != "hello @bob" || msg.Edited == 0 || author != "ada" {
+		t.Errorf("quote: %+v by %q, %v", msg, author, err)
+	}
+	if msg, _, err := bob.Quote(ctx, room.ID, 1); err != nil || msg != nil {
+		t.Errorf("quote from before the join: %+v, %v", msg, err)
+	}
+	feed, err := bob.Watch(ctx, realnet.WatchFrom{Rooms: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	want := []string{"#ops 2 ada: hello @bob", "#ops 3 ada: ", "#ops 2 ada: hello @bob", "#ops 3 ada: "}
+	for len(got) < len(want) {
+		p, err := feed.Next(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.Message != nil {
+			got = append(got, fmt.Sprintf("%s %d %s: %s", p.Room, p.Message.Seq, p.Author, p.Message.Body))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("feed: %q, want %q", got, want)
+	}
+}
