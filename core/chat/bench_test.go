@@ -37,12 +37,16 @@ func town(n, conversations int) (*State, []DeviceID, Stamp) {
 // A send of 256 bytes between two of few or many, with the flush of a batch of 64.
 func BenchmarkSend(b *testing.B) {
 	for _, n := range []int{64, 10_000} {
-		b.Run(fmt.Sprintf("accounts=%d", n), func(b *testing.B) { benchmarkSend(b, n) })
+		for _, level := range []uint8{FirstLevel, Rooms} {
+			b.Run(fmt.Sprintf("accounts=%d/level=%d", n, level), func(b *testing.B) { benchmarkSend(b, n, level) })
+		}
 	}
 }
 
-func benchmarkSend(b *testing.B, n int) {
+func benchmarkSend(b *testing.B, n int, level uint8) {
 	s, ids, at := town(n, n)
+	at.Index, at.Level = at.Index+1, level
+	s.ApplyInternal(at, Raise{Level: level}, &Outcome{})
 	send := make([]Command, n)
 	for i := range send {
 		send[i] = Send{To: s.accounts[(i+1)%n].name, Body: strings.Repeat("b", 256)}

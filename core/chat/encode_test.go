@@ -38,6 +38,10 @@ func commands() []Command {
 		CloseIdle{},
 		CloseIdle{Devices: []DeviceID{dev("a"), dev("b")}},
 		Raise{Level: 2},
+		ChangeRoom{Op: SetMemberRole, Room: Where{"#ops", 300}, User: "bob", Topic: "on call", Private: true},
+		Edit{In: Where{Name: "bob"}, Seq: 2, Body: "hi"},
+		Unsend{In: Where{ID: 7}, Seq: 2},
+		MarkRead{In: Where{Name: "#ops"}, Seq: 2, Back: true},
 		Block{Name: "eve"},
 		Unblock{Name: "Eve"},
 		CreateInvite{Hash: InviteHash(token), Uses: 300, LifeNs: FirstInviteLifeNs, Admin: true},
@@ -51,7 +55,8 @@ func commands() []Command {
 
 func evidences() []Evidence {
 	return []Evidence{{}, {Version: 12}, {Hash: "$argon2id$x"}, {Hash: "$argon2id$x", Version: 1 << 63},
-		{Invite: InviteHash{1}}, {Hash: "$argon2id$x", Invite: InviteHash{31: 2}}}
+		{Invite: InviteHash{1}}, {Hash: "$argon2id$x", Invite: InviteHash{31: 2}},
+		{Message: &Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: -6, ReplyTo: 7, Chain: Chain{8}, Notice: true}}}
 }
 
 func results() []Result {
@@ -107,7 +112,7 @@ func TestGoldenBytes(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("%x {Hash:%s Version:%d}", b, ev.Hash, ev.Version))
 		got, err := DecodeEvidence(b)
 		equal(t, "error", err, nil)
-		equal(t, "evidence", got, ev)
+		equal(t, "the same evidence", reflect.DeepEqual(got, ev), true)
 	}
 	golden(t, "evidence", lines)
 

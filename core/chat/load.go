@@ -41,12 +41,8 @@ func (s *State) Load(rows []row.Row) error {
 			return err
 		}
 	}
-	for _, t := range hotRoomTables() {
-		var these []row.Row
-		these, rest = split(rest, t)
-		if err := loadAll(these, t, func(v []row.Value) error { return s.loadRoomRow(t, v) }); err != nil {
-			return err
-		}
+	if rest, err = s.loadRooms(rest); err != nil {
+		return err
 	}
 	if len(rest) != 0 {
 		return fmt.Errorf("%d hot rows that are not the chat's or not in place, the first of %s",

@@ -174,6 +174,25 @@ func (s *State) roomRows(f func(row.Row)) {
 	}
 }
 
+// loadRooms takes the rows of the hotRoomTables off the front.
+func (s *State) loadRooms(rows []row.Row) (rest []row.Row, err error) {
+	var differ row.Digest
+	for _, t := range hotRoomTables() {
+		var these []row.Row
+		these, rows = split(rows, t)
+		if err := loadAll(these, t, func(v []row.Value) error {
+			differ.Add(row.Row{Table: t, Values: v})
+			return s.loadRoomRow(t, v)
+		}); err != nil {
+			return nil, err
+		}
+	}
+	if s.roomRows(differ.Remove); differ != (row.Digest{}) {
+		return nil, errors.New("the rows of rooms and read marks are incomplete, or not in their form")
+	}
+	return rows, nil
+}
+
 // loadRoomRow takes in a row of one of the hotRoomTables. After an error the state is as before.
 func (s *State) loadRoomRow(t *row.Table, v []row.Value) error {
 	switch t {

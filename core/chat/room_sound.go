@@ -47,7 +47,10 @@ func (m *mender) room(id ConversationID, t *remainder) {
 	nobody := &account{name: r.name} // stands for the authors of lost messages
 	c := conversation{id: id, last: t.last, members: [2]*account{nobody, nobody}}
 	m.fill(&c, t)
-	r.thread = conversation{id: id, last: c.last, chain: c.chain, places: c.places}
+	if r.thread.last == c.last { // the stored chain covers lost messages, too
+		c.chain = r.thread.chain
+	}
+	r.thread = conversation{id: id, last: c.last, chain: c.chain, places: c.places, edited: r.thread.edited}
 	if earlier := m.s.room(Where{Name: r.name}); earlier != nil && !r.archived {
 		m.s.archive(earlier)
 	}

@@ -167,6 +167,7 @@ type remainder struct {
 	places  map[uint64]uint64 // the index of each message, by number
 	members []UID             // those who wrote in it or were told of it
 	authors uint64            // as in conversation
+	edited  bool
 	isRoom  bool
 	room    *room // as its row has it; nil: there is none
 }
@@ -198,7 +199,7 @@ func (m *mender) learn(by map[*row.Table][]row.Row) {
 		start := placesStart(last)
 		c := conversation{id: id, last: last}
 		if c.loadPlaces(v[9].Str) == nil {
-			t.authors = c.authors
+			t.authors, t.edited = c.authors, c.edited
 		}
 		places, err := c.decodePlaces()
 		for i := 0; i < len(places) && err == nil; i++ {
@@ -390,7 +391,7 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	c := &conversation{id: id, members: [2]*account{m.s.byUID[t.members[0]], m.s.byUID[t.members[1]]}, last: t.last}
 	if v := t.row; v != nil {
 		c.chain = Chain([]byte(v[4].Str))
-		c.authors = t.authors
+		c.authors, c.edited = t.authors, t.edited
 		c.sides = [2]side{{uint64(v[5].Int), uint64(v[7].Int)}, {uint64(v[6].Int), uint64(v[8].Int)}}
 		for i, a := range c.members {
 			if a.ended != 0 || slices.Contains(m.broken, a) {

@@ -63,8 +63,16 @@ func spoken(t *rapid.T, leave bool) (*world, map[uint64]Said) {
 	said := map[uint64]Said{}
 	people := []string{"ada", "bob", "eve"}
 	w.signup(people...)
+	rooms := leave && rapid.Bool().Draw(t, "rooms")
+	if rooms {
+		w.raiseToRooms()
+	}
 	for range rapid.IntRange(0, 150).Draw(t, "commands") {
 		from, to := rapid.SampledFrom(people).Draw(t, "from"), rapid.SampledFrom(people).Draw(t, "to")
+		if rooms {
+			w.do(dev(from), randomRoomCommand(w.s, func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "room") }))
+			to = rapid.SampledFrom([]string{to, General}).Draw(t, "in")
+		}
 		switch rapid.IntRange(0, 19).Draw(t, "command") {
 		case 0:
 			w.heard(dev(from), rapid.Uint64Range(0, 300).Draw(t, "cursor"))
@@ -106,6 +114,9 @@ func stands(t *rapid.T, rows []row.Row) store {
 	}
 	message := func(index uint64, id ConversationID, seq uint64) {
 		r, ok := st[fmt.Sprintf("%s %v", messageTable.Name, []row.Value{row.I(int64(index << placeBits))})]
+		if !ok { // a notice
+			r, ok = st[storeKey(MessageRow(Message{Index: index, Notice: true}))]
+		}
 		if !ok {
 			t.Fatalf("message %d of %d, of entry %d, is not there", seq, id, index)
 		}
@@ -113,7 +124,11 @@ func stands(t *rapid.T, rows []row.Row) store {
 			t.Fatalf("%+v stands where message %d of %d belongs: %v", msg, seq, id, err)
 		}
 	}
-	for _, c := range s.conversations {
+	threads := slices.Clone(s.conversations)
+	for _, r := range s.rooms.all {
+		threads = append(threads, &r.thread)
+	}
+	for _, c := range threads {
 		places := s.Places(c.id, 1, c.last)
 		if stored := c.last - uint64(len(places)); stored > 0 {
 			var blocks []row.Row
@@ -138,11 +153,11 @@ func stands(t *rapid.T, rows []row.Row) store {
 			t.Fatal(err)
 		}
 		for _, e := range events {
-			if s.byID[e.Conversation] == nil {
+			if s.threadOf(e.Conversation) == nil {
 				t.Fatalf("event %+v of an unknown conversation", e)
 			}
-			if e.Kind == MessageEvent {
-				message(e.Index, e.Conversation, e.From)
+			if e.MessageIndex() != 0 {
+				message(e.MessageIndex(), e.Conversation, e.From)
 			}
 		}
 	}
@@ -155,6 +170,10 @@ func mustStand(r row.Row, gone map[string]bool) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(gone)), func(key string) bool { return strings.HasPrefix(key, table+" ") })
 	}
 	switch r.Table {
+	case membershipTable:
+		return !lacks("account") && !lacks("mailbox") && !lacks("feed")
+	case readMarkTable:
+		return !lacks("account") && !lacks("membership") && !lacks("room") && !lacks("conversation")
 	case settingTable:
 		return !lacks("setting")
 	case mailboxTable: // its leases name devices

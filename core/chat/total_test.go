@@ -22,6 +22,7 @@ func sorted(t *row.Table, rows []row.Row) []row.Row {
 func FuzzApply(f *testing.F) {
 	f.Add([]byte("\x00aaa\x01baa\x02caa"))
 	f.Add([]byte{0, 6, 1, 1, 1, 6, 0, 1, 3, 8, 0, 9, 0x42, 2, 0, 1, 3, 9, 0, 2, 1, 5, 0, 0, 0, 6, 1, 1})
+	f.Add([]byte{7, 11, 6, 0, 0, 130, 0, 4, 0, 130, 1, 160, 1, 131, 0, 0, 1, 132, 0, 64, 1, 133, 0, 64, 0, 134, 0, 64, 1, 5, 0, 0})
 	f.Add([]byte{7, 216, 0, 0, 0, 193, 129, 98, 6, 1, 2, 1, 2, 194, 0, 0, 7, 235, 0, 0, 2, 196, 1, 0})
 	f.Fuzz(func(t *testing.T, script []byte) {
 		w := newWorld(t, queue(2), devices(2), func(s *Settings) { s.MultiLogin = len(script)%2 == 0 })
@@ -41,6 +42,9 @@ func (w *world) step(who, kind, x, y byte) {
 	}
 	w.at.Time += int64(who>>4&7) * 9 * second
 	cmd := command(kind, x, y)
+	if w.s.Level() >= Rooms {
+		w.at.Level = Rooms
+	}
 	switch id := fuzzDevice(who); {
 	case who%8 == 7:
 		w.internal(cmd)
@@ -66,6 +70,12 @@ func command(kind, x, y byte) Command {
 			return ByOperator{uint64(kind >> 4 & 3), cmd}
 		}
 		return cmd
+	}
+	if in := (Where{Name: []string{"#a", General, "ada", "bob"}[y%4], ID: ConversationID(max(x, 224) - 224)}); kind >= 128 {
+		return []Command{
+			ChangeRoom{Op: RoomOp(1 + y>>5), Room: in, User: name, Private: y&4 != 0, Owner: y&8 != 0}, Send{To: in.Name, Body: "@" + name},
+			Edit{in, uint64(y >> 5), name}, Unsend{in, uint64(y >> 5)}, MarkRead{in, uint64(y >> 5), y&4 != 0},
+		}[kind%5]
 	}
 	switch kind % 12 {
 	case 1:
@@ -105,6 +115,7 @@ func FuzzLoad(f *testing.F) {
 		w.reload()
 		f.Add(packed(w.store.hot()))
 	}
+	f.Add(packed(busyRooms(f).store.hot()))
 	f.Add(packed(administered(f).store.hot()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rows := unpacked(b)

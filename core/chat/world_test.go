@@ -99,6 +99,10 @@ func (w *world) evidence(dev DeviceID, cmd Command) (ev Evidence) {
 	case Passwd:
 		_, ev.Version, _ = w.s.CredentialOf(dev)
 		ev.Hash = "another hash"
+	case Edit:
+		ev.Message = w.stored(dev, c.In, c.Seq)
+	case Unsend:
+		ev.Message = w.stored(dev, c.In, c.Seq)
 	case DeleteAccount:
 		_, ev.Version, _ = w.s.CredentialOf(dev)
 	}

@@ -174,6 +174,15 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			return a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Invite: chat.InviteHash{1},
 				Command: chat.Signup{Name: "cat", Token: chat.Token(p.tok)}})
 		}},
+		{"E_NO_SUCH_ROOM", true, nil, func(a *alone) replica.Reply { return say(a, newest(a), "#ops", "hi") }},
+		{"E_NOT_ALLOWED", true, nil, func(a *alone) replica.Reply {
+			return a.do(newest(a), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: chat.General}})
+		}},
+		{"E_UNSENT", true, nil, func(a *alone) replica.Reply {
+			ada, unsend := newest(a), chat.Unsend{In: chat.Where{Name: "bob"}, Seq: 1}
+			a.apply(ada, chat.Send{To: "bob", Body: "hi"}, unsend)
+			return a.do(ada, unsend)
+		}},
 		{"E_NOT_BLOCKED", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Unblock{Name: "bob"}) }},
 		{"E_BLOCKED", true, nil, func(a *alone) replica.Reply {
 			ada := newest(a)
@@ -189,7 +198,7 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			return say(a, ada, "bob", "hi")
 		}},
 	}
-	met := []string{}
+	met := []string{"E_ROOM_FULL", "E_TOO_MANY_ROOMS", "E_TOO_LATE"} // in core/chat: they need a thousand members or rooms, or a day
 	for _, c := range cases {
 		a := start(t, c.set)
 		r := c.do(a)

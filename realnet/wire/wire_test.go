@@ -89,6 +89,8 @@ func TestEncodePeerCopies(t *testing.T) {
 
 var secrets = Secrets{Device: [32]byte{4, 2}, Password: "pass", NewPassword: "word"}
 
+var aRoom = chat.Where{Name: "#ops", ID: 7}
+
 func calls() []replica.Call {
 	token := chat.Token(TokenOf(secrets.Device))
 	var list []replica.Call
@@ -97,6 +99,8 @@ func calls() []replica.Call {
 		chat.Login{Name: "ada", Token: token, Label: "laptop", Takeover: true},
 		chat.Logout{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}, chat.Void{},
 		chat.Send{To: "bob", ToUID: 3, Body: "hi\xff\x00", ReplyTo: 4},
+		chat.ChangeRoom{Op: chat.SetMemberRole, Room: aRoom, User: "bob", Topic: "\xff", Private: true, Owner: true},
+		chat.Edit{In: aRoom, Seq: 2, Body: "\xff"}, chat.Unsend{In: aRoom, Seq: 2}, chat.MarkRead{In: aRoom, Seq: 2, Back: true},
 	} {
 		list = append(list, replica.Call{Command: c, DSeq: 5, Through: 4})
 	}
@@ -104,6 +108,8 @@ func calls() []replica.Call {
 		replica.List{Prefix: "a", After: "ab", Limit: 3}, replica.Whoami{},
 		replica.History{With: "bob", After: 1, Before: 2, Latest: true, Limit: 9},
 		replica.History{Members: [2]chat.UID{1, 2}},
+		replica.History{Conversation: 7}, replica.ListMembers{Room: aRoom},
+		replica.ListConversations{Only: aRoom, After: 1, Limit: 2}, replica.ListRooms{After: "#a", Limit: 2},
 	} {
 		list = append(list, replica.Call{Query: q, Stale: true})
 	}
@@ -223,6 +229,10 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 5, Class: session.Applied, Thread: &replica.Thread{Conversation: 6, Members: [2]chat.UID{1, 2}, Names: [2]string{"a", "b"},
 			Messages: []chat.Message{{Seq: 1, Body: "x"}}, Last: 1}},
 		{ID: 6, Class: session.Applied, Identity: &chat.Identity{UID: 1, Name: "ada", Epoch: 2, Label: "l", Cursor: 3, Queued: 4}},
+		{ID: 7, Thread: &replica.Thread{Room: "#ops", First: 2, Authors: []string{"ada"}, Messages: []chat.Message{{Notice: true, Edited: 3}}}},
+		{ID: 8, Listing: &replica.Listing{More: true, Members: []chat.RoomMember{{UID: 1, Name: "ada", Owner: true}}, Conversations: []chat.Summary{{
+			ID: 1, Name: "#ops", Partner: 2, First: 3, Last: 4, LastIndex: 5, Member: true, Owner: true, Read: 6, Unread: 7, Mentions: 8,
+			Topic: "t", Members: 9, Private: true, Archived: true}}}},
 	} {
 		got, leader, err := DecodeReply(over(t, EncodeReply(&want, "h:1")))
 		same(t, err, want, got)

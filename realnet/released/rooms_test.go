@@ -1,0 +1,63 @@
+package released
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// Today's client says in plain words that a released server has no rooms, and goes on. After the upgrade a released device
+// shows all events of a room, is told to upgrade, and still gets its direct messages.
+func TestRoomsAndReleasedPrograms(t *testing.T) {
+	old := released(t)
+	promised(t, programsWork)
+	s := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0")
+	s.startAll(old)
+	s.leader(old)
+	ada := person{t: t, version: old, home: filepath.Join(t.TempDir(), "ada"), servers: s.addresses}
+	ada.parley("signup", "ada")
+	bob, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: [16]byte{1}, Secret: [32]byte{1}, Timeout: realnettest.Patience})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bob.Close()
+	must := func(commands ...chat.Command) {
+		t.Helper()
+		for _, cmd := range commands {
+			if r, err := bob.Do(t.Context(), cmd); err != nil || r.Code != "" {
+				t.Fatalf("%+v: %q, %v", cmd, r.Code, err)
+			}
+		}
+	}
+	tooOld := func(_ replica.Reply, err error) {
+		t.Helper()
+		if !errors.As(err, new(*realnet.NotAppliedError)) || !strings.Contains(err.Error(), "n1 runs an older version") {
+			t.Fatalf("rooms on a released server: %v", err)
+		}
+	}
+	ops := chat.Where{Name: "#ops"}
+	create := chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}
+	tooOld(bob.Ask(t.Context(), replica.ListRooms{}, false))
+	must(chat.Signup{Name: "bob"})
+	tooOld(bob.Do(t.Context(), create))
+	must(chat.Send{To: "ada", Body: "before"})
+
+	s.end(0, syscall.SIGTERM)
+	s.start(0, today)
+	must(create, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"}, chat.Send{To: "#ops", Body: "hello"},
+		chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}, chat.Send{To: "ada", Body: "after"})
+	got := ada.parley("read")
+	t.Log(got)
+	for _, want := range []string{"#ops", "you are a member now", "bob: hello [upgrade parley", "bob took back a message", "after"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the released device does not show %q", want)
+		}
+	}
+}
