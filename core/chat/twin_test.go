@@ -2,6 +2,7 @@ package chat
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -47,6 +48,7 @@ type twinDevice struct {
 	since  int64
 	cursor uint64
 	used   int64
+	seen   int64 // used, to the hour
 	lease  bool
 	until  int64
 }
@@ -166,6 +168,7 @@ func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outco
 	}
 	if _, d = w.owner(id); d != nil && !(login && out.Result.Code != OK) {
 		d.lease, d.until, d.used = true, at.Time+w.set.LeaseNs, at.Time
+		d.see(at)
 	}
 }
 
@@ -279,6 +282,12 @@ func (w *twin) signup(at Stamp, id DeviceID, c Signup, ev Evidence, out *Outcome
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
 }
 
+func (d *twinDevice) see(at Stamp) {
+	if d.seen == 0 || at.Time-d.seen >= 3600*second {
+		d.seen = at.Time
+	}
+}
+
 func (w *twin) login(at Stamp, id DeviceID, c Login, ev Evidence, out *Outcome) {
 	a := w.named(c.Name)
 	owner, d := w.owner(id)
@@ -294,7 +303,14 @@ func (w *twin) login(at Stamp, id DeviceID, c Login, ev Evidence, out *Outcome) 
 	case !w.set.MultiLogin && a.leased() != nil && a.leased() != d && !c.Takeover:
 		out.Result = Result{Code: LoggedInElsewhere, Label: a.leased().label, Since: a.leased().since}
 	case w.set.MultiLogin && d == nil && len(a.devices) >= w.set.MaxDevices:
-		out.Result.Code = TooManyDevices
+		oldest := slices.MinFunc(a.devices, func(a, b *twinDevice) int {
+			return cmp.Or(cmp.Compare(a.seen, b.seen), slices.Compare(a.id[:], b.id[:]))
+		})
+		if at.Level >= Rooms && at.Time-oldest.seen >= 30*24*3600*second {
+			w.close(a, oldest, DeviceClosed, out)
+		} else {
+			out.Result.Code = TooManyDevices
+		}
 	}
 	if out.Result.Code != OK {
 		return
@@ -520,6 +536,7 @@ func (w *twin) heard(at Stamp, item HeardItem, out *Outcome) {
 	d.cursor = max(d.cursor, min(item.Cursor, uint64(len(a.feed))))
 	a.cursor = max(a.cursor, d.cursor)
 	d.used = at.Time
+	d.see(at)
 	if d.lease {
 		d.until = at.Time + w.set.LeaseNs
 	}
