@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -168,8 +169,8 @@ func (s *sender) runConn(ctx context.Context) {
 		if ctx.Err() != nil || errors.Is(err, errUseTLS) {
 			return
 		}
-		if !s.bulk {
-			s.peer.noLink(status.Convert(err).Message())
+		if why := status.Convert(err).Message(); !s.bulk && !strings.Contains(why, "Error while dialing") { // which the dialer says better
+			s.peer.noLink(why)
 			s.noteTwin(err)
 		}
 		if s.wait(ctx, pause); !linked {

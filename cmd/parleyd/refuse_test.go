@@ -11,11 +11,11 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// says runs parleyd and compares its exit code and a piece of what it prints on standard error.
+// says runs parleyd and compares its exit code and a piece of what it prints on standard error, or anywhere if it works.
 func says(t *testing.T, code int, text string, args ...string) {
 	t.Helper()
 	got, stdout, stderr := outcome(t, args...)
-	if got != code || !strings.Contains(stderr, text) {
+	if got != code || !strings.Contains(stderr+either(code == exitOK, stdout, ""), text) {
 		t.Errorf("parleyd %s: code %d, want %d with %q, said\n%s%s", strings.Join(args, " "), got, code, text, stdout, stderr)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"slices"
@@ -110,19 +111,33 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// FreeAddresses finds ports that nobody listens on.
+// FreeAddresses finds ports that nobody listens on, and that nobody takes until the test ends: they lie below those that the system
+// hands out, and other tests see that the UDP port of that number is held.
 func FreeAddresses(t testing.TB, n int) []string {
 	t.Helper()
 	var addresses []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+	for tries := 0; len(addresses) < n; tries++ {
+		address := fmt.Sprint("127.0.0.1:", 24000+rand.IntN(8000))
+		if err := hold(t, address); err == nil {
+			addresses = append(addresses, address)
+		} else if tries > 1000 {
 			t.Fatal(err)
 		}
-		defer l.Close() // all of them at the end, so that they differ
-		addresses = append(addresses, l.Addr().String())
 	}
 	return addresses
+}
+
+func hold(t testing.TB, address string) error {
+	sign, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return err
+	}
+	t.Cleanup(func() { _ = sign.Close() })
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	return l.Close()
 }
 
 // Dir is the directory of a server.
