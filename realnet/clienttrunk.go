@@ -205,7 +205,7 @@ func (t *trunk) flush() error {
 	}
 	if !t.greeted {
 		t.greeted = true
-		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent, Cluster: []byte(t.cluster)}
+		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent, Cluster: []byte(t.cluster), FollowMembers: true}
 	}
 	t.refuseRoomCalls()
 	for t.unwritten.Unwritten() < wire.AtOnce { // if not, it tells us when
