@@ -98,8 +98,8 @@ func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).
 // Alone says that this server is the only voter.
 func (h *Home) Alone() bool { return h.Configuration().Alone(h.ID) }
 
-// listenFor is where to listen if nobody says: a server that began to listen at its own address goes on doing so.
-func (h *Home) listenFor(address string) string {
+// ListenFor is where to listen if nobody says: a server that began to listen at its own address goes on doing so.
+func (h *Home) ListenFor(address string) string {
 	if h.Listen == h.firstConfiguration().Server(h.ID).Address {
 		return address
 	}

@@ -121,7 +121,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if err := CheckAdvertised(cfg.Advertise); cfg.Advertise != "" && err != nil {
 		return nil, err
 	}
-	cfg.Listen = cmp.Or(cfg.Listen, h.listenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
+	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
 	if err := MayServe(cfg.Dir); err != nil {
 		return nil, err

@@ -102,7 +102,7 @@ type writer struct {
 }
 
 func newWriter(t *testing.T, name string, addresses []string) *writer {
-	cfg := realnet.ClientConfig{Servers: slices.Clone(addresses), Timeout: realnettest.Patience}
+	cfg := realnet.ClientConfig{Servers: slices.Clone(addresses), Timeout: realnettest.Patience, FollowRestore: true}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
 	client, err := realnet.NewClient(cfg)
@@ -292,6 +292,7 @@ func TestCopyOfRunningServer(t *testing.T) {
 		s.logs(i, `"peer linked" node=`+name(i)+" peer=n3")
 	}
 	twin := s.machine()
+	_ = os.Remove(filepath.Join(s.dirs[2], "admin.sock")) // which cannot be copied
 	s.signal(2, syscall.SIGSTOP)
 	copyTree(t, s.dirs[2], s.dirs[twin])
 	s.signal(2, syscall.SIGCONT)

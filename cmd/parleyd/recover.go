@@ -102,7 +102,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err != nil {
 		return usage("--advertise: %v", err)
 	}
-	if err := b.Restore(next, realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, r.advertise, old.Listen)}); err != nil {
+	if err := b.Restore(next, realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}); err != nil {
 		return err
 	}
 	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
