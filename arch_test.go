@@ -37,9 +37,12 @@ const (
 		slices sort strconv strings time unicode/utf8`
 	simStd = coreStd + ` bufio embed encoding/json io`
 
-	machines = `core/chat core/feed core/raft core/replica core/row core/session`
-	rapid    = `pgregory.net/rapid`
-	goCmp    = `github.com/google/go-cmp`
+	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
+	rapid     = `pgregory.net/rapid`
+	goCmp     = `github.com/google/go-cmp`
+	goja      = `github.com/dop251/goja`
+	chromedp  = `github.com/chromedp`
+	websocket = `github.com/coder/websocket`
 )
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
@@ -61,6 +64,7 @@ var rooms = []room{
 		// The wire is a codec of packets that tests plug in.
 		tests: "core/replica/storagetest realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/explore", ours: "core/raft", std: coreStd},
+	{name: "sim/weboutbox", tests: "core/session " + goja},
 	// The judge shares no code with what it judges.
 	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/encoding/unicode", tests: goCmp + " " + rapid},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
@@ -72,21 +76,24 @@ var rooms = []room{
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row", modules: "modernc.org/sqlite modernc.org/libc",
 		tests: "core/replica/storagetest " + rapid},
 	{name: "realnet", ours: machines + " realnet/sqlite realnet/wire",
-		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
+		modules: "google.golang.org/grpc google.golang.org/protobuf/proto golang.org/x/crypto/argon2",
 		tests:   "core/replica/storagetest realnet/realnettest " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
 		tests: "core/raft"},
+	{name: "realnet/web", ours: "core/replica core/session realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
+		tests: "core/chat realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/wire", modules: "google.golang.org/grpc"},
 
-	// Tests only: it runs the commands as processes.
+	// Tests only: they run the commands as processes.
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
 	{name: "realnet/released", tests: "realnet/realnettest"},
 
 	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire",
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
 		tests:   "realnet/realnettest " + goCmp},
-	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/wire realnet/sqlite",
+	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/web realnet/wire realnet/sqlite",
 		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
@@ -101,7 +108,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing core/replica/storagetest realnet/realnettest " + rapid + " " + goCmp)
+var testOnly = strings.Fields("testing core/replica/storagetest realnet/realnettest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {

@@ -43,6 +43,8 @@ type ServerStatus struct {
 	Members                   []ServerMember
 
 	Level uint8 // the feature level in force; 0: the server is of a version that knows only the first
+
+	Page string // the URL of its page for browsers; empty: it serves none
 }
 
 // ServerMember is what a server knows of a member of the cluster.
@@ -123,6 +125,7 @@ func (c *Client) serverStatus(ctx context.Context, address string) ServerStatus 
 }
 
 func (s *ServerStatus) fill(r *wire.StatusReply) {
+	s.Page = r.GetPage()
 	s.Cluster, s.ClusterID = r.GetClusterName(), hex.EncodeToString(r.GetCluster())
 	s.Node, s.Listen, s.Version = r.GetId(), r.GetAddress(), r.GetVersion()
 	s.Uptime, s.LeaderFor = ms(r.GetUptimeMs()), ms(r.GetLeaderForMs())

@@ -63,7 +63,7 @@ func (in Invitation) String() string {
 
 // ParseInvitation reads an invitation, also with the quotes, brackets and line breaks that mail adds. Its errors never hold the code.
 func ParseInvitation(text string) (in Invitation, err error) {
-	rest, ok := strings.CutPrefix(strings.Trim(strings.Join(strings.Fields(text), ""), "'\"`<>“”‘’."), invitationScheme)
+	rest, ok := strings.CutPrefix(trimInvitation(text), invitationScheme)
 	if !ok {
 		return in, fmt.Errorf("this is not an invite: those begin with %s", invitationScheme)
 	}

@@ -47,6 +47,9 @@ type ServerConfig struct {
 
 	Advertise string // host:port at which others reach this server from now on; empty: as before
 	Peer      string // host:port of a member to ask for the others, if all have moved; empty: none
+
+	// Web serves browsers until its context ends; nil: nobody does. Package realnet/web has one.
+	Web func(context.Context, *Gateway)
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -110,6 +113,8 @@ type Server struct {
 	hang          sync.Once
 
 	pushes wire.PushEncoder // the loop's
+
+	page atomic.Value // string: see Gateway.Announce
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -251,6 +256,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { paceHeap(dialing) })
+	helpers.Go(func() { s.runGateway(dialing) })
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}
@@ -360,6 +366,7 @@ func (s *Server) Status(ctx context.Context, _ *wire.StatusRequest) (*wire.Statu
 	s.post(happening{ask: answer})
 	select {
 	case reply := <-answer:
+		reply.Page, _ = s.page.Load().(string)
 		return reply, nil
 	case <-s.over:
 		return nil, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))

@@ -71,7 +71,7 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 	c.out.mostInAll, c.socket = s.guests.limits.Buffers, connOf(stream.Context())
 	c.waiting.Holds = c.socket.hold
 	if p, ok := grpcpeer.FromContext(stream.Context()); ok {
-		c.origin = networkOf(p.Addr)
+		c.origin = s.forwardedOrigin(stream.Context(), networkOf(p.Addr))
 	}
 	c.guest.Of = c
 	if err := s.guests.begin(c); err != nil {

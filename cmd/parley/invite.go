@@ -32,7 +32,7 @@ where anybody may sign up.`,
 				return err
 			}
 			defer s.close()
-			in, err := s.invitation(cmd.Context())
+			in, page, err := s.invitation(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,7 @@ where anybody may sign up.`,
 			}
 			in.Code = code
 			s.note("uses: %d, within %v. Pass it on in private; parley join asks for it", uses, life)
-			return s.show(jsonInvite{1, "invite", in.String(), uses, time.Duration(life).Milliseconds(), admin}, safe(in.String()))
+			return s.show(jsonInvite{1, "invite", in.Text(page), uses, time.Duration(life).Milliseconds(), admin}, safe(in.Text(page)))
 		},
 	}
 	cmd.Flags().IntVar(&uses, "uses", 1, "`N` people can sign up with it")
@@ -67,10 +67,10 @@ type jsonInvite struct {
 	Admin     bool   `json:"admin,omitempty"`
 }
 
-// invitation says where the cluster is, as a server tells it.
-func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, err error) {
+// invitation says where the cluster and its page are, as a server tells it.
+func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, page string, err error) {
 	if err := s.allKnowBlocks(ctx); err != nil { // a server without blocks has no TLS either, and an invite demands it
-		return in, err
+		return in, "", err
 	}
 	server, err := s.firstOf(ctx, s.link)
 	keys := realnet.ClusterKeys{Servers: map[string]realnet.Key{}}
@@ -80,7 +80,7 @@ func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, err error
 	if in = keys.Invitation(nil); err == nil && len(in.Keys) == 0 {
 		err = refusal(session.NotApplied, "E_OLDER_SERVER", details{why: errOlder(nodeName(server.Node))})
 	}
-	return in, err
+	return in, server.Page, err
 }
 
 func joinCommand(a *app) *cobra.Command {
@@ -122,7 +122,7 @@ func (a *app) readInvitation(ctx context.Context, arguments []string) (in realne
 	if err != nil {
 		return in, err
 	}
-	if in, err = realnet.ParseInvitation(text); err != nil {
+	if in, err = realnet.ResolveInvitation(ctx, text); err != nil {
 		return in, &problem{exit: exitData, text: err.Error(), hint: "it is the one line that parley invite or parleyd init has printed"}
 	}
 	return in, nil

@@ -52,8 +52,10 @@ func (f *devFlags) run(cmd *cobra.Command, io stdio) error {
 	if err := f.prepare(cmd, members); err != nil {
 		return err
 	}
+	var invite []byte
 	if home, err := realnet.LoadHome(f.dir(members[0])); err == nil && home.Settings.InviteOnly {
 		dir := f.dir(members[0])
+		invite = home.FirstInvite()
 		if err := errors.Join(realnet.MakeKey(dir), tellFirstInvite(io, dir, &home.Birth)); err != nil {
 			return refuse(dir, err)
 		}
@@ -65,7 +67,9 @@ func (f *devFlags) run(cmd *cobra.Command, io stdio) error {
 			return err
 		}
 	}
-	return d.watch(cmd.Context(), chatLine(f.peers, members))
+	pageLine, page := serveDevPage(members, invite)
+	defer page.Close()
+	return d.watch(cmd.Context(), chatLine(f.peers, members)+"\n"+pageLine)
 }
 
 func chatLine(peers string, members []realnet.Member) string {

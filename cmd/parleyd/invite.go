@@ -63,7 +63,7 @@ func (f *inviteFlags) run(ctx context.Context, io stdio) error {
 		}
 		in.Code = code
 	}
-	_, err = fmt.Fprintln(io.out, in)
+	_, err = fmt.Fprintln(io.out, inviteText(ctx, keys, in))
 	return err
 }
 

@@ -24,6 +24,7 @@ type serveFlags struct {
 	requests, share, feeds, guesses int
 	limits                          realnet.Limits
 	password                        int
+	web                             webFlags
 }
 
 func newServe(io stdio) *cobra.Command {
@@ -57,6 +58,7 @@ func newServe(io stdio) *cobra.Command {
 	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "and so many from one address (default: three quarters of these)")
 	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "a connection ends on which nobody has logged in for so long")
 	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "before a login a connection may ask so much a second, after the first 4096 calls")
+	f.web.add(fl)
 	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
 	return cmd
@@ -83,6 +85,9 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
 			return usage("%v", err)
 		}
+	}
+	if err := f.web.check(); err != nil {
+		return err
 	}
 	logger, err := newLogger(f.log, io.err)
 	if err != nil {
@@ -117,6 +122,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	cfg.Advertise, cfg.Peer = f.advertise, f.peer
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
+	cfg.Web = f.web.serve
 	if f.diary != "" {
 		d := diary.New(f.diary)
 		defer d.Close()

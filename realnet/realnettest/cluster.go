@@ -40,6 +40,8 @@ type Options struct {
 	// OpenStore and MakeStore replace the store.
 	OpenStore func(dir string, h *realnet.Home) (replica.Store, error)
 	MakeStore func(dir string, h *realnet.Home) error
+
+	Web func(context.Context, *realnet.Gateway) // of each server; nil: none
 }
 
 // Patient timing keeps a leader in its place on a machine that is busy with other things, for tests in
@@ -157,7 +159,7 @@ func (c *Cluster) Restart(i int) {
 	c.t.Helper()
 	cfg := realnet.ServerConfig{
 		Dir: c.Dir(i), Logger: c.options.Logger, Argon: CheapArgon, Tuning: c.options.Tuning,
-		OpenStore: c.options.OpenStore, Limits: c.options.Limits,
+		OpenStore: c.options.OpenStore, Limits: c.options.Limits, Web: c.options.Web,
 	}
 	if c.options.Diary != nil {
 		cfg.Diary = c.options.Diary(i)

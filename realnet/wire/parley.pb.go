@@ -7192,6 +7192,7 @@ type StatusReply struct {
 	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Boot          uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
 	UptimeMs      int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
+	Page          string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"` // the URL of its page for browsers; empty: it serves none
 	Role          Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
 	Term          uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
 	Leader        uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
@@ -7303,6 +7304,13 @@ func (x *StatusReply) GetUptimeMs() int64 {
 		return x.UptimeMs
 	}
 	return 0
+}
+
+func (x *StatusReply) GetPage() string {
+	if x != nil {
+		return x.Page
+	}
+	return ""
 }
 
 func (x *StatusReply) GetRole() Role {
@@ -8418,7 +8426,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\"\x0f\n" +
-	"\rStatusRequest\"\x90\b\n" +
+	"\rStatusRequest\"\xa4\b\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -8426,7 +8434,8 @@ const file_parley_proto_rawDesc = "" +
 	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x1b\n" +
-	"\tuptime_ms\x18\a \x01(\x03R\buptimeMs\x12#\n" +
+	"\tuptime_ms\x18\a \x01(\x03R\buptimeMs\x12\x12\n" +
+	"\x04page\x18F \x01(\tR\x04page\x12#\n" +
 	"\x04role\x18\b \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x12\n" +
 	"\x04term\x18\t \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\n" +

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"parley/realnet"
+	"parley/realnet/web"
+)
+
+// webFlags are the flags of serve for the page.
+type webFlags struct {
+	cfg   web.Config
+	serve func(context.Context, *realnet.Gateway) // set by check; nil: no page
+}
+
+func (f *webFlags) add(fl *pflag.FlagSet) {
+	fl.StringVar(&f.cfg.Listen, "web", "", "`host:port` of the page for browsers, or off (default: a free port on loopback, which the log names)")
+	fl.StringVar(&f.cfg.Cert, "web-cert", "", "the page's TLS certificate, a PEM `FILE`; it is read again when it changes")
+	fl.StringVar(&f.cfg.Key, "web-key", "", "the `FILE` with that certificate's key")
+	fl.StringSliceVar(&f.cfg.Proxies, "web-proxy", nil, "`addresses` or networks of proxies in front of the page, whose X-Forwarded-For is believed")
+	fl.StringVar(&f.cfg.URL, "web-url", "", "the `https://NAME` under which people open the page, for invites (default: from the certificate)")
+}
+
+func (f *webFlags) check() error {
+	if f.cfg.Listen == "off" {
+		return nil
+	}
+	f.cfg.Cluster = func(ctx context.Context, keys realnet.ClusterKeys) any {
+		return lookWith(ctx, keys.Invitation(nil).Servers, keys)
+	}
+	site, err := web.New(f.cfg)
+	if err != nil {
+		return usage("%v", err)
+	}
+	f.serve = site.Serve
+	return nil
+}
+
+// pageOf asks a server for the URL of its page. It is empty if there is none, or no answer.
+func pageOf(ctx context.Context, keys realnet.ClusterKeys, address string) string {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	status, _ := keys.AskStatus(ctx, address)
+	return status.GetPage()
+}
+
+// inviteText is an invitation in the form to pass on: a link, if the first server that answers has a page for other machines.
+func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
+	if in.Code != nil {
+		for _, address := range in.Servers[:len(in.Keys)] {
+			if page := pageOf(ctx, keys, address); page != "" {
+				return in.Text(page)
+			}
+		}
+	}
+	return in.String()
+}
+
+// serveDevPage puts the pages of dev's servers behind one address, as a proxy does for a real cluster. So any server may be killed.
+// It returns the line that tells people of it. code is the cluster's first invite, if it has one.
+func serveDevPage(members []realnet.Member, code []byte) (line string, _ io.Closer) {
+	var servers []string
+	for _, m := range members {
+		servers = append(servers, m.Address)
+	}
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: &httputil.ReverseProxy{
+		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost" },
+		Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dialAnyPage(ctx, servers) }},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+		},
+	}}
+	l, err := web.ListenLoopback("dev "+servers[0], servers)
+	if err != nil {
+		return fmt.Sprintf("no page for browsers: %v", err), server
+	}
+	go server.Serve(l) // ends with Close
+	page := "http://" + l.Addr().String()
+	if code != nil {
+		page = realnet.Invitation{Code: code}.Link(page)
+	}
+	return "or open    " + page + "   in a browser", server
+}
+
+func dialAnyPage(ctx context.Context, servers []string) (net.Conn, error) {
+	for _, server := range servers {
+		if address, ok := strings.CutPrefix(pageOf(ctx, realnet.ClusterKeys{}, server), "http://"); ok {
+			if conn, err := new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
+				return conn, nil
+			}
+		}
+	}
+	return nil, errors.New("no server answers")
+}

@@ -1,0 +1,213 @@
+package realnet
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"parley/realnet/wire"
+)
+
+// Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections and
+// sessions count against the same limits as all others.
+type Gateway struct {
+	server *Server
+
+	mu     sync.Mutex
+	leader *grpc.ClientConn // to whom the last command was forwarded; nil: none was
+	dialed forwardTarget
+}
+
+// forwardTarget is a member as it is known at one moment.
+type forwardTarget struct {
+	address string
+	key     Key
+}
+
+// runGateway runs ServerConfig.Web until ctx ends.
+func (s *Server) runGateway(ctx context.Context) {
+	if s.cfg.Web == nil {
+		return
+	}
+	g := &Gateway{server: s}
+	s.cfg.Web(ctx, g)
+	if g.leader != nil {
+		_ = g.leader.Close()
+	}
+}
+
+// Hello describes the server and its cluster as they are now.
+func (g *Gateway) Hello() *wire.ServerHello { return g.server.hello() }
+
+// Keys are the addresses and keys of the members as they are now.
+func (g *Gateway) Keys() ClusterKeys {
+	keys := ClusterKeys{Servers: map[string]Key{}}
+	for _, m := range g.Hello().GetMembers() {
+		keys.Servers[m.GetAddress()] = keyFrom(m.GetKey())
+	}
+	return keys
+}
+
+// Addr is where the server listens for gRPC.
+func (g *Gateway) Addr() string { return g.server.Addr() }
+
+// Logger is the server's.
+func (g *Gateway) Logger() *slog.Logger { return g.server.log }
+
+// Announce puts the page's URL into the server's status.
+func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
+
+// Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do not count
+// for its address; their sessions count for the address given to Open.
+func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
+	return gatewayListener{guestListener{proxyListener{l, isProxy}, g.server.guests}}
+}
+
+type gatewayListener struct{ guestListener }
+
+func (l gatewayListener) Accept() (net.Conn, error) {
+	conn, err := l.guestListener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	c := conn.(*guestConn)
+	c.encrypted = true // package web refuses clear text from other machines
+	if p, ok := c.Conn.(proxyConn); ok {
+		return &GatewayConn{p.Conn, c}, nil
+	}
+	return &GatewayConn{c.Conn, c}, nil
+}
+
+// GatewayConn is a connection that counts against the limits of a server. The server may close it at any time.
+type GatewayConn struct {
+	net.Conn
+	guest *guestConn
+}
+
+// Close also gives the connection's place back.
+func (c *GatewayConn) Close() error { return c.guest.Close() }
+
+// Hold counts so many bytes more, or fewer, against Limits.Buffers.
+func (c *GatewayConn) Hold(bytes int) { c.guest.hold(bytes) }
+
+// proxyListener gives each connection of a proxy an address that it shares with no other.
+type proxyListener struct {
+	net.Listener
+	isProxy func(netip.Addr) bool
+}
+
+func (l proxyListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	if from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()); l.isProxy(from.Addr()) {
+		return proxyConn{conn}, nil
+	}
+	return conn, nil
+}
+
+type proxyConn struct{ net.Conn }
+
+func (c proxyConn) RemoteAddr() net.Addr {
+	return &net.UnixAddr{Name: "proxy " + c.Conn.RemoteAddr().String()}
+}
+
+const (
+	originHeader  = "parley-origin" // of a forwarded command: the network of the client that gave it
+	forwardWithin = 15 * time.Second
+)
+
+// forward sends one attempt at a command to the leader, once. It has a session of its own there, which counts for origin.
+func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, call *wire.Call) (*wire.Reply, error) {
+	hello := g.Hello()
+	i := slices.IndexFunc(hello.GetMembers(), func(m *wire.Member) bool { return m.GetId() == leader })
+	if i < 0 {
+		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
+	}
+	cc, err := g.connTo(forwardTarget{hello.Members[i].GetAddress(), keyFrom(hello.Members[i].GetKey())})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, originHeader, origin), forwardWithin)
+	defer cancel()
+	stream, err := wire.NewChatClient(cc).Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	_ = stream.Send(&wire.ClientFrame{Hello: gatewayHello(hello.GetCluster()), Calls: []*wire.Call{call}}) // Recv has the error
+	for {
+		f, err := stream.Recv()
+		if err != nil {
+			return nil, err
+		}
+		if len(f.GetReplies()) > 0 {
+			return f.Replies[0], nil
+		}
+	}
+}
+
+func gatewayHello(cluster []byte) *wire.ClientHello {
+	return &wire.ClientHello{Protocol: wire.Protocol, Agent: "page/" + Version, Cluster: cluster}
+}
+
+// connTo keeps one connection for all pages, and replaces it when the leader, its address or its key changes.
+func (g *Gateway) connTo(to forwardTarget) (*grpc.ClientConn, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.leader != nil && g.dialed == to {
+		return g.leader, nil
+	}
+	cc, err := dialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return g.dial(ctx, to) })
+	if err != nil {
+		return nil, err
+	}
+	if g.leader != nil {
+		_ = g.leader.Close()
+	}
+	g.leader, g.dialed = cc, to
+	return cc, nil
+}
+
+// dial shows this server's key, so that the leader believes originHeader.
+func (g *Gateway) dial(ctx context.Context, to forwardTarget) (net.Conn, error) {
+	if !to.key.known() && !isLoopback(to.address) && !g.server.cfg.Insecure {
+		return nil, &TLSError{Server: to.address, Problem: NoTLS}
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.address)
+	if err != nil {
+		return nil, err
+	}
+	if !to.key.known() {
+		return &dialedConn{Conn: conn}, nil
+	}
+	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
+		if keyOf(certs[0]) != to.key {
+			return wrongKey(to.address, certs[0], to.key, "")
+		}
+		return nil
+	}, g.server.keys.cert)
+}
+
+// forwardedOrigin is for whom a session counts that comes from origin. Only a member can name somebody else.
+func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
+	c, named := connOf(ctx), metadata.ValueFromIncomingContext(ctx, originHeader)
+	if c == nil || len(named) != 1 {
+		return origin
+	}
+	for _, m := range s.hello().GetMembers() {
+		if c.key.known() && c.key == keyFrom(m.GetKey()) {
+			return named[0]
+		}
+	}
+	return origin
+}

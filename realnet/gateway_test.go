@@ -1,0 +1,52 @@
+package realnet
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"google.golang.org/grpc/metadata"
+	grpcpeer "google.golang.org/grpc/peer"
+
+	"parley/core/chat"
+)
+
+// startGateway runs a cluster of one server.
+func startGateway(t *testing.T) *Gateway {
+	dir, gateway := filepath.Join(t.TempDir(), "n1"), make(chan *Gateway, 1)
+	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:2056"}}, chat.DefaultSettings())
+	if err = errors.Join(err, CreateHome(dir, Home{Birth: birth, ID: 1, Listen: "127.0.0.1:2056"}, nil)); err != nil {
+		t.Fatal(err)
+	}
+	s, err := OpenServer(ServerConfig{Dir: dir, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
+		Web: func(_ context.Context, g *Gateway) { gateway <- g }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { _ = s.Serve(t.Context()) })
+	t.Cleanup(running.Wait)
+	return <-gateway
+}
+
+// Only who shows a member's key can make a session count for another address.
+func TestOnlyMembersNameAnOrigin(t *testing.T) {
+	g := startGateway(t)
+	for key, want := range map[Key]string{{}: "own", {1}: "own", keyFrom(g.Hello().Members[0].Key): "named"} {
+		ctx := grpcpeer.NewContext(t.Context(), &grpcpeer.Peer{AuthInfo: &guestConn{key: key}})
+		if got := g.server.forwardedOrigin(metadata.NewIncomingContext(ctx, metadata.Pairs(originHeader, "named")), "own"); got != want {
+			t.Errorf("with key %v: %s, want %s", key, got, want)
+		}
+	}
+}
+
+// Commands, which carry secrets, are not forwarded to a server with another key than the leader's.
+func TestForwardingChecksTheKey(t *testing.T) {
+	g := startGateway(t)
+	if _, err := g.dial(t.Context(), forwardTarget{g.Addr(), Key{1}}); !errors.As(err, new(*TLSError)) {
+		t.Errorf("got %v", err)
+	}
+}

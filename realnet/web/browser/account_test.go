@@ -1,0 +1,122 @@
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+)
+
+// The link that dev prints makes an administrator. Her links work in a browser and in parley join, and she sees a server fail.
+func TestInvitesAndTheClusterView(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 3, "--registration", "invite")
+	ada := open(t, c.url).signUp("ada")
+	ada.until("location.pathname === '/'") // the code is gone from the address
+	ada.click("Invite people")
+	ada.submit("uses", "2")
+	ada.sees("button", "Copy")
+	link := value[string](ada, "all('[name=link]')[0].value")
+	ada.click("Close")
+
+	bob := open(t, link).signUp("bob")
+	bob.seesNo("#cluster")
+	home := t.TempDir()
+	parley, file := program(t, "parley"), filepath.Join(home, "password")
+	check(t, os.WriteFile(file, []byte(password), 0o600))
+	t.Setenv("PARLEY_HOME", home)
+	run(t, parley, "join", link, "--name", "carl", "--password-file", file, "--timeout", "1m")
+	late := open(t, link)
+	late.submit("name", "dora", "password", password)
+	late.sees(".error", "used up")
+
+	ada.click("Write to somebody")
+	ada.openConversation("bob")
+	for _, label := range []string{"Details", "Suspend", "Suspend"} {
+		ada.click(label)
+	}
+	bob.sees("#signin", "signed out")
+	ada.click("Cluster")
+	ada.sees(".health", "All is well")
+	ada.sees("td", "leader")
+	c.kill(3)
+	ada.sees(".health", "n3 does not answer")
+	c.kill(2)
+	ada.sees(".health", "No majority")
+}
+
+// A server that knows the public name of its page prints invites as links.
+func TestInviteIsALink(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	c.stop()
+	startProcess(t, "serve", "--data", c.dir(1), "--ballast", "0", "--web-url", "https://chat.example/").says("(in a browser)")
+	if said := run(t, program(t, "parleyd"), "invite", "--data", c.dir(1)); !strings.HasPrefix(said, "https://chat.example/join#") {
+		t.Errorf("got %s", said)
+	}
+}
+
+// A second device is told that it ends the first one's session, and can change that.
+func TestSecondDevice(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	first, second := open(t, c.url).signUp("ada"), open(t, c.url)
+	c.makeAdmin("ada")
+	second.click("Sign in")
+	second.submit("name", "ada", "password", password)
+	second.sees(".card", "ends your session on Chrome")
+	second.click("Allow several devices")
+	second.click("Sign in here")
+	second.sees("h2", "Several devices")
+	second.click("Close")
+	first.sees(".card", "Your account was signed in")
+	first.submit("password", password)
+	first.say("on both")
+	second.shows("on both")
+}
+
+// A refused text is kept. A wrong password holds up nothing. Signing out and deleting end the session.
+func TestRefusalsAndOwnAccount(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	c.person(chat.Signup{Name: "bob"}).say("ada", "hi")
+	ada.openConversation("bob")
+	toggleBlock := func(from, to string) {
+		ada.click("Details")
+		ada.click(from)
+		ada.sees("button", to)
+		ada.click("Close")
+	}
+	toggleBlock("Block", "Unblock")
+	ada.say("sorry")
+	ada.sees(".failed", "You have blocked")
+	toggleBlock("Unblock", "Block")
+	ada.click("Send again")
+	ada.shows("hi", "sorry")
+	ada.say(strings.Repeat("ä ", 6000))
+	ada.sees("#toast", "17,999 bytes")
+
+	ada.click("Settings")
+	ada.click("Change password")
+	ada.submit("password", "wrong", "newPassword", "new")
+	ada.sees(".error", "wrong")
+	ada.submit("password", password)
+	ada.sees("#toast", "changed")
+	leave := func(how func()) {
+		ada.until("window.before = true")
+		ada.click("Settings")
+		how()
+		ada.until("!window.before && !Object.keys(localStorage).join().includes('draft')")
+		ada.submit("password", "new")
+	}
+	leave(func() { ada.click("Sign out") })
+	ada.sees("#title", "bob")
+	leave(func() {
+		ada.click("Delete account")
+		ada.submit("password", "new")
+	})
+	ada.sees(".error", "Nobody here")
+}

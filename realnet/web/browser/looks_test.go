@@ -1,0 +1,134 @@
+package browser
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"parley/core/chat"
+)
+
+var shots = flag.String("shots", "", "directory for the screenshots of TestLooks")
+
+// flaws lists text with a contrast below 4.5 (WCAG 2, level AA), controls without a name, and what sticks out at the side.
+const flaws = `all('body *').flatMap((e) => {
+	const luminance = (colour) => colour.match(/[\d.]+/g).slice(0, 3).map((v) => v / 255)
+		.reduce((sum, v, i) => sum + [0.2126, 0.7152, 0.0722][i] * (v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4), 0.05);
+	let behind = e;
+	while (getComputedStyle(behind).backgroundColor === 'rgba(0, 0, 0, 0)') behind = behind.parentNode;
+	const ratio = luminance(getComputedStyle(e).color) / luminance(getComputedStyle(behind).backgroundColor);
+	return [
+		[...e.childNodes].some((n) => n.data?.trim()) && Math.max(ratio, 1 / ratio) < 4.5 && 'contrast',
+		e.matches('a, button, input, textarea') && !/\w/.test(e.ariaLabel ?? (e.labels?.[0] ?? e).textContent) && 'no name',
+		!e.closest('.quote *, .unseen') && e.getBoundingClientRect().right > innerWidth && 'too wide',
+	].filter(Boolean).map((flaw) => flaw + ': ' + e.outerHTML.slice(0, 100));
+})`
+
+// look checks what the page shows, narrow and wide, dark and light.
+func (p *tab) look(scene string) {
+	for _, width := range []int64{360, 1280} {
+		p.do(chromedp.EmulateViewport(width, 760))
+		for _, scheme := range []string{"dark", "light"} {
+			name := fmt.Sprintf("%s-%d-%s", scene, width, scheme)
+			devtools(p, emulation.SetEmulatedMedia, `{"features":[{"name":"prefers-color-scheme","value":%q}]}`, scheme)
+			if found := value[[]string](p, flaws); len(found) > 0 {
+				p.t.Errorf("%s: %q", name, found)
+			}
+			if *shots != "" {
+				png, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
+				check(p.t, err)
+				check(p.t, os.MkdirAll(*shots, 0o755))
+				check(p.t, os.WriteFile(filepath.Join(*shots, name+".png"), png, 0o644))
+			}
+		}
+	}
+}
+
+// Every scene fits into 360 pixels, has enough contrast, and names its controls.
+func TestLooks(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 3)
+	ada := open(t, c.url)
+	ada.sees("h1", "Create")
+	ada.look("signup")
+	ada.submit("name", "ada lovelace", "password", password)
+	ada.sees(".error", "name")
+	ada.look("signup-error")
+	ada.signUp("ada").sees("#beginning", "Say hello")
+	ada.look("empty")
+
+	c.makeAdmin("ada")
+	eve := converse(c)
+	ada.do(chromedp.Reload())
+	ada.openConversation("#release")
+	ada.sees(".new", "New")
+	ada.seesNo("[aria-current] .badge")
+	ada.look("busy")
+	ada.until("document.getElementById('open-menu').click(), true")
+	ada.look("list")
+	ada.click("Details")
+	ada.sees("h3", "members")
+	ada.look("details")
+	ada.click("Close")
+	ada.search("migration", "Nice. Does the migration need any downtime?")
+	ada.look("search")
+	ada.click("Close")
+	ada.click("Settings")
+	ada.look("account")
+	ada.click("Close")
+
+	ada.click("Write to somebody")
+	ada.openConversation("eve")
+	eve.do(chat.DeleteAccount{}, password)
+	ada.say("Do you still have the keys to the office?")
+	ada.sees(".failed", "Not sent")
+	ada.look("error")
+	ada.click("Discard")
+	ada.openConversation("#release")
+	c.kill(3)
+	ada.click("Cluster")
+	ada.sees(".health", "needs attention")
+	ada.look("cluster")
+	ada.click("Close")
+	c.kill(2)
+	c.kill(1)
+	ada.say("Looks good to me. Ship it!")
+	ada.sees("#banner", "connection is lost")
+	ada.look("lost")
+
+	ada.until("Object.assign(document.body.appendChild(new Option('?')).style, {color: '#888', width: '2000px'}), send.textContent = '?'")
+	if found := value[[]string](ada, flaws); len(found) != 3 {
+		t.Errorf("of three planted flaws, found %q", found)
+	}
+}
+
+// converse fills a cluster with a team's morning. It returns somebody who has said nothing.
+func converse(c *cluster) person {
+	bob, carla, dmitri := c.person(chat.Signup{Name: "bob"}), c.person(chat.Signup{Name: "carla"}), c.person(chat.Signup{Name: "dmitri"})
+	for _, name := range []string{"#release", "#design", "#lunch"} {
+		room := chat.Where{Name: name}
+		bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Topic: "Version 2.4 ships on Thursday"})
+		bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "carla"})
+		bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "dmitri"})
+	}
+	bob.say("#release", "Good morning! The release candidate is on staging.")
+	bob.say("#release", "Notes are at https://example.com/releases/2.4")
+	question := carla.say("#release", "Nice. Does the migration need any downtime?")
+	dmitri.do(chat.Send{To: "#release", ReplyTo: question.Seq, Body: "None. It runs in batches, and `--dry-run` shows the plan:\n```\n$ migrate --dry-run\n3 tables, 1.2M rows, about 4 min\n```"})
+	for _, name := range []string{"#release", "#design", "#lunch"} {
+		bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: name}, User: "ada"})
+	}
+	carla.say("#release", "> about 4 min\nThat fits into the coffee break ☕")
+	bob.say("#release", "@ada could you look at the changelog before we tag it?")
+	carla.say("#design", "@ada the new icons are up")
+	carla.fill("#design", 2)
+	dmitri.fill("#lunch", 12)
+	carla.say("ada", "Got a minute for the migration plan?")
+	dmitri.fill("ada", 2)
+	return c.person(chat.Signup{Name: "eve"})
+}

@@ -1,0 +1,282 @@
+package browser
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/storage"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"parley/core/chat"
+)
+
+// Two people sign up and talk while the leader is killed. Both see each message once, in order.
+func TestTalkWhileTheLeaderIsKilled(t *testing.T) {
+	c := startCluster(t, 3)
+	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
+	ada.say("before")
+	bob.shows("before")
+	leader := c.leader()
+	bob.say("just before")
+	c.kill(leader)
+	bob.say("<b>during</b>")
+	ada.shows("before", "just before", "<b>during</b>")
+	ada.say("after")
+	bob.shows("before", "just before", "<b>during</b>", "after")
+}
+
+// What is written without a majority survives a reload, shows in a second tab, and is sent once.
+func TestReloadAndSecondTab(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 3)
+	ada := open(t, c.url).signUp("ada")
+	second := ada.another(c.url)
+	second.sees("#title", "#general")
+	c.kill(1) // the server of both tabs
+	c.kill(2)
+	ada.say("one")
+	second.sees("#pending", "one")
+	second.say("two")
+	second.say("never")
+	second.until("all('#pending button')[2].click(), true")
+	ada.write("#text", "a draft")
+	ada.do(chromedp.Reload())
+	ada.until("texts('#pending p').join() === 'one,two'")
+	ada.sees("#banner", "Reconnecting")
+	c.restart(2)
+	ada.shows("one", "two")
+	ada.until("all('#text')[0].value === 'a draft'")
+	second.say("three")
+	second.shows("one", "two", "three")
+}
+
+// A page that has slept through a restart of its server shows what was said and changed meanwhile.
+func TestSleepAndWake(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.pageOf(1)).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	first := bob.say("#general", "frist")
+	ada.shows("frist")
+	devtools(ada, page.SetWebLifecycleState, `{"state":"frozen"}`)
+	c.kill(1)
+	c.restart(1)
+	bob.do(chat.Edit{In: chat.Where{ID: first.Conversation}, Seq: first.Seq, Body: "first"})
+	bob.say("#general", "second")
+	devtools(ada, page.SetWebLifecycleState, `{"state":"active"}`)
+	ada.shows("first", "second")
+	ada.say("awake")
+	ada.shows("first", "second", "awake")
+}
+
+// A browser that has lost its storage, but not its cookie, finds its next number.
+func TestLostStorage(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	ada.say("same")
+	ada.shows("same")
+	ada.until("(await (await import('/sender.js')).unsentTexts()).length === 0")
+	ada.do(chromedp.Navigate(c.url + "/icon.svg"))
+	devtools(ada, storage.ClearDataForOrigin, `{"origin":%q,"storageTypes":"indexeddb,local_storage"}`, c.url)
+	ada.do(chromedp.Navigate(c.url))
+	ada.say("same")
+	ada.shows("same", "same")
+}
+
+// After a restore the page goes on without a new login, and offers what the backup does not have.
+func TestPageGoesOnAfterARestore(t *testing.T) {
+	onlyWithAll(t)
+	c, backup := startCluster(t, 1), filepath.Join(t.TempDir(), "backup")
+	ada := open(t, c.pageOf(1)).signUp("ada")
+	ada.say("kept")
+	ada.shows("kept")
+	run(t, program(t, "parleyd"), "backup", "create", "--data", c.dir(1), backup)
+	ada.say("lost")
+	ada.shows("kept", "lost")
+	ada.until("(await (await import('/sender.js')).unsentTexts()).length === 0")
+	c.stop()
+	ada.say("pending")
+	c.data = t.TempDir()
+	run(t, program(t, "parleyd"), "backup", "restore", backup, "--name", "n1", "--data", c.dir(1), "--peers", "n1="+c.addresses[0])
+	c.restart(1)
+	ada.sees(".failed", "restored from a backup")
+	ada.click("Send again")
+	ada.shows("kept", "pending", "lost")
+}
+
+const markup = `<img src=x onerror="alert(1)"><script>alert(2)</script>&amp;`
+
+// Markup stays text in names, messages, quotes, topics, search results and the labels of devices.
+func TestMarkupStaysText(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada := open(t, c.url)
+	asText := func(css string) {
+		t.Helper()
+		ada.sees(css, markup)
+		ada.until("!document.querySelector('body script, img[src=x]')")
+	}
+	ada.submit("name", markup, "password", password)
+	ada.sees(".error", "cannot be used")
+	ada.signUp("ada").click("Find or create a room")
+	ada.click("Create a room")
+	ada.submit("name", "markup", "topic", markup)
+	asText("#topic")
+	asText(".notice")
+	ada.say(markup)
+	asText(".body")
+	ada.act(markup, "Reply")
+	asText("#context")
+	ada.say("> " + markup + "\n`" + markup + "`\n```go\n" + markup + "\n```\n**so** [a](javascript:alert(3)) (https://a.example/?b=c). " + strings.Repeat("{", 500))
+	for _, css := range []string{"a.quote", "blockquote", "code", "pre"} {
+		asText(css)
+	}
+	ada.sees(".body", "**so** [a](javascript:alert(3))")
+	ada.until("all('.body a').map((a) => a.href + ' ' + a.rel).join() === 'https://a.example/?b=c noopener noreferrer'")
+	if _, err := evaluate[string](ada, "document.body.innerHTML = 'x'"); !strings.Contains(fmt.Sprint(err), "TrustedHTML") {
+		t.Errorf("a script can write markup: %v", err)
+	}
+	ada.until("document.cookie === ''")
+	ada.search("onerror", markup)
+	asText(".rows")
+	c.person(chat.Login{Name: "ada", Label: markup, Takeover: true})
+	asText("#signin")
+}
+
+// search asks until the index has a message with the given text.
+func (p *tab) search(words, text string) {
+	p.t.Helper()
+	p.click("Search")
+	p.submit("words", words)
+	p.until("texts('.rows bdi').includes($[0]) || all('form button')[0].click()", text)
+}
+
+// Counts, mentions, notifications and the line for new messages follow what was read, and what is muted.
+func TestUnreadAndNotifications(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	title := func(want string) { t.Helper(); ada.until("document.title === $[0] + ' · Parley'", want) }
+	ada.until("window.shown = [], window.Notification = class { static permission = 'granted'; constructor(t, o) { shown.push(t + ': ' + o.body); } }")
+	bob.say("ada", "psst")
+	title("(1) #general")
+	ada.openConversation("bob")
+	title("bob")
+	bob.say("#general", "one")
+	bob.say("#general", "two, @ada.")
+	title("(2, @1) bob")
+	ada.click("#general, 2 unread, 1 mention")
+	ada.sees(".new + article", "one")
+	ada.sees(".mentioned", "two")
+	title("#general")
+	ada.act("two, @ada.", "Mark unread")
+	ada.sees(".new + article", "two")
+	title("(1, @1) #general")
+	ada.click("Details")
+	ada.click("Mute")
+	title("#general")
+	ada.click("Mentions only")
+	ada.click("Close")
+	ada.openConversation("bob")
+	bob.say("#general", "not for @adam")
+	bob.say("#general", "@ada again")
+	title("(2, @2) bob")
+	ada.until("shown.join('|') === 'bob: psst|bob in #general: one|bob in #general: two, @ada.|bob in #general: @ada again'")
+}
+
+// A private room from its creation to a member's removal, with edits; then a public one that is read before it is joined.
+func TestRoomsAndEdits(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
+	ada.click("Find or create a room")
+	ada.click("Create a room")
+	ada.click("Private")
+	ada.submit("name", "#ops")
+	ada.sees("#title", "#ops")
+	ada.say("before bob")
+	for _, label := range []string{"Details", "Add people", "bob", "Make owner"} {
+		ada.click(label)
+	}
+	ada.until("texts('.rows small').join() === 'owner,owner'")
+	ada.click("Close")
+	bob.openConversation("#ops")
+	ada.say("helo")
+	bob.shows("helo")
+	ada.act("helo", "Edit")
+	ada.say("hello")
+	bob.act("hello", "Reply")
+	bob.say("hi")
+	ada.sees("a.quote", "hello")
+	ada.act("hello", "Take back")
+	ada.click("Take back")
+	bob.sees("a.quote", "taken back")
+	bob.shows("hi")
+	ada.click("Details")
+	ada.click("Remove")
+	bob.sees("#readonly", "no longer")
+	bob.shows()
+	ada.sees("h3", "1 member")
+	ada.click("Archive")
+	ada.click("Archive")
+	ada.sees("#readonly", "archived")
+
+	c.person(chat.Signup{Name: "carl"}).do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#lunch"}})
+	bob.click("Find or create a room")
+	bob.openConversation("#lunch")
+	bob.sees(".notice", "carl created the room")
+	bob.click("Join")
+	bob.say("pizza?")
+	bob.shows("pizza?")
+}
+
+// A long room is read from end to end through a window without gaps. Search leads into its middle.
+func TestLongRoom(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	ada.do(chromedp.Navigate(c.url + "/icon.svg"))
+	c.person(chat.Signup{Name: "bob"}).fill("#general", 700)
+	ada.do(chromedp.Navigate(c.url))
+	ada.until("texts('.new + article .body')[0] === 'message 1'")
+	const window = "texts('.body').length === 300 && texts('.body').every((t, i) => t === 'message ' + ($[0] + i))"
+	ada.until("scroller.scrollTop = 1e9, "+window, 401)
+	ada.until("scroller.scrollTop = 1e9, document.title.startsWith('#')")
+	ada.until("scroller.scrollTop = 0, "+window, 1)
+	ada.search("350", "message 350")
+	ada.click("message 350")
+	ada.until("document.activeElement.id === 'm350'")
+	ada.click("Jump to latest")
+	ada.sees(".body", "message 700")
+}
+
+// Signing up, finding somebody, writing, replying and editing need no mouse.
+func TestKeyboardAlone(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	c.person(chat.Signup{Name: "bob"})
+	ada := open(t, c.url)
+	keys := func(text string) { ada.do(chromedp.KeyEvent(text)) }
+	backTo := func(id string) {
+		for n := 0; n < 20 && value[string](ada, "document.activeElement.id") != id; n++ {
+			ada.do(chromedp.KeyEvent("\t", chromedp.KeyModifiers(kb.ModifierShift)))
+		}
+	}
+	ada.sees("h1", "Create your account")
+	keys("ada\tsecret\r")
+	ada.sees("#title", "#general")
+	backTo("add-person")
+	keys("\rb\r")
+	ada.sees("#title", "bob")
+	keys("one\r")
+	ada.shows("one")
+	backTo("scroller")
+	keys(kb.ArrowUp + "\t\rtwo\r")
+	ada.sees("a.quote", "one")
+	keys(kb.ArrowUp + "!\r")
+	ada.shows("one", "two!")
+}

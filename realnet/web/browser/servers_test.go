@@ -1,0 +1,185 @@
+package browser
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// program builds a command, once.
+func program(t testing.TB, name string) string {
+	path := filepath.Join(scratch, name)
+	if _, err := os.Stat(path); err != nil {
+		run(t, "go", "build", "-ldflags=-s -w", "-o", path, "../../../cmd/"+name)
+	}
+	return path
+}
+
+func run(t testing.TB, name string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(name, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+	}
+	return string(out)
+}
+
+// process is a parleyd that runs until the test ends, or until stop.
+type process struct {
+	t    testing.TB
+	log  string
+	stop func()
+}
+
+func startProcess(t testing.TB, args ...string) *process {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	check(t, err)
+	defer log.Close()
+	cmd := exec.Command(program(t, "parleyd"), args...)
+	cmd.Stdout, cmd.Stderr = log, log
+	check(t, cmd.Start())
+	p := &process{t, log.Name(), sync.OnceFunc(func() {
+		if cmd.Process.Signal(os.Interrupt) != nil {
+			_ = cmd.Process.Kill()
+		}
+		_ = cmd.Wait()
+		if text, _ := os.ReadFile(log.Name()); t.Failed() {
+			t.Logf("parleyd %s:\n%s", args[0], text[max(0, len(text)-1500):])
+		}
+	})}
+	t.Cleanup(p.stop)
+	return p
+}
+
+// says waits for output, and gives the pattern's group.
+func (p *process) says(pattern string) string {
+	p.t.Helper()
+	var found [][]byte
+	re := regexp.MustCompile(pattern)
+	realnettest.Until(p.t, pattern, func() bool {
+		text, _ := os.ReadFile(p.log)
+		found = re.FindSubmatch(text)
+		return found != nil
+	})
+	return string(found[1])
+}
+
+// cluster is parleyd dev.
+type cluster struct {
+	*process
+	url, data string
+	addresses []string
+}
+
+func startCluster(t testing.TB, size int, flags ...string) *cluster {
+	needBrowser(t)
+	program(t, "parleyd") // before ports are chosen, so that nobody takes them meanwhile
+	c := &cluster{data: t.TempDir(), addresses: realnettest.FreeAddresses(t, size)}
+	var peers []string
+	for i, address := range c.addresses {
+		peers = append(peers, fmt.Sprintf("n%d=%s", i+1, address))
+	}
+	c.process = startProcess(t, append([]string{"dev", "--data", c.data, "--peers", strings.Join(peers, ","), "--send-rate", "0"}, flags...)...)
+	c.url = c.says(`or open +(\S+) `)
+	for node := range size {
+		c.pageOf(node + 1)
+	}
+	return c
+}
+
+func (c *cluster) dir(node int) string { return filepath.Join(c.data, fmt.Sprint("n", node)) }
+
+// pageOf is the page of one server. c.url leads to the first that answers.
+func (c *cluster) pageOf(node int) string {
+	return c.says(fmt.Sprintf(`in a browser" node=n%d url=(\S+) `, node))
+}
+
+func (c *cluster) pid(node int) int {
+	pid, _ := strconv.Atoi(c.says(fmt.Sprintf(`server started" node=n%d .* pid=(\d+) `, node)))
+	return pid
+}
+
+// kill is kill -9, for a server that dev has started.
+func (c *cluster) kill(node int) {
+	p, err := os.FindProcess(c.pid(node))
+	check(c.t, err)
+	check(c.t, p.Kill())
+	c.says(fmt.Sprintf(`(n%d)  has ended`, node))
+}
+
+func (c *cluster) restart(node int) *process {
+	return startProcess(c.t, "serve", "--data", c.dir(node), "--ballast", "0")
+}
+
+func (c *cluster) leader() (node int) {
+	realnettest.Until(c.t, "a leader", func() bool {
+		status, _ := realnet.AskStatus(c.t.Context(), c.addresses[0])
+		node = int(status.GetLeader())
+		return node != 0
+	})
+	return node
+}
+
+func (c *cluster) makeAdmin(name string) {
+	_, err := realnet.Operate(c.t.Context(), c.dir(1), chat.SetRole{Name: name, Admin: true})
+	check(c.t, err)
+}
+
+const password = "correct {horse}"
+
+// person uses Parley without a browser.
+type person struct {
+	*realnet.Client
+	t testing.TB
+}
+
+func (c *cluster) person(first chat.Command) person {
+	cfg := realnet.ClientConfig{Servers: c.addresses, Timeout: realnettest.Patience}
+	rand.Read(cfg.Device[:])
+	rand.Read(cfg.Secret[:])
+	client, err := realnet.NewClient(cfg)
+	check(c.t, err)
+	c.t.Cleanup(func() { _ = client.Close() })
+	p := person{client, c.t}
+	p.do(first, password)
+	return p
+}
+
+func (p person) do(cmd chat.Command, passwords ...string) chat.Result {
+	p.t.Helper()
+	r, err := p.Do(p.t.Context(), cmd, passwords...)
+	if err != nil || r.Code != "" {
+		p.t.Fatalf("%+v: %s %v", cmd, r.Code, err)
+	}
+	return r.Result
+}
+
+func (p person) say(to, text string) chat.Result { return p.do(chat.Send{To: to, Body: text}) }
+
+// fill says "message 1" to "message n".
+func (p person) fill(to string, n int) chat.Result {
+	for i := 1; i < n; i++ {
+		if done := p.Submit(chat.Send{To: to, Body: fmt.Sprint("message ", i)}); i%1000 == 0 {
+			<-done
+		}
+	}
+	return p.say(to, fmt.Sprint("message ", n))
+}

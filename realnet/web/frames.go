@@ -1,0 +1,97 @@
+package web
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"parley/realnet/wire"
+)
+
+const (
+	maxFrame   = 256 << 10 // bytes from a page: wire.MaxBody fits, in base64
+	maxObjects = 128       // in such a frame; three bytes of JSON become hundreds in memory
+	maxHistory = 100       // messages in an answer; as JSON they can take six times their size
+
+	// codeBadRequest answers what no server would read.
+	codeBadRequest = "E_BAD_REQUEST"
+)
+
+type object = map[string]any
+
+func badRequest(err error) object { return object{"code": codeBadRequest, "why": err.Error()} }
+
+// decodeFrame reads a ClientFrame in protobuf's JSON form. All its parts become those of device d, whatever they say.
+// The page writes a brace within a string as \u007b, so that only objects count.
+func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.Reply, err error) {
+	if n := bytes.Count(text, []byte("{")); n > maxObjects {
+		return nil, nil, fmt.Errorf("a frame of %d objects, at most %d", n, maxObjects)
+	}
+	f = &wire.ClientFrame{}
+	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, f); err != nil {
+		return nil, nil, fmt.Errorf("read a frame: %w", err)
+	}
+	for _, a := range f.GetAttaches() {
+		a.Device, a.Secret = d.id(), d.secret()
+	}
+	f.Calls = slices.DeleteFunc(f.Calls, func(c *wire.Call) bool {
+		err := prepareCall(c, d)
+		if err != nil {
+			refused = append(refused, &wire.Reply{Id: c.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: codeBadRequest, Why: err.Error()})
+		}
+		return err != nil
+	})
+	return f, refused, nil
+}
+
+func prepareCall(c *wire.Call, d *device) error {
+	if c.GetSignup() != nil || c.GetLogin() != nil { // the secret of a new device is drawn by the server
+		return errors.New("signing in is a request to /api/session")
+	}
+	c.Device, c.Secret = d.id(), d.secret()
+	if h := c.GetHistory(); h != nil {
+		h.Limit = min(h.Limit, maxHistory)
+	}
+	_, _, err := wire.DecodeCall(c)
+	return err
+}
+
+// jsonOf is a message as scripts want it. Unlike in protobuf's JSON form, all numbers are numbers, a body is text, and zeros and
+// empty lists are there. Nothing that the page uses exceeds 2^53.
+func jsonOf(message proto.Message) object {
+	m, o := message.ProtoReflect(), object{}
+	fields := m.Descriptor().Fields()
+	for i := range fields.Len() {
+		switch f := fields.Get(i); {
+		case f.IsList():
+			list := m.Get(f).List()
+			values := make([]any, list.Len())
+			for j := range values {
+				values[j] = jsonValue(f, list.Get(j))
+			}
+			o[f.JSONName()] = values
+		case m.Has(f) || !f.HasPresence():
+			o[f.JSONName()] = jsonValue(f, m.Get(f))
+		}
+	}
+	return o
+}
+
+func jsonValue(f protoreflect.FieldDescriptor, v protoreflect.Value) any {
+	switch {
+	case f.Kind() == protoreflect.MessageKind:
+		return jsonOf(v.Message().Interface())
+	case f.Kind() == protoreflect.BytesKind && f.Name() == "body":
+		return string(v.Bytes())
+	case f.Kind() == protoreflect.EnumKind:
+		if named := f.Enum().Values().ByNumber(v.Enum()); named != nil {
+			return named.Name()
+		}
+	}
+	return v.Interface()
+}

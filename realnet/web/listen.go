@@ -1,0 +1,120 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/realnet"
+)
+
+// The ports of ListenLoopback lie below those that systems give to outgoing connections.
+const firstPort, ports = 22000, 10000
+
+// ListenLoopback listens on a free port that is none of the servers'. The same seed leads to the same port whenever that is free:
+// browsers store unsent messages by port, and open pages wait for their server to come back.
+func ListenLoopback(seed string, servers []string) (l net.Listener, err error) {
+	reserved := strings.Join(servers, ",") + ","
+	for i := range uint32(100) {
+		port := fmt.Sprint(":", firstPort+(crc32.ChecksumIEEE([]byte(seed))+i)%ports)
+		if strings.Contains(reserved, port+",") {
+			continue
+		}
+		if l, err = net.Listen("tcp", "127.0.0.1"+port); err == nil {
+			break
+		}
+	}
+	return l, err
+}
+
+// listen tries until it has the port, or ctx ends. The server works without its page meanwhile.
+func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) {
+	for first := true; ; first = false {
+		var err error
+		if s.cfg.Listen == "" {
+			l, err = ListenLoopback(g.Addr(), g.Keys().Invitation(nil).Servers)
+		} else {
+			l, err = net.Listen("tcp", s.cfg.Listen)
+		}
+		if err == nil {
+			return l
+		}
+		if first {
+			g.Logger().Warn("the page is not served until its address is free; --web chooses another", "err", err)
+		}
+		if !pause(ctx, time.Second) {
+			return nil
+		}
+	}
+}
+
+// pause waits so long; false: ctx has ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// url is where people find a page that listens at addr.
+func (s *Site) url(addr net.Addr) string {
+	if s.cfg.URL != "" || s.cert == nil {
+		return cmp.Or(s.cfg.URL, "http://"+addr.String())
+	}
+	host, port, _ := net.SplitHostPort(addr.String())
+	cert, _ := s.cert.load()
+	if names := cert.Leaf.DNSNames; len(names) > 0 && !strings.HasPrefix(names[0], "*") {
+		host = names[0]
+	} else if ips := cert.Leaf.IPAddresses; len(ips) > 0 {
+		host = ips[0].String()
+	}
+	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
+}
+
+// certificate is a key pair in two files that somebody else renews.
+type certificate struct {
+	certFile, keyFile string
+
+	mu              sync.Mutex
+	certPEM, keyPEM []byte           // as read last
+	good            *tls.Certificate // the last pair that fitted together
+}
+
+// load gives the newest good pair. It reports a bad one once.
+func (c *certificate) load() (*tls.Certificate, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	certPEM, certErr := os.ReadFile(c.certFile)
+	keyPEM, keyErr := os.ReadFile(c.keyFile)
+	if c.good != nil && bytes.Equal(certPEM, c.certPEM) && bytes.Equal(keyPEM, c.keyPEM) {
+		return c.good, nil
+	}
+	c.certPEM, c.keyPEM = certPEM, keyPEM
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err == nil {
+		c.good = &pair
+	}
+	return c.good, cmp.Or(certErr, keyErr, err)
+}
+
+// config offers HTTP/1.1 only: one request at a time on a connection, so the limits on connections bound requests, too.
+func (c *certificate) config(log *slog.Logger) *tls.Config {
+	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		cert, err := c.load()
+		if err != nil {
+			log.Warn("--web-cert or --web-key has changed and cannot be used; the page keeps the pair that it has", "err", err)
+		}
+		return cert, nil
+	}}
+}

@@ -1,0 +1,68 @@
+// The dialog about one's own account.
+
+import { allowSeveralDevices } from './admin.js';
+import { ask, request } from './connection.js';
+import { notifies } from './conversations.js';
+import { button, checkbox, confirm, dialog, el, field, formDialog, toast } from './dom.js';
+import { personLink } from './rooms.js';
+import { forgetOutbox, run, unsentTexts } from './sender.js';
+import { forgetDrafts, on, sleep, state, store } from './state.js';
+import { count } from './text.js';
+
+const ended = new Promise((resolve) => on('ended', resolve));
+
+const passwordField = () => field('Your password', 'password', { type: 'password', autocomplete: 'current-password' });
+
+export function showAccount() {
+  const { openAuth, multiLogin } = state.hello.policy;
+  dialog(state.me.name,
+    el('p.hint', `${state.me.admin ? 'Administrator' : 'Member'} of ${state.hello.clusterName}, on ${state.me.label}.`),
+    window.Notification && checkbox('Show notifications while this page is open', 'notify', { checked: notifies(), onchange: setNotifications }),
+    el('div.buttons', !openAuth && button('Change password', changePassword), button('Blocked people', showBlocked),
+      !multiLogin && button('Allow several devices', allowSeveralDevices)),
+    el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));
+}
+
+async function setNotifications({ target: box }) {
+  store('notify', box.checked ? '' : 'off');
+  if (box.checked && await Notification.requestPermission() !== 'granted') {
+    box.checked = false;
+    throw new Error('The browser does not allow notifications. Allow them in its settings for this site.');
+  }
+}
+
+async function showBlocked() {
+  const { names } = (await ask({ listBlocked: {} })).page;
+  dialog('Blocked people', el('p.hint', names.length ? 'To unblock somebody, open the conversation and its Details.' : 'You have blocked nobody.'),
+    el('ul.rows', names.map((name) => el('li', personLink(name)))));
+}
+
+function changePassword() {
+  const fields = [passwordField(), field('New password', 'newPassword', { type: 'password', autocomplete: 'new-password' }),
+    checkbox('Sign out my other devices', 'others')];
+  formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
+    await run({ passwd: { closeOthers: Boolean(others) } }, passwords);
+    toast('Your password is changed.');
+  });
+}
+
+function deleteAccount() {
+  const fields = [el('p', 'This cannot be undone. What you wrote stays, and your name becomes free.'), !state.hello.policy.openAuth && passwordField()];
+  formDialog('Delete your account?', fields, 'Delete account', (passwords) => leave(run({ deleteAccount: {} }, passwords)), '.danger');
+}
+
+// signOut does not depend on a majority: without its cookie, nobody can use the device.
+async function signOut() {
+  const go = () => leave(Promise.race([run({ logout: {} }).catch(() => {}), sleep(5000)]));
+  const { length } = await unsentTexts();
+  return length ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go) : go();
+}
+
+// leave removes the account's secret and texts from the browser. The feed may end before the command is answered.
+async function leave(command) {
+  await Promise.race([command, ended]);
+  await request('DELETE', '/api/session');
+  await forgetOutbox();
+  forgetDrafts();
+  location.replace('/');
+}

@@ -1,0 +1,139 @@
+// The list of conversations, the counts in it and in the title, and notifications. Servers do the counting.
+
+import { ask } from './connection.js';
+import { $, avatar, button, el, reconcile, toast } from './dom.js';
+import { emit, isRoom, on, state, store, stored } from './state.js';
+import { count, mentions } from './text.js';
+
+const summaries = new Map(); // by id; each has the index at which it was true
+
+export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
+
+export const joined = () => [...summaries.values()].filter((c) => c.member);
+
+// authorOf names who wrote a message of a push, or the i-th of a thread.
+export function authorOf(from, message, i) {
+  if (from.room) return from.author ?? from.authors[i];
+  return message.author === from.memberA ? from.nameA : from.nameB;
+}
+
+function take(summary, index) {
+  if (summaries.get(summary.id)?.index > index) return;
+  const c = { ...summary, index, name: summary.name || summaries.get(summary.id)?.name || '#', gone: !summary.name };
+  summaries.set(c.id, c);
+  if (state.open && (state.open.id === c.id || (!state.open.id && state.open.partner === c.partner))) {
+    state.open = c;
+    emit('changed');
+  }
+}
+
+export async function loadConversations() {
+  const missing = new Set(joined().map((c) => c.id));
+  let reply;
+  do {
+    reply = await ask({ listConversations: { after: reply?.listing.conversations.at(-1).id } });
+    for (const c of reply.listing.conversations) {
+      missing.delete(c.id);
+      take(c, reply.index);
+    }
+  } while (reply.listing.more);
+  for (const c of [...missing].map((id) => summaries.get(id))) take(c.private ? { id: c.id } : { ...c, member: false }, reply.index);
+  renderList();
+}
+
+export async function findConversation(id) {
+  if (!summaries.get(id)?.member) {
+    const reply = await ask({ listConversations: { only: { id } } });
+    take(reply.listing.conversations[0], reply.index);
+  }
+  return summaries.get(id);
+}
+
+// findPerson gives the conversation with an account, even if nothing was said in it yet.
+export async function findPerson(name) {
+  const { thread: t } = await ask({ history: { with: name, latest: true, limit: 1 } });
+  if (t.conversation) return findConversation(t.conversation);
+  const [partner, spelled] = t.memberA === state.me.uid ? [t.memberB, t.nameB] : [t.memberA, t.nameA];
+  return { id: 0, name: spelled, partner, member: true, first: 1, last: 0, read: 0, unread: 0 };
+}
+
+// alertsOf is '' for all messages, 'mentions' or 'mute'.
+export const alertsOf = (id) => stored(`alerts ${id}`);
+
+export function setAlerts(id, value) {
+  store(`alerts ${id}`, value);
+  renderList();
+}
+
+function counted(c) {
+  const alerts = alertsOf(c.id);
+  return { ...c, alerts, unread: alerts ? 0 : c.unread, mentions: alerts === 'mute' ? 0 : c.mentions, open: c.id === state.open?.id };
+}
+
+export function renderList() {
+  const all = joined().map(counted);
+  const rooms = all.filter(isRoom).sort((a, b) => a.archived - b.archived || a.name.localeCompare(b.name));
+  const people = all.filter((c) => !isRoom(c)).sort((a, b) => b.lastIndex - a.lastIndex);
+  renderSection('rooms', rooms, 'Find a room', 'add-room');
+  renderSection('people', people, 'Write to somebody', 'add-person');
+
+  const unread = all.reduce((sum, c) => sum + Math.max(c.unread, c.mentions), 0);
+  const mentioned = all.reduce((sum, c) => sum + c.mentions, 0);
+  const counts = unread ? `(${unread}${mentioned ? `, @${mentioned}` : ''}) ` : '';
+  document.title = `${counts}${state.open ? `${state.open.name} · ` : ''}Parley`;
+  $('open-menu').classList.toggle('dot', all.some((c) => !c.open && c.unread + c.mentions > 0));
+}
+
+function renderSection(id, list, hint, adder) {
+  if (list.length > 0) reconcile($(id), list, (c) => [c.id, c.name, c.unread, c.mentions, c.alerts, c.open, c.archived].join(), renderItem);
+  else reconcile($(id), [hint], String, () => el('li', button(hint, () => $(adder).click(), '.quiet')));
+}
+
+function renderItem(c) {
+  const note = (c.archived && 'archived') || (c.alerts === 'mute' && 'muted') || (c.private && 'private');
+  const spoken = [c.name, note, c.unread && `${c.unread} unread`, c.mentions && count(c.mentions, 'mention')].filter(Boolean).join(', ');
+  return el('li', el(c.unread + c.mentions > 0 ? 'a.unread' : 'a',
+    { id: `c${c.id}`, href: linkTo(c.id), ariaLabel: spoken, ariaCurrent: c.open ? 'page' : null },
+    isRoom(c) ? el('span.hash', '#') : avatar(c.name),
+    el('span.name', c.name.replace('#', '')),
+    note && el('small', note),
+    c.mentions && el('span.badge.mention', `@${c.mentions}`),
+    c.unread && el('span.badge', c.unread > 999 ? '999+' : `${c.unread}`)));
+}
+
+export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';
+
+function notify(push) {
+  const m = push.message;
+  const alerts = alertsOf(m.conversation);
+  if (!notifies() || m.author === state.me.uid || !m.body || (document.hasFocus() && state.open?.id === m.conversation)) return;
+  if (alerts === 'mute' || (alerts === 'mentions' && !mentions(m.body, state.me.name))) return;
+  try {
+    const title = authorOf(push, m) + (push.room && ` in ${push.room}`);
+    new Notification(title, { body: m.body.slice(0, 200), tag: `${m.index}` }).onclick = () => { // one tag for all tabs
+      window.focus();
+      location.hash = linkTo(m.conversation, m.seq);
+    };
+  } catch {
+    // Browsers on phones show notifications only from a service worker.
+  }
+}
+
+let rendering = 0;
+
+on('summary', (summary, index) => {
+  take(summary, index);
+  rendering ||= setTimeout(() => {
+    rendering = 0;
+    renderList();
+  });
+});
+
+on('push', (push, live) => {
+  const { kind } = push.event;
+  if (kind === 'EVENT_KIND_MESSAGE' && live) notify(push);
+  if (kind === 'EVENT_KIND_REMOVED') toast(`You were removed from ${push.room}.`);
+  if (kind === 'EVENT_KIND_UNDELIVERABLE') {
+    toast(`Your last messages did not reach ${push.memberA === state.me.uid ? push.nameB : push.nameA}.`);
+  }
+});

@@ -1,0 +1,145 @@
+// Starts the page, and opens what its address names: #/c/ID, #/c/ID/NUMBER or #/to/NAME.
+
+import { showAccount } from './account.js';
+import { allowSeveralDevices, showCluster, showInvite } from './admin.js';
+import { compose } from './composer.js';
+import { check, connect, isSignedOut, request } from './connection.js';
+import { findConversation, findPerson, joined, linkTo, loadConversations, renderList } from './conversations.js';
+import { $, avatar, closeDialog, el, fill, showError } from './dom.js';
+import { explain } from './refusals.js';
+import { browseRooms, choosePerson, showDetails } from './rooms.js';
+import { showSearch } from './search.js';
+import { startSender, unsentTexts } from './sender.js';
+import { signIn } from './signin.js';
+import { emit, on, sleep, state, store, stored } from './state.js';
+import { refreshTimeline, showTimeline } from './timeline.js';
+
+let bannerTimer = 0;
+
+function banner(text = '') {
+  clearTimeout(bannerTimer);
+  bannerTimer = 0;
+  if ($('banner').textContent !== text) fill($('banner'), text);
+}
+
+// awaitSession returns when somebody is signed in.
+async function awaitSession() {
+  for (let signedIn = false; ;) {
+    const session = await request('GET', '/api/session').catch((error) => ({ code: 'E_UNAVAILABLE', why: error.message }));
+    state.hello = session.hello;
+    if (session.code && !isSignedOut(session.code)) {
+      banner(`${explain(session.code, session)} Trying again…`);
+      await sleep(2000);
+      continue;
+    }
+    banner();
+    if (!session.code) return session;
+    await signIn(session.code === 'E_FENCED' ? explain(session.code) : signedIn && 'Parley needs a cookie. Allow cookies for this site.');
+    signedIn = true;
+  }
+}
+
+async function route() {
+  const { hash } = location;
+  const [, kind, name, seq] = hash.split('/');
+  let c;
+  try {
+    if (kind === 'c') c = await findConversation(Number(name));
+    if (kind === 'to') c = await findPerson(name);
+  } catch (error) {
+    showError(error);
+  }
+  if (location.hash !== hash) return;
+  c ??= joined().find((o) => `${o.id}` === stored('open')) ?? joined()[0];
+  if (!c) return fill($('beginning'), el('h2', 'Welcome to Parley'), el('p', 'Find a room, or write to somebody.'));
+  if (c.id) history.replaceState(null, '', linkTo(c.id));
+  store('open', `${c.id}`);
+  $('app').classList.remove('menu');
+  state.open = c;
+  emit('changed');
+  compose();
+  renderList();
+  await showTimeline(Number(seq) || undefined);
+}
+
+function renderAccount() {
+  fill($('cluster-name'), state.hello.clusterName);
+  fill($('account'), avatar(state.me.name), el('span.name', state.me.name), el('small', 'Settings'));
+  $('invite').hidden = $('cluster').hidden = !state.me.admin;
+}
+
+function showMenu(open) {
+  $('app').classList.toggle('menu', open);
+  $(open ? 'close-menu' : 'open-menu').focus();
+}
+
+function onShortcut(event) {
+  const step = event.altKey && { ArrowUp: -1, ArrowDown: 1 }[event.key];
+  if (step) {
+    const links = [...$('sidebar').querySelectorAll('a')];
+    links.at((links.findIndex((a) => a.ariaCurrent) + step) % links.length)?.click();
+  } else if (event.key === 'k' && (event.ctrlKey || event.metaKey)) showSearch();
+  else return;
+  event.preventDefault();
+}
+
+function listen() {
+  const clicks = {
+    search: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
+    invite: showInvite, cluster: showCluster, 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
+  };
+  for (const [id, action] of Object.entries(clicks)) $(id).onclick = () => { action(); };
+  $('app').addEventListener('keydown', onShortcut);
+  addEventListener('click', (event) => {
+    const link = event.target.closest('a[href^="#"]');
+    if (link) closeDialog();
+    if (link?.hash === location.hash) route();
+  });
+  addEventListener('hashchange', route);
+  addEventListener('storage', (event) => event.key?.includes('/alerts ') && renderList());
+  for (const event of ['online', 'offline', 'pageshow']) addEventListener(event, check);
+  for (const event of ['visibilitychange', 'resume']) document.addEventListener(event, check);
+}
+
+on('changed', () => {
+  fill($('title'), state.open.name);
+  fill($('topic'), state.open.topic);
+  $('details').hidden = Boolean(state.open.gone);
+});
+
+on('online', async () => {
+  banner();
+  renderAccount();
+  try {
+    await loadConversations();
+  } catch (error) {
+    return banner(error.message);
+  }
+  await (state.open ? refreshTimeline() : route());
+});
+
+// A failover is over before the banner appears.
+on('offline', (why) => {
+  bannerTimer ||= setTimeout(banner, 1000, `${why} Reconnecting… What you write is kept, and sent once.`);
+});
+
+on('ended', async (code, by) => {
+  banner();
+  closeDialog();
+  await signIn(by ? `Your account was signed in on ${by}, which ended this session.` : explain(code), await unsentTexts());
+  location.reload();
+});
+
+addEventListener('unhandledrejection', (event) => showError(event.reason));
+
+const session = await awaitSession();
+Object.assign(state, { me: session.identity, device: session.device, url: session.url || location.origin });
+if (location.pathname === '/join') history.replaceState(null, '', '/');
+fill($('signin')).hidden = true;
+$('app').hidden = false;
+renderAccount();
+listen();
+startSender();
+connect();
+if (sessionStorage.getItem('several')) allowSeveralDevices();
+sessionStorage.removeItem('several');

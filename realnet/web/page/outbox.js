@@ -1,0 +1,188 @@
+// The rules that make a command of the page take effect exactly once.
+//
+// This file does no I/O and reads no clock. Each function changes a box, which is plain data. The caller reads the box, calls one
+// function and writes the box back in one transaction, and acts on the result only when that is committed. So any number of tabs
+// can share a box, and any of them can die at any time. sender.js does so with IndexedDB, sim/weboutbox with simulated tabs.
+//
+// It is a classic script because goja, which runs it in the simulator, has no modules.
+'use strict';
+
+const Outbox = (() => {
+  const PROBE = 2 ** 52; // no device gets this far, so a Void here is answered with the next free number
+  const REPEAT_MS = 3000; // without an answer, any tab asks again after so long
+  const MAX_PAUSE_MS = 10000;
+  const PASSWORD_MS = 30000; // so long other tabs wait for the one that has a command's password
+  const MAX_RECEIPTS = 100;
+
+  // Repeating does not help against these. They are "not applied", which is not final, so the number is closed with a Void.
+  const HOPELESS = ['E_BAD_PASSWORD', 'E_SHORT_PASSWORD', 'E_TOO_MANY_GUESSES', 'E_TOO_LARGE', 'E_OLDER_SERVER', 'E_BAD_REQUEST'];
+
+  function empty() {
+    return {
+      device: '',
+      epoch: 0, // of the cluster; a restore raises it
+      next: 0, // the device's next free number; 0: the cluster has to tell
+      due: 0, // no attempt is made before this time
+      stopped: '', // why the device can do no more
+      waiting: '', // why the last attempt was not applied
+      lines: [], // commands without an answer, in order. Only the first has a number
+      failed: [], // texts that the user must send again or discard, each with a code
+      receipts: [], // the last texts that were applied; a restore may take them back
+    };
+  }
+
+  // connected is called with each new connection. session is {device, epoch, ancestors}, the last two as in a server's hello.
+  function connected(box, session) {
+    if (box.device !== session.device) {
+      stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
+      Object.assign(box, empty(), { device: session.device, failed: box.failed, receipts: box.receipts });
+    }
+    if (session.epoch > box.epoch) {
+      box.epoch = session.epoch;
+      box.next = 0;
+      checkReceipts(box, session);
+    }
+    box.due = 0;
+  }
+
+  // checkReceipts offers those texts again that stood in the log behind the backup from which the cluster was restored.
+  function checkReceipts(box, { epoch, ancestors }) {
+    const kept = (r) => r.epoch >= epoch || ancestors.some((a) => a.epoch === r.epoch && r.index <= a.index);
+    for (const r of box.receipts) if (!kept(r)) box.failed.push({ ...r, code: 'E_RESTORED' });
+    box.receipts = box.receipts.filter(kept);
+  }
+
+  // add queues a line: {id, command, text, secret}. No id is used twice. A line with a text is kept if it fails. A secret one needs
+  // a password, which is never stored. Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
+  function add(box, line, now) {
+    box.lines.push({ ...line, added: now, dseq: 0, tries: 0, givenUp: '' });
+    return box.stopped ? stop(box, box.stopped) : [];
+  }
+
+  // attempt returns what to send now, or null. passwords lists the lines whose passwords this tab has.
+  function attempt(box, session, now, passwords) {
+    if (!hasWork(box, session) || wait(box, now) > 0) return null;
+    if (box.next === 0) return begin(box, now, '', { dseq: PROBE, void: {} });
+
+    const line = box.lines[0];
+    if (line.secret && !line.givenUp && !passwords.includes(line.id)) {
+      if (Math.abs(now - line.added) < PASSWORD_MS) return null;
+      line.givenUp = 'E_CANCELLED';
+    }
+    if (line.dseq === 0) line.dseq = box.next;
+    line.tries++;
+    const command = line.givenUp ? { void: {} } : line.command;
+    return begin(box, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
+  }
+
+  function begin(box, now, id, call) {
+    box.due = now + REPEAT_MS;
+    return { id, device: box.device, call: { ...call, epoch: box.epoch } };
+  }
+
+  function hasWork(box, session) {
+    return box.device === session.device && box.epoch === session.epoch && !box.stopped && (box.next === 0 || box.lines.length > 0);
+  }
+
+  // wait is the time until the next attempt. A clock that was set back does not prolong it.
+  function wait(box, now) {
+    return box.due - now > MAX_PAUSE_MS ? 0 : Math.max(0, box.due - now);
+  }
+
+  // answer takes the reply to an attempt. It may be late: another tab may have had an answer long ago.
+  function answer(box, sent, reply, now) {
+    if (sent.device !== box.device || sent.call.epoch !== box.epoch) return [];
+    if (reply.code === 'E_NO_SESSION') return stop(box, reply.code);
+    if (sent.call.dseq === PROBE) return box.next === 0 ? probed(box, reply, now) : [];
+
+    const line = box.lines[0];
+    if (!line || line.id !== sent.id || line.dseq !== sent.call.dseq) return [];
+    if (reply.class !== 'CLASS_APPLIED' && reply.class !== 'CLASS_REJECTED') {
+      if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);
+      return later(box, reply, now);
+    }
+    return decided(box, line, sent, reply);
+  }
+
+  // decided takes a final answer for the line's number. That number may have gone to a command of which this box knows nothing:
+  // the storage was lost, or the page is open under another port, with the same cookie and another box.
+  function decided(box, line, sent, reply) {
+    const forgotten = reply.code === 'E_WINDOW';
+    const reused = reply.code === 'E_SEQ_REUSED';
+    box.next = forgotten ? 0 : line.dseq + 1;
+    box.due = 0;
+    box.waiting = '';
+
+    if (sent.call.void) return [settle(box, forgotten || reused ? 'E_UNKNOWN' : line.givenUp)];
+    // A first attempt cannot be a repeat, even if the earlier command had the same text.
+    if (reused || (line.tries === 1 && (forgotten || reply.replayed))) {
+      line.dseq = line.tries = 0;
+      return line.givenUp ? [settle(box, line.givenUp)] : [];
+    }
+    if (forgotten) return [settle(box, 'E_UNKNOWN')];
+    const settled = [settle(box, reply.code, reply)];
+    return reply.code === 'E_FENCED' ? settled.concat(stop(box, reply.code)) : settled;
+  }
+
+  // probed takes the next free number. After a restore, a line beyond it cannot have been applied, and is numbered anew.
+  function probed(box, reply, now) {
+    if (reply.code !== 'E_SEQ_GAP') return later(box, reply, now);
+    box.next = reply.expected;
+    box.due = 0;
+    box.waiting = '';
+
+    const line = box.lines[0];
+    if (line && line.dseq > box.next) line.dseq = line.tries = 0;
+    return [];
+  }
+
+  function later(box, reply, now) {
+    box.due = now + Math.min(reply.afterMs || 250, MAX_PAUSE_MS);
+    box.waiting = reply.code;
+    return [];
+  }
+
+  function giveUp(box, line, code) {
+    line.givenUp = code;
+    box.due = 0;
+    return [];
+  }
+
+  // settle deletes the first line. An empty code says that it was applied, E_UNKNOWN that nobody can tell.
+  function settle(box, code, reply) {
+    const line = box.lines.shift();
+    if (line.text && !code) box.receipts = box.receipts.concat({ ...line, epoch: box.epoch, index: reply.index }).slice(-MAX_RECEIPTS);
+    if (line.text && code && code !== 'E_CANCELLED') box.failed.push({ ...line, code });
+    return { id: line.id, code, reply };
+  }
+
+  // stop ends the device's work. The user is asked about each text that is left.
+  function stop(box, code) {
+    box.stopped = code;
+    return [...box.lines].map((line) => settle(box, line.tries > 0 ? 'E_UNKNOWN' : code));
+  }
+
+  // cancel withdraws a line. One that was sent may have been applied: a Void under its number finds out.
+  function cancel(box, id) {
+    const line = box.lines.find((l) => l.id === id);
+    if (!line) return [];
+    if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');
+    box.lines = box.lines.filter((l) => l !== line);
+    return [{ id, code: 'E_CANCELLED' }];
+  }
+
+  // discard forgets a failed text.
+  function discard(box, id) {
+    box.failed = box.failed.filter((l) => l.id !== id);
+    return [];
+  }
+
+  // resend queues a failed text as a new line, once, in however many tabs the user asks for it.
+  function resend(box, id, newID, now) {
+    const line = box.failed.find((l) => l.id === id);
+    discard(box, id);
+    return line ? add(box, { ...line, id: newID, code: '' }, now) : [];
+  }
+
+  return { empty, connected, add, attempt, hasWork, wait, answer, cancel, discard, resend };
+})();

@@ -1,0 +1,65 @@
+// What the codes of servers, and of outbox.js, mean to people.
+
+import { state } from './state.js';
+import { count } from './text.js';
+
+export const NAME_RULE = 'Up to 32 of a–z, 0–9, dot, dash and underscore; a letter or digit first.';
+
+const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
+
+const TEXTS = {
+  E_BAD_NAME: `That name cannot be used. ${NAME_RULE}`,
+  E_BAD_PASSWORD: 'That password is wrong.',
+  E_BAD_REQUEST: (reply) => `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`,
+  E_BAD_TEXT: 'The text has characters that cannot be stored.',
+  E_BLOCKED: 'You have blocked this person. Unblock them under Details.',
+  E_BUSY: 'The server is busy.',
+  E_CANCELLED: 'It was cancelled.',
+  E_FENCED: 'Your account was signed in on another device.',
+  E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
+  E_NAME_TAKEN: 'That name is taken.',
+  E_NO_SESSION: 'This browser was signed out.',
+  E_NO_SPACE: 'The server’s disk is full.',
+  E_NO_SUCH_INVITE: 'This invite has expired or is used up. Ask for a new one.',
+  E_NO_SUCH_MESSAGE: 'That message is not there.',
+  E_NO_SUCH_ROOM: 'There is no such room, or it is archived.',
+  E_NO_SUCH_USER: 'Nobody here has that name.',
+  E_NOT_ADMIN: 'Only administrators can do that.',
+  E_NOT_ALLOWED: 'You are not allowed to do that.',
+  E_NOT_LEADER: 'The servers are choosing a leader.',
+  E_NOT_MEMBER: 'That is only for members of the room.',
+  E_OLDER_SERVER: (reply) => `The cluster has to be upgraded first. ${reply.why ?? ''}`,
+  E_QUEUE_FULL: 'Too many messages wait for this person. Try again when they have been here.',
+  E_RATE: (reply) => `That is too much at once. ${reply.afterMs ? again(reply) : ''}`,
+  E_RECREATED: 'That account was deleted. Somebody else has its name now.',
+  E_REGISTRATION_CLOSED: 'Nobody can sign up here at present.',
+  E_REPLICAS_DIFFER: 'The servers hold different data. An operator has to look at them.',
+  E_RESTORED: 'The cluster was restored from a backup that does not have it.',
+  E_RETRY: 'Something changed at the same moment. Try again.',
+  E_ROOM_FULL: 'This room is full.',
+  E_SHORT_PASSWORD: () => `A password needs at least ${state.hello.policy.minPassword} characters.`,
+  E_SUSPENDED: 'This account is suspended. Ask an administrator.',
+  E_TOO_LARGE: 'The text is too long.',
+  E_TOO_LATE: 'A message can be changed for one day only.',
+  E_TOO_MANY_BLOCKED: 'You cannot block more people.',
+  E_TOO_MANY_DEVICES: 'This account has too many devices. Sign out on one of them.',
+  E_TOO_MANY_GUESSES: (reply) => `Too many wrong passwords. ${again(reply)}`,
+  E_TOO_MANY_INVITES: 'There are too many open invites.',
+  E_TOO_MANY_ROOMS: 'There are too many rooms. Leave or archive one.',
+  E_UNAVAILABLE: (reply) => reply.why || 'Too few servers answer.',
+  E_UNKNOWN: 'It may have gone through. Look before you repeat it.',
+  E_UNSENT: 'That message was taken back.',
+  E_YOURSELF: 'You cannot do that to your own account.',
+};
+
+export function explain(code, reply = {}) {
+  const text = TEXTS[code] ?? (reply.why || `The server refuses: ${code}.`);
+  return typeof text === 'function' ? text(reply) : text;
+}
+
+export class Refusal extends Error {
+  constructor(code, reply) {
+    super(explain(code, reply));
+    this.code = code;
+  }
+}

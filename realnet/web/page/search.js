@@ -1,0 +1,34 @@
+// The search dialog.
+
+import { ask } from './connection.js';
+import { linkTo } from './conversations.js';
+import { button, checkbox, dialog, el, field, fill, form } from './dom.js';
+import { state } from './state.js';
+import { count, dateAndTime } from './text.js';
+
+export function showSearch() {
+  const status = el('p.hint', { role: 'status' });
+  const hits = el('ul.rows');
+  const more = el('div.buttons');
+  const load = async (search) => {
+    const { found, index } = await ask({ search });
+    if (!search.before) fill(hits);
+    hits.append(...found.hits.map((hit) => renderHit(hit, search.words)));
+    fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : 'No message has these words.',
+      found.indexed < index && ' The index is catching up; newer messages may be missing.');
+    fill(more, found.next && button('Older messages', () => load({ ...search, before: found.next })));
+  };
+  const fields = [
+    field('Words', 'words', { maxLength: 256 }, 'All must occur. "two words" is a phrase, dep* a beginning.'),
+    state.open && !state.open.archived && checkbox(`Only in ${state.open.name}`, 'in', { value: state.open.name }),
+  ];
+  dialog('Search', form(fields, 'Search', load), status, hits, more);
+}
+
+function renderHit({ message: m, in: where, author }, words) {
+  const word = words.toLowerCase().match(/[\p{L}\p{N}]+/u)?.[0];
+  const from = m.body.length > 240 ? Math.max(0, m.body.toLowerCase().indexOf(word) - 60) : 0;
+  return el('li', el('a.stack', { href: linkTo(m.conversation, m.seq) },
+    el('small', el('b', author), ` · ${where} · ${dateAndTime(m.date)}`),
+    el('bdi', from && '…', m.body.slice(from, from + 240), m.body.length > from + 240 && '…')));
+}

@@ -1,0 +1,112 @@
+// The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
+
+import { call } from './connection.js';
+import { Refusal } from './refusals.js';
+import { accountKey, emit, on, state } from './state.js';
+
+const tabs = new BroadcastChannel('outbox');
+const waiting = new Map(); // by line: {resolve, reject, passwords} of this tab's commands
+let database = null;
+let timer = 0;
+
+const session = () => ({ device: state.device, epoch: state.hello.epoch, ancestors: state.hello.ancestors });
+
+function openDatabase() {
+  return new Promise((resolve, reject) => {
+    const opening = indexedDB.open('parley');
+    opening.onupgradeneeded = () => opening.result.createObjectStore('outbox');
+    opening.onerror = () => reject(opening.error);
+    opening.onsuccess = () => {
+      const db = opening.result;
+      db.onclose = db.onversionchange = () => { // the storage is being cleared
+        db.close();
+        database = null;
+      };
+      resolve(db);
+    };
+  });
+}
+
+function commit(db, change) {
+  return new Promise((resolve, reject) => {
+    const transaction = db.transaction('outbox', 'readwrite', { durability: 'strict' });
+    const boxes = transaction.objectStore('outbox');
+    transaction.onabort = () => reject(transaction.error);
+    boxes.get(accountKey()).onsuccess = ({ target: { result: before } }) => {
+      const box = before ? JSON.parse(before) : Outbox.empty();
+      if (!box.device) Outbox.connected(box, session());
+      const result = change(box);
+      const after = JSON.stringify(box);
+      if (after !== before) boxes.put(after, accountKey());
+      transaction.oncomplete = () => resolve({ box, result });
+    };
+  });
+}
+
+// transact changes the stored box, and returns once that is on the disk.
+async function transact(change) {
+  try {
+    const done = await commit(await (database ??= openDatabase()), change);
+    emit('outbox', done.box);
+    return done;
+  } catch (error) {
+    database = null;
+    throw new Error(`This browser cannot store what you send: ${error?.message}`);
+  }
+}
+
+// update is transact for changes that may settle lines, or give any tab something to send.
+async function update(change) {
+  const { result: settled = [] } = await transact(change);
+  tabs.postMessage(settled);
+  heard(settled);
+}
+
+function heard(settled) {
+  for (const { id, code, reply } of settled) {
+    if (code) waiting.get(id)?.reject(new Refusal(code, reply));
+    else waiting.get(id)?.resolve(reply);
+    waiting.delete(id);
+  }
+  pump();
+}
+
+// pump sends what is due. Every tab does, so nothing depends on the one that wrote a line.
+async function pump() {
+  clearTimeout(timer);
+  timer = setTimeout(pump, 5000); // should the storage fail
+  const { box, result: sent } = await transact((b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()]));
+  clearTimeout(timer);
+  if (state.online && Outbox.hasWork(box, session())) timer = setTimeout(pump, Outbox.wait(box, Date.now()) || 1000);
+  if (box.device !== state.device) location.reload(); // another tab has signed in anew
+  if (!sent) return;
+  const reply = await call({ ...sent.call, ...(!sent.call.void && waiting.get(sent.id)?.passwords) });
+  await update((b) => Outbox.answer(b, sent, reply, Date.now()));
+}
+
+export function startSender() {
+  const connected = () => update((box) => Outbox.connected(box, session()));
+  tabs.onmessage = (event) => heard(event.data);
+  on('online', connected);
+  return connected();
+}
+
+// post stores a command with the user's text for the conversation named to. The list of pending texts shows what becomes of it.
+export const post = (command, text, to) => update((box) => Outbox.add(box, { id: crypto.randomUUID(), command, text, to }, Date.now()));
+
+// run gives a command's reply, or throws its Refusal.
+export function run(command, passwords) {
+  return new Promise((resolve, reject) => {
+    const id = crypto.randomUUID();
+    waiting.set(id, { resolve, reject, passwords });
+    update((box) => Outbox.add(box, { id, command, secret: Boolean(passwords) }, Date.now())).catch(reject);
+  });
+}
+
+export const cancel = (id) => update((box) => Outbox.cancel(box, id));
+export const discard = (id) => update((box) => Outbox.discard(box, id));
+export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
+export const forgetOutbox = () => transact((box) => Object.assign(box, Outbox.empty()));
+
+export const textsIn = (box) => [...box.failed, ...box.lines.filter((line) => line.text)];
+export const unsentTexts = async () => (await transact(textsIn)).result;

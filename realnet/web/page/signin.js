@@ -1,0 +1,80 @@
+// Signing up and signing in.
+
+import { request } from './connection.js';
+import { $, button, checkbox, el, errorLine, field, fill, form } from './dom.js';
+import { NAME_RULE, Refusal } from './refusals.js';
+import { state } from './state.js';
+import { dateAndTime } from './text.js';
+
+// deviceLabel is what the account's other devices are told of this one.
+function deviceLabel() {
+  const find = (names) => names.find((name) => navigator.userAgent.includes(name));
+  const system = find(['Android', 'iPhone', 'iPad', 'Windows', 'Mac', 'Linux']);
+  return (find(['Firefox', 'Edg', 'Chrome', 'Safari']) ?? 'a browser').replace('Edg', 'Edge') + (system ? ` on ${system}` : '');
+}
+
+// inviteCode finds the code in a link, or in a parley:// invite.
+function inviteCode(text) {
+  const code = text.replace(/\s/g, '').match(/(?:^|[#.])([\w-]{22})\W*$/)?.[1];
+  if (!code) throw new Error('The invite is damaged or cut off. Copy all of it.');
+  return code;
+}
+
+function show(title, text, ...content) {
+  $('app').hidden = true;
+  $('signin').hidden = false;
+  document.title = 'Parley';
+  fill($('signin'), el('div.card', el('img', { src: '/icon.svg', alt: '', width: 40, height: 40 }), el('h1', title), el('p.hint', text), errorLine(), content));
+  ([...$('signin').querySelectorAll('.field input')].find((input) => !input.value) ?? $('signin').querySelector('button')).focus();
+}
+
+// signIn returns when the browser has a device. why and unsent are for a page that was signed out.
+export function signIn(why = '', unsent = []) {
+  const { policy, clusterName } = state.hello;
+  const invite = location.pathname === '/join' ? location.hash : '';
+  const lastName = localStorage.getItem('name') ?? '';
+  const { promise, resolve } = Promise.withResolvers();
+
+  const fields = (isNew) => [
+    field('Name', 'name', { autocomplete: 'username', maxLength: 64, value: isNew ? '' : lastName }, isNew && NAME_RULE),
+    !policy.openAuth && field('Password', 'password', { type: 'password', autocomplete: isNew ? 'new-password' : 'current-password' },
+      isNew && policy.minPassword > 1 && `At least ${policy.minPassword} characters.`),
+  ];
+
+  async function submit(kind, { name, password }, more) {
+    const reply = await request('POST', '/api/session', { [kind]: { name: name.trim(), label: deviceLabel(), ...more }, password });
+    if (reply.code === 'E_LOGGED_IN_ELSEWHERE') return showTakeover({ name, password }, reply.result);
+    if (reply.class === 'CLASS_UNKNOWN' && kind === 'signup') throw new Error('Too few servers answer. The account may have been made: try to sign in later.');
+    if (reply.code) throw new Refusal(reply.code, reply);
+    localStorage.setItem('name', name.trim());
+    resolve();
+  }
+
+  function showSignup() {
+    const all = [fields(true), policy.inviteOnly && !invite && field('Invite', 'code', {}, 'Paste what an administrator has sent you.')];
+    show('Create your account', invite ? `You are invited to ${clusterName} on Parley.` : `Join ${clusterName} on Parley.`,
+      form(all, 'Create account', ({ code = invite, ...values }) => submit('signup', values, code && { invite: inviteCode(code) })),
+      el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')));
+  }
+
+  function showLogin() {
+    show('Sign in', why || `Welcome back to ${clusterName}.`, form(fields(false), 'Sign in', (values) => submit('login', values)),
+      unsent.length > 0 && [el('p.hint', 'When you are back, you can send these again or discard them:'), unsent.map((line) => el('blockquote', line.text))],
+      !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));
+  }
+
+  function showTakeover(values, { label, since }) {
+    const offer = checkbox('Allow several devices from now on (needs an administrator)', 'several');
+    show('You are signed in elsewhere',
+      ['This cluster allows one device at a time. Signing in here ends your session on ', el('bdi', label || 'another device'), `, open since ${dateAndTime(since)}.`],
+      form(offer, 'Sign in here', ({ several = '' }) => {
+        sessionStorage.setItem('several', several);
+        return submit('login', values, { takeover: true });
+      }),
+      el('p.hint', button('Back', showLogin, '.link')));
+  }
+
+  if (policy.closedRegistration || (!invite && (why || lastName || policy.inviteOnly))) showLogin();
+  else showSignup();
+  return promise;
+}

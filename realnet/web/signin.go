@@ -1,0 +1,157 @@
+package web
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/wire"
+)
+
+// device is what a cookie holds: a device's id, then its secret. Scripts learn only the id.
+type device [wire.IDLen + wire.SecretLen]byte
+
+func (d *device) id() []byte     { return d[:wire.IDLen] }
+func (d *device) secret() []byte { return d[wire.IDLen:] }
+
+const (
+	cookieLife   = 90 * 24 * time.Hour // as long as an idle device lasts; each visit renews it
+	maxSignIn    = 16 << 10            // bytes of a request
+	decideWithin = 20 * time.Second
+)
+
+// cookieName names the cluster, as all ports of a host share their cookies. A restored cluster keeps the name, and so its browsers.
+func (h *handler) cookieName(r *http.Request) string {
+	hello := h.gateway.Hello()
+	cluster := hello.GetOrigin()
+	if len(cluster) == 0 {
+		cluster = hello.GetCluster()
+	}
+	if h.encrypted(r) {
+		return fmt.Sprintf("__Host-parley-%.8x", cluster) // browsers let no other subdomain set such a one
+	}
+	return fmt.Sprintf("parley-%.8x", cluster)
+}
+
+func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, value []byte, life time.Duration) {
+	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/", MaxAge: int(life.Seconds()),
+		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
+}
+
+// deviceOf reads the cookie of a request; nil: it has none.
+func (h *handler) deviceOf(r *http.Request) *device {
+	if c, err := r.Cookie(h.cookieName(r)); err == nil {
+		if b, err := hex.DecodeString(c.Value); err == nil && len(b) == len(device{}) {
+			return (*device)(b)
+		}
+	}
+	return nil
+}
+
+// identify asks who has sent a request. This server's own knowledge comes first, so that the page and the cluster view open without
+// a majority. It may not have heard of a new device yet, so a refusal needs the majority.
+func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
+	d := h.deviceOf(r)
+	if d == nil {
+		return nil, &wire.Reply{Class: wire.Class_CLASS_NOT_APPLIED, Code: string(session.NoSession)}
+	}
+	call := &wire.Call{Device: d.id(), Secret: d.secret(), Stale: true, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
+	if who := h.decide(r, call); statusOf(who) != http.StatusForbidden {
+		return d, who
+	}
+	call.Stale = false
+	return d, h.decide(r, call)
+}
+
+// session tells a page about the cluster, and who is signed in.
+func (h *handler) session(w http.ResponseWriter, r *http.Request) {
+	d, who := h.identify(r)
+	answer := object{"hello": jsonOf(h.gateway.Hello()), "code": who.GetCode(), "why": who.GetWhy(), "url": h.cfg.URL}
+	if who.GetCode() == "" {
+		answer["device"], answer["identity"] = hex.EncodeToString(d.id()), jsonOf(who.GetIdentity())
+		h.setCookie(w, r, d[:], cookieLife)
+	}
+	writeJSON(w, http.StatusOK, answer)
+}
+
+// signIn takes a Signup or a Login, and makes it the first command of a new device.
+func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
+	var d device
+	rand.Read(d[:]) // never fails
+	call, err := readSignIn(http.MaxBytesReader(w, r.Body, maxSignIn), &d)
+	if err != nil {
+		writeJSON(w, http.StatusBadRequest, badRequest(err))
+		return
+	}
+	reply := h.decide(r, call)
+	if reply.GetClass() == wire.Class_CLASS_APPLIED {
+		h.setCookie(w, r, d[:], cookieLife)
+	}
+	writeJSON(w, statusOf(reply), jsonOf(reply))
+}
+
+func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
+	text, err := io.ReadAll(body)
+	if err != nil {
+		return nil, err
+	}
+	call := &wire.Call{}
+	if protojson.Unmarshal(text, call) != nil || call.GetSignup() == nil && call.GetLogin() == nil {
+		return nil, errors.New("want a signup or a login as JSON")
+	}
+	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), What: call.GetWhat()}
+	_, _, err = wire.DecodeCall(call)
+	return call, err
+}
+
+// forgetDevice removes the cookie. The page closes the device before, with a Logout.
+func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
+	h.setCookie(w, r, nil, -time.Second)
+	writeJSON(w, http.StatusOK, object{})
+}
+
+// decide repeats a call while the cluster cannot answer it, for up to decideWithin. Then its outcome is unknown.
+func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
+	ctx, cancel := context.WithTimeout(r.Context(), decideWithin)
+	defer cancel()
+	s := h.gateway.Open(ctx, connOf(r), h.clientAddr(r))
+	defer s.Close()
+	for {
+		call.Id++
+		var replies []*wire.Reply
+		err := s.Send(&wire.ClientFrame{Calls: []*wire.Call{call}})
+		for err == nil && len(replies) == 0 {
+			err = s.Receive(func(f *wire.ServerFrame) error { replies = f.GetReplies(); return nil })
+		}
+		switch {
+		case ctx.Err() != nil:
+			return &wire.Reply{Code: string(replica.Unavailable)}
+		case err != nil:
+			return &wire.Reply{Code: string(replica.Unavailable), Why: err.Error()}
+		case statusOf(replies[0]) != http.StatusServiceUnavailable:
+			return replies[0]
+		}
+		pause(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
+	}
+}
+
+func statusOf(r *wire.Reply) int {
+	switch replica.Code(r.GetCode()) {
+	case "":
+		return http.StatusOK
+	case replica.NotLeader, replica.Unavailable, replica.Busy:
+		return http.StatusServiceUnavailable
+	case replica.Rate, replica.Guesses:
+		return http.StatusTooManyRequests
+	}
+	return http.StatusForbidden
+}

@@ -1,0 +1,114 @@
+package web
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"parley/core/session"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// beatEvery is how often a page gets an empty frame. It keeps proxies from closing the connection, and the page notices silence.
+const beatEvery = 20 * time.Second
+
+// relay joins the WebSocket of one page to its session.
+type relay struct {
+	ws      *websocket.Conn
+	conn    *realnet.GatewayConn
+	session *realnet.GatewaySession
+	device  *device
+}
+
+// socket serves an open page. The page names the device that it means: another tab may have signed in as somebody else.
+func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
+	d := h.deviceOf(r)
+	if d == nil || r.URL.Query().Get("device") != hex.EncodeToString(d.id()) {
+		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
+		return
+	}
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // ownPageOnly has checked the origin
+	if err != nil {
+		return // Accept has answered
+	}
+	ws.SetReadLimit(maxFrame)
+	ctx, end := context.WithCancelCause(r.Context())
+	p := &relay{ws, connOf(r), h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), d}
+	defer p.session.Close()
+	// The last frame gets a moment. Closing the connection ends all reads and writes.
+	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(time.Second)) })
+	var running sync.WaitGroup
+	running.Go(func() { end(p.readAll()) })
+	running.Go(func() {
+		for pause(ctx, beatEvery) {
+			_ = p.write(object{}) // the reader notices an end, too
+		}
+	})
+	for err == nil {
+		err = p.session.Receive(func(f *wire.ServerFrame) error { return p.write(jsonOf(f)) })
+	}
+	end(err)
+	_ = p.write(object{"error": context.Cause(ctx).Error()})
+	_ = ws.CloseNow()
+	running.Wait()
+}
+
+func (p *relay) write(frame object) error {
+	text, err := json.Marshal(frame)
+	if err != nil {
+		return err
+	}
+	p.conn.Hold(len(text))
+	defer p.conn.Hold(-len(text))
+	return p.ws.Write(context.Background(), websocket.MessageText, text)
+}
+
+func (p *relay) readAll() (err error) {
+	for err == nil {
+		err = p.read()
+	}
+	return err
+}
+
+// read passes one frame on. A call that the server would end the session for is refused here: the page would repeat it for ever.
+func (p *relay) read() error {
+	_, r, err := p.ws.Reader(context.Background())
+	if err != nil {
+		return err
+	}
+	held := &heldBytes{conn: p.conn}
+	defer held.release()
+	text, err := io.ReadAll(io.TeeReader(r, held))
+	if err != nil {
+		return err
+	}
+	f, refused, err := decodeFrame(text, p.device)
+	if err == nil && len(refused) > 0 {
+		err = p.write(jsonOf(&wire.ServerFrame{Replies: refused}))
+	}
+	if err != nil {
+		return err
+	}
+	return p.session.Send(f)
+}
+
+// heldBytes counts a frame against the server's buffers while it arrives.
+type heldBytes struct {
+	conn  *realnet.GatewayConn
+	count int
+}
+
+func (h *heldBytes) Write(b []byte) (int, error) {
+	h.count += len(b)
+	h.conn.Hold(len(b))
+	return len(b), nil
+}
+
+func (h *heldBytes) release() { h.conn.Hold(-h.count) }

@@ -1,0 +1,195 @@
+// Package web serves Parley to browsers: the files in page/, sign-in over HTTP, and one WebSocket for each open page. That carries
+// the frames of realnet/wire as JSON, to a session of the server in this process. docs/web.md is the manual.
+//
+// The package decides nothing about commands. It adds the device's secret from a cookie; page/outbox.js numbers and repeats them.
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/realnet"
+)
+
+// Config says where and how the page is served. The zero value serves plain HTTP on a free port on loopback.
+type Config struct {
+	Listen    string   // host:port
+	Cert, Key string   // PEM files, read again when they change
+	Proxies   []string // addresses or networks whose X-Forwarded-For and X-Forwarded-Proto are believed
+	URL       string   // under which people open the page; empty: from the certificate, or the address
+
+	// Cluster describes the given servers for administrators, as parleyd status --json does. nil: there is no such view.
+	Cluster func(context.Context, realnet.ClusterKeys) any
+}
+
+// Site is a checked Config.
+type Site struct {
+	cfg     Config
+	proxies []netip.Prefix
+	cert    *certificate // nil: plain HTTP
+}
+
+// New checks a configuration. Its errors name the flags of parleyd serve.
+func New(cfg Config) (*Site, error) {
+	s := &Site{cfg: cfg}
+	for _, text := range cfg.Proxies {
+		network, err := parseNetwork(text)
+		if err != nil {
+			return nil, fmt.Errorf("--web-proxy is %q, want an address or a network such as 10.0.0.0/24", text)
+		}
+		s.proxies = append(s.proxies, network)
+	}
+	if cfg.URL != "" {
+		u, err := url.Parse(strings.ToLower(cfg.URL))
+		if err != nil || u.Scheme != "https" || u.Hostname() == "" || strings.TrimSuffix(u.String(), "/") != "https://"+u.Host {
+			return nil, fmt.Errorf("--web-url is %q, want https://NAME without a path", cfg.URL)
+		}
+		s.cfg.URL = "https://" + strings.TrimSuffix(u.Host, ":443")
+	}
+	if (cfg.Cert == "") != (cfg.Key == "") {
+		return nil, errors.New("--web-cert and --web-key need each other")
+	}
+	if cfg.Cert != "" {
+		s.cert = &certificate{certFile: cfg.Cert, keyFile: cfg.Key}
+		if _, err := s.cert.load(); err != nil {
+			return nil, fmt.Errorf("read --web-cert and --web-key: %w", err)
+		}
+	}
+	return s, s.checkListen()
+}
+
+func parseNetwork(text string) (netip.Prefix, error) {
+	if ip, err := netip.ParseAddr(text); err == nil {
+		return ip.Unmap().Prefix(ip.Unmap().BitLen())
+	}
+	return netip.ParsePrefix(text)
+}
+
+func (s *Site) checkListen() error {
+	if s.cfg.Listen == "" {
+		return nil
+	}
+	_, port, _ := net.SplitHostPort(s.cfg.Listen)
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return fmt.Errorf("--web is %q, want host:port or off", s.cfg.Listen)
+	}
+	if !isLoopback(s.cfg.Listen) && s.cert == nil && len(s.proxies) == 0 {
+		return fmt.Errorf("--web %s would take passwords from other machines in clear text: add --web-cert and --web-key, or --web-proxy", s.cfg.Listen)
+	}
+	return nil
+}
+
+const (
+	requestWithin = 10 * time.Second // until a request has arrived whole
+	answerWithin  = time.Minute
+	idleWithin    = 30 * time.Second
+	maxHeaders    = 32 << 10
+)
+
+// Serve is for realnet.ServerConfig.Web. It returns when ctx has ended and all its requests have.
+func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
+	l := s.listen(ctx, g)
+	if l == nil {
+		return
+	}
+	page := s.url(l.Addr())
+	g.Announce(page)
+	g.Logger().Info("chat in a browser", "url", page, "listen", l.Addr().String())
+	if l = g.Limit(l, s.isProxy); s.cert != nil {
+		l = tls.NewListener(l, s.cert.config(g.Logger()))
+	}
+	h := newHandler(s, g)
+	server := &http.Server{
+		Handler: h, ReadTimeout: requestWithin, WriteTimeout: answerWithin, IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
+		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug), // anybody can cause these
+		BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: withConn,
+	}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	if err := server.Serve(l); ctx.Err() == nil {
+		g.Logger().Warn("the page takes no more connections", "err", err)
+	}
+	<-ctx.Done()
+	h.serving.Lock() // for good
+}
+
+// handler answers requests during one life of a server.
+type handler struct {
+	*Site
+	gateway *realnet.Gateway
+	routes  http.ServeMux
+	serving sync.RWMutex // read-locked by each request; http.Server does not wait for WebSockets
+}
+
+func newHandler(s *Site, g *realnet.Gateway) *handler {
+	h := &handler{Site: s, gateway: g}
+	h.routes.HandleFunc("GET /", serveFile)
+	h.routes.HandleFunc("GET /api/session", h.session)
+	h.routes.HandleFunc("POST /api/session", h.ownPageOnly(h.signIn))
+	h.routes.HandleFunc("DELETE /api/session", h.ownPageOnly(h.forgetDevice))
+	h.routes.HandleFunc("GET /api/socket", h.ownPageOnly(h.socket))
+	h.routes.HandleFunc("GET /api/cluster", h.cluster)
+	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, g.Keys().Invitation(nil))
+	})
+	return h
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !h.serving.TryRLock() {
+		http.Error(w, "the server is stopping", http.StatusServiceUnavailable)
+		return
+	}
+	defer h.serving.RUnlock()
+	setSecurityHeaders(w.Header())
+	if err := h.checkTransport(r); err != nil {
+		http.Error(w, err.Error(), http.StatusForbidden)
+		return
+	}
+	h.routes.ServeHTTP(w, r)
+}
+
+// cluster shows administrators how the servers are.
+func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
+	_, who := h.identify(r)
+	switch {
+	case who.GetCode() != "":
+		writeJSON(w, statusOf(who), jsonOf(who))
+	case !who.GetIdentity().GetAdmin():
+		writeJSON(w, http.StatusForbidden, object{"code": "E_NOT_ADMIN"})
+	case h.cfg.Cluster == nil:
+		http.NotFound(w, r)
+	default:
+		writeJSON(w, http.StatusOK, h.cfg.Cluster(r.Context(), h.gateway.Keys()))
+	}
+}
+
+func writeJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // or the browser has gone
+}
+
+type connKey struct{}
+
+func withConn(ctx context.Context, c net.Conn) context.Context {
+	if encrypted, ok := c.(*tls.Conn); ok {
+		c = encrypted.NetConn()
+	}
+	return context.WithValue(ctx, connKey{}, c)
+}
+
+func connOf(r *http.Request) *realnet.GatewayConn {
+	return r.Context().Value(connKey{}).(*realnet.GatewayConn)
+}

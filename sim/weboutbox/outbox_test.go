@@ -1,0 +1,164 @@
+package weboutbox
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dop251/goja"
+)
+
+var seeds = flag.Uint64("seeds", 64, "how many worlds; each 32 have all combinations of faults")
+
+func source() string { return string(must(os.ReadFile("../../realnet/web/page/outbox.js"))) }
+
+func compile(text string) *goja.Program { return goja.MustCompile("outbox.js", text, true) }
+
+func run(script *goja.Program, seed uint64) *world {
+	w := newWorld(script, seed)
+	for range 300 {
+		w.step()
+	}
+	w.calm()
+	return w
+}
+
+// check compares what users were told with what the cluster has done.
+func (w *world) check() error {
+	last := map[goja.Value]int{}
+	for _, l := range w.lines {
+		at := -1
+		for i, a := range w.cluster.log {
+			switch {
+			case a.Id != l.id:
+			case at >= 0:
+				return fmt.Errorf("%s was applied twice", l.id)
+			case a.Device != l.device:
+				return fmt.Errorf("%s was sent by another device", l.id)
+			case i < last[l.box] && !slices.Contains(w.endings(l), "E_UNKNOWN"):
+				return fmt.Errorf("%s was applied out of order", l.id)
+			default:
+				at = i
+			}
+		}
+		if at >= 0 && slices.Contains(l.told, "") {
+			last[l.box] = at
+		}
+		if err := w.checkTold(l, at >= 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endings are the codes that a user has seen for a line: as its answer, or among the failed texts.
+func (w *world) endings(l *line) []string {
+	codes := slices.Clone(l.told)
+	for _, f := range w.list(l.box, "failed") {
+		if f.Id == l.id {
+			codes = append(codes, f.Code)
+		}
+	}
+	return codes
+}
+
+func (w *world) checkTold(l *line, done bool) error {
+	codes, stored := w.endings(l), slices.Contains(w.boxes[:], l.box)
+	if len(codes) == 0 {
+		if stored {
+			return fmt.Errorf("%s never got an answer", l.id)
+		}
+		return nil
+	}
+	unnoticed := w.restore && !stored // the receipts are gone
+	switch code := codes[len(codes)-1]; {
+	case code == "E_UNKNOWN":
+		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {
+			return fmt.Errorf("%s is in doubt without a reason", l.id)
+		}
+	case code == "" && !done && !unnoticed:
+		return fmt.Errorf("%s is shown as sent, and is lost", l.id)
+	case code != "" && done:
+		return fmt.Errorf("%s is shown as failed (%s), and was applied", l.id, code)
+	case code == "E_UNAVAILABLE" || strings.HasPrefix(code, "E_SEQ_"):
+		return fmt.Errorf("%s is shown as failed (%s), which is not final", l.id, code)
+	}
+	return nil
+}
+
+// Each command takes effect at most once and in order, gets an answer, and that answer is true.
+func TestPageExactlyOnce(t *testing.T) {
+	script, met := compile(source()), map[string]int{}
+	for seed := range *seeds {
+		w := run(script, seed)
+		if err := w.check(); err != nil {
+			t.Fatalf("seed %d, %+v: %v", seed, w.faults, err)
+		}
+		for _, l := range w.lines {
+			for _, code := range slices.Compact(w.endings(l)) {
+				met[code]++
+			}
+		}
+	}
+	t.Log(met)
+	for _, code := range []string{"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_CANCELLED", "E_OLDER_SERVER"} {
+		if met[code] == 0 {
+			t.Errorf("no line has ended with %q", code)
+		}
+	}
+}
+
+// The same text from two boxes of one device is two messages, though both get the same number at first.
+func TestSameTextFromTwoBoxes(t *testing.T) {
+	w := newWorld(compile(source()), 2)
+	w.calm()
+	for _, tab := range w.tabs[:2] {
+		w.write(tab, "ok", false)
+		w.send(tab)
+		for len(w.network) > 0 {
+			w.deliver(0, "")
+		}
+	}
+	if len(w.cluster.log) != 2 {
+		t.Errorf("applied: %+v", w.cluster.log)
+	}
+}
+
+// The worlds notice each of these changes to outbox.js.
+func TestPagePlantedBugs(t *testing.T) {
+	for _, bug := range []struct {
+		name, right, wrong, noticed string
+		faults                      uint64
+	}{
+		{"a repeat takes a new number", "if (line.dseq === 0) line.dseq = box.next;", "line.dseq = box.next++;", "twice", 0},
+		{"the newest line goes first", "box.lines.push(", "box.lines.splice(1, 0, ", "out of order", 0},
+		{"not applied is final", "      return later(box, reply, now);\n    }", "}", "shown as failed", 0},
+		{"a late answer counts for the next line", " || line.id !== sent.id || line.dseq !== sent.call.dseq", "", "", 0},
+		{"every replay is another's", "line.tries === 1 && ", "", "twice", 0},
+		{"lost storage begins at 1000", "box.next = reply.expected;", "box.next = 1000;", "never got an answer", 1},
+		{"a reused number is final", "if (reused || (", "if ((", "not final", 2},
+		{"a forgotten answer is a success", "if (forgotten) return [settle(box, 'E_UNKNOWN')]", "if (forgotten) return [settle(box, '', reply)]", "lost", 2},
+		{"a new device sends what is left", "if (box.device !== session.device) {", "box.device = session.device; if (false) {", "another device", 4},
+		{"a closed device has sent nothing", "line.tries > 0 ? 'E_UNKNOWN' : code", "code", "was applied", 4},
+		{"a restore renumbers all", "line && line.dseq > box.next", "line", "twice", 8},
+		{"a restore takes nothing back", "r.index <= a.index", "true", "lost", 8},
+		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},
+	} {
+		if strings.Count(source(), bug.right) != 1 {
+			t.Fatalf("%s: outbox.js does not have %q once", bug.name, bug.right)
+		}
+		script, found := compile(strings.Replace(source(), bug.right, bug.wrong, 1)), false
+		for n := uint64(0); n < 200 && !found; n++ {
+			if err := run(script, n<<5|bug.faults).check(); err != nil && strings.Contains(err.Error(), bug.noticed) {
+				t.Logf("%s: world %d: %v", bug.name, n+1, err)
+				found = true
+			}
+		}
+		if !found {
+			t.Errorf("%s: not noticed", bug.name)
+		}
+	}
+}

@@ -1,0 +1,289 @@
+package weboutbox
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/dop251/goja"
+
+	"parley/core/session"
+)
+
+// What outbox.js takes and gives. goja lowers the first letters.
+type (
+	object  = map[string]any
+	binding struct {
+		Device    string
+		Epoch     int
+		Ancestors []ancestor
+	}
+	ancestor struct{ Epoch, Index int }
+	attempt  struct {
+		Id, Device string
+		Call       struct {
+			Dseq, Through uint64
+			Epoch         int
+			Send          string // empty: a Void
+		}
+	}
+	reply struct {
+		Class, Code     string
+		Expected, Index uint64
+		Replayed        bool
+	}
+	outcome struct{ Id, Code string }
+)
+
+const applied, rejected, notApplied = "CLASS_APPLIED", "CLASS_REJECTED", "CLASS_NOT_APPLIED"
+
+// cluster is the session table, and what its commands have done.
+type cluster struct {
+	table  *session.Table
+	log    []attempt
+	fenced []string
+}
+
+func (c cluster) clone() cluster {
+	return cluster{c.table.Clone(), slices.Clone(c.log), slices.Clone(c.fenced)}
+}
+
+func deviceID(name string) (id session.DeviceID) {
+	copy(id[:], name)
+	return id
+}
+
+// apply follows replica's applyNumbered.
+func (c *cluster) apply(a attempt) reply {
+	r := session.Request{Device: deviceID(a.Device), DSeq: a.Call.Dseq, Through: a.Call.Through,
+		Fingerprint: uint64(crc32.ChecksumIEEE([]byte(a.Call.Send)))}
+	v := c.table.Begin(r, false)
+	switch {
+	case v.Decision == session.Refuse && v.Code != session.Window:
+		return reply{Class: notApplied, Code: string(v.Code), Expected: v.Expected}
+	case v.Decision == session.Execute:
+		if slices.Contains(c.fenced, a.Device) {
+			v.Result = []byte("E_FENCED")
+		} else if a.Call.Send != "" {
+			c.log = append(c.log, a)
+		}
+		v.Pos = uint64(len(c.log))
+		c.table.Record(r, v.Result, v.Pos)
+	}
+	answer := reply{Class: applied, Code: cmp.Or(string(v.Code), string(v.Result)), Index: v.Pos, Replayed: v.Decision == session.Replay}
+	if answer.Code != "" {
+		answer.Class = rejected
+	}
+	return answer
+}
+
+type tab struct {
+	box       int
+	session   binding
+	passwords []string
+}
+
+// packet is a call on its way, or its reply.
+type packet struct {
+	from  *tab
+	sent  goja.Value
+	reply *reply
+}
+
+// line is what a user has typed, and was told.
+type line struct {
+	id, device string
+	box        goja.Value
+	told       []string // codes
+}
+
+// faults are what a world has beside dying tabs and a bad network.
+type faults struct{ loseStorage, twoBoxes, endDevices, restore, giveUp bool }
+
+type world struct {
+	faults
+	rand    *rand.Rand
+	vm      *goja.Runtime
+	outbox  *goja.Object
+	now     int64
+	present binding
+	cluster cluster
+	backup  cluster
+	boxes   [2]goja.Value
+	tabs    [3]*tab
+	network []packet
+	lines   []*line
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func newWorld(script *goja.Program, seed uint64) *world {
+	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()}, present: binding{Epoch: 1}}
+	w.faults = faults{seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0, seed&16 != 0}
+	w.vm.SetFieldNameMapper(goja.UncapFieldNameMapper())
+	must(w.vm.RunProgram(script))
+	w.outbox = must(w.vm.RunString("Outbox")).ToObject(w.vm)
+	w.boxes = [2]goja.Value{w.call("empty"), w.call("empty")}
+	w.signIn()
+	for i := range w.tabs {
+		w.openTab(i)
+	}
+	return w
+}
+
+// call is one committed transaction. One that is aborted changes nothing and sends nothing, so it needs no step.
+func (w *world) call(name string, args ...any) goja.Value {
+	values := make([]goja.Value, len(args))
+	for i, a := range args {
+		values[i] = w.vm.ToValue(a)
+	}
+	f, _ := goja.AssertFunction(w.outbox.Get(name))
+	return must(f(nil, values...))
+}
+
+func export[T any](w *world, v goja.Value) (to T) {
+	must(0, w.vm.ExportTo(v, &to))
+	return to
+}
+
+// list reads the lines or the failed texts of a box.
+func (w *world) list(box goja.Value, name string) []outcome {
+	return export[[]outcome](w, box.ToObject(w.vm).Get(name))
+}
+
+func (w *world) tell(settled goja.Value) {
+	for _, o := range export[[]outcome](w, settled) {
+		l := w.lines[slices.IndexFunc(w.lines, func(l *line) bool { return l.id == o.Id })]
+		l.told = append(l.told, o.Code)
+	}
+}
+
+func (w *world) signIn() {
+	w.present.Device = fmt.Sprint("d", w.rand.Uint32())
+	w.cluster.table.Open(session.Request{Device: deviceID(w.present.Device), DSeq: 1, Fingerprint: 1}, session.Token{}, nil, 1)
+	w.backup = w.cluster.clone()
+}
+
+// openTab replaces a tab. Calls of the old one still arrive, replies to it do not.
+func (w *world) openTab(i int) {
+	w.tabs[i] = &tab{session: w.present, passwords: []string{}}
+	if w.twoBoxes && i == 0 {
+		w.tabs[i].box = 1
+	}
+	w.call("connected", w.boxes[w.tabs[i].box], w.present)
+}
+
+func (w *world) write(t *tab, text string, secret bool) {
+	box := w.boxes[t.box]
+	l := &line{id: fmt.Sprint("line ", len(w.lines)), device: box.ToObject(w.vm).Get("device").String(), box: box}
+	w.lines, t.passwords, text = append(w.lines, l), append(t.passwords, l.id), cmp.Or(text, l.id)
+	w.tell(w.call("add", box, object{"id": l.id, "command": object{"send": text}, "text": text, "secret": secret}, w.now))
+}
+
+func (w *world) send(t *tab) {
+	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
+		w.network = append(w.network, packet{from: t, sent: sent})
+	}
+}
+
+// deliver moves a packet on. A call with a refusal does not reach the table.
+func (w *world) deliver(i int, refusal string) {
+	p := w.network[i]
+	w.network = slices.Delete(w.network, i, i+1)
+	if p.reply != nil {
+		if slices.Contains(w.tabs[:], p.from) {
+			w.tell(w.call("answer", w.boxes[p.from.box], p.sent, p.reply, w.now))
+			w.send(p.from)
+		}
+		return
+	}
+	a := export[attempt](w, p.sent)
+	if a.Device = p.from.session.Device; a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch {
+		refusal = "E_OTHER_HISTORY"
+	}
+	if p.reply = (&reply{Class: notApplied, Code: refusal}); refusal == "" {
+		*p.reply = w.cluster.apply(a)
+	}
+	w.network = append(w.network, p)
+}
+
+func (w *world) step() {
+	i := w.rand.IntN(len(w.tabs))
+	switch t, dice := w.tabs[i], w.rand.IntN(100); {
+	case dice < 10:
+		w.write(t, "", w.giveUp && dice == 0)
+	case dice < 35:
+		w.now += w.rand.Int64N(4000)
+		w.send(t)
+	case dice < 42:
+		w.openTab(i)
+	case dice < 49:
+		w.fault(t)
+	case len(w.network) > 0:
+		w.movePacket()
+	}
+}
+
+func (w *world) movePacket() {
+	i := max(w.rand.IntN(len(w.network)), w.rand.IntN(len(w.network))) // old ones may stay for long
+	switch dice := w.rand.IntN(20); {
+	case dice < 2:
+		w.network = slices.Delete(w.network, i, i+1)
+	case dice < 4:
+		w.deliver(i, "E_UNAVAILABLE")
+	case dice < 6 && w.giveUp:
+		w.deliver(i, "E_OLDER_SERVER")
+	case dice == 6 && w.network[i].reply != nil: // the gateway has lost the leader
+		*w.network[i].reply = reply{Class: "CLASS_UNKNOWN", Code: "E_UNAVAILABLE"}
+	default:
+		w.deliver(i, "")
+	}
+}
+
+func (w *world) fault(t *tab) {
+	switch dice := w.rand.IntN(10); {
+	case dice == 0 && w.loseStorage:
+		w.boxes[t.box] = w.call("empty")
+	case dice == 1 && w.endDevices:
+		w.cluster.fenced = append(w.cluster.fenced, w.present.Device)
+	case dice == 2 && w.endDevices:
+		w.cluster.table.Close(deviceID(w.present.Device), 1)
+	case dice <= 4 && w.endDevices:
+		w.signIn()
+	case dice == 5:
+		w.backup = w.cluster.clone()
+	case dice == 6 && w.restore:
+		w.cluster = w.backup.clone()
+		w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
+		w.present.Epoch++
+	case dice == 7:
+		w.now -= 3600_000
+	case dice >= 8 && w.giveUp:
+		if open := w.list(w.boxes[t.box], "lines"); len(open) > 0 {
+			w.tell(w.call("cancel", w.boxes[t.box], open[w.rand.IntN(min(2, len(open)))].Id))
+		}
+	}
+}
+
+// calm delivers everything, until the tabs have nothing more to send.
+func (w *world) calm() {
+	for i := range w.tabs {
+		w.openTab(i)
+	}
+	for range 10 {
+		w.now += 20_000
+		for _, t := range w.tabs {
+			w.send(t)
+			for n := 0; len(w.network) > 0 && n < 1000; n++ {
+				w.deliver(len(w.network)-1, "")
+			}
+		}
+	}
+}
