@@ -21,6 +21,7 @@ type openCall struct {
 	command   commandID
 	password  string
 	committed raft.Index    // when it came
+	told      raft.Index    // the latest entry of which anybody had heard by then
 	since     time.Duration // nothing has excused the server since: see latencycheck.go
 }
 
@@ -38,6 +39,14 @@ func commandOf(req *replica.Request) commandID {
 type attempts struct {
 	standing  [maxVoters + 1]int // by server: that came there, and were not said to have left no trace
 	passwords []string           // that came with them
+}
+
+// calls counts those that stand.
+func (a attempts) calls() (n int) {
+	for _, there := range a.standing {
+		n += there
+	}
+	return n
 }
 
 // exchanged looks at what a step of a server has taken from clients and tells them.
@@ -64,7 +73,7 @@ func (k *checks) called(s *server, in replica.Input) {
 		s.calls = slices.DeleteFunc(s.calls, func(c *openCall) bool { return c.Conn == in.Conn && c.Command == nil })
 	case replica.Calls:
 		for i := range in.List {
-			c := &openCall{Call: in.List[i], committed: raft.Index(len(k.ghost)), since: k.w.now}
+			c := &openCall{Call: in.List[i], committed: raft.Index(len(k.ghost)), told: k.fresh.told, since: k.w.now}
 			s.calls = append(s.calls, c)
 			if q, ok := c.Query.(replica.Operate); ok {
 				k.operatorGave(q.Command, 1)
@@ -104,9 +113,12 @@ func (k *checks) truthful(s *server, c *openCall, r *replica.Reply) {
 	case r.Identity != nil:
 		k.owner(c.Device, r.Identity.UID, "whoami")
 	case r.Thread != nil:
-		k.page(s, c.Query.(replica.History), r.Thread)
+		k.page(s, c.Query.(replica.History), r, d.account())
+	case r.Listing != nil:
+		k.listed(d.account(), c.Query, r)
 	case r.Class != session.NotApplied && c.Command != nil:
 		k.result(s, c, r, d)
+		k.toldToRetry(s, c, r, d.account())
 	}
 }
 
@@ -129,6 +141,14 @@ func (k *checks) executed(e *raft.Entry, req *replica.Request) {
 		k.fail(ofAnswers, "n%d has said that number %d of device %s left no trace, but made it entry %d, which takes effect now",
 			by, req.DSeq, device(req.Device), e.Index)
 	}
+}
+
+// account is whose the device is, or 0. The device may be nil.
+func (d *deviceRecord) account() chat.UID {
+	if d == nil {
+		return 0
+	}
+	return d.uid
 }
 
 func (k *checks) unknownDevice(s *server, c *openCall, r *replica.Reply, d *deviceRecord) {
@@ -164,20 +184,27 @@ func (k *checks) result(s *server, c *openCall, r *replica.Reply, d *deviceRecor
 }
 
 // page demands that a page of a conversation begins and ends where it was asked to, and has no hole.
-func (k *checks) page(s *server, q replica.History, t *replica.Thread) {
+func (k *checks) page(s *server, q replica.History, r *replica.Reply, reader chat.UID) {
+	t, hidden := r.Thread, uint64(0)
+	if t.Last > 0 {
+		hidden = k.hiddenFrom(reader, t.Conversation, r.Pos.Index)
+	}
+	k.w.markIf(hidden > q.After, RoomPastHidden, s.name)
+	q.After = max(q.After, hidden)
 	limit, all := uint64(q.Limit), k.ledger.threads[t.Conversation]
 	from, to := min(q.After, t.Last), min(q.After+limit, t.Last)
 	if q.Latest || q.Before != 0 {
 		to = min(t.Last, q.Before-1) // without Before, that wraps around
-		from = to - min(to, limit)
+		from = max(to-min(to, limit), min(to, hidden))
 	}
 	if t.Last > uint64(len(all)) || uint64(len(t.Messages)) != to-from {
 		k.fail(ofAnswers, "n%d shows %d messages of a conversation of %d, where those after %d up to %d were asked for", s.id, len(t.Messages), t.Last, from, to)
 		return
 	}
 	for i := range t.Messages {
-		if m, n := &t.Messages[i], from+uint64(i); m.Seq != n+1 || m.Index != all[n] || k.ledger.bodies[m.Index] != m.Body {
-			k.fail(ofAnswers, "n%d shows %q as message %d, where message %d belongs: %q", s.id, m.Body, m.Seq, n+1, k.ledger.bodies[all[n]])
+		m, n := &t.Messages[i], from+uint64(i)
+		if text := k.textAt(all[n], uint64(r.Pos.Index)); m.Seq != n+1 || m.Index != all[n] || m.Body != text.Body || m.Edited != text.Index {
+			k.fail(ofAnswers, "n%d shows %q as message %d, where message %d belongs: %q", s.id, m.Body, m.Seq, n+1, text.Body)
 		}
 	}
 }

@@ -36,6 +36,7 @@ type checks struct {
 	owners map[session.DeviceID]chat.UID
 
 	ledger   ledger
+	rooms    roomLedger
 	attempts map[commandID]attempts
 	timed    time.Duration // when the checker "latency" looked last
 }
@@ -43,7 +44,7 @@ type checks struct {
 func newChecks(w *world) checks {
 	return checks{w: w, ended: map[raft.Index][]chat.DeviceID{}, order: newOrderCheck(w), raft: newRaftCheck(), digest: newDigestCheck(),
 		once: newOnceCheck(), feed: newFeedCheck(), owners: map[session.DeviceID]chat.UID{},
-		ledger: newLedger(w.plan.settings()), attempts: map[commandID]attempts{}}
+		ledger: newLedger(w.plan.settings()), rooms: newRoomLedger(&w.plan), attempts: map[commandID]attempts{}}
 }
 
 // stepped looks at a server that has just taken a step, before its output is carried out.

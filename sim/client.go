@@ -343,6 +343,12 @@ func (c *client) send(s *session.ClientSend) {
 	if c.overconfirms && in.Through+1 == in.DSeq {
 		c.overconfirms, in.Through = false, in.DSeq+s.ID%100
 	}
+	if t.server.older && replica.NeedsRooms(in.Command, in.Query) { // the real client knows that from the server's hello
+		c.later(0, "older", func() {
+			c.answered(t, replica.Reply{ID: s.ID, Class: session.NotApplied, Code: string(replica.OlderServer)})
+		})
+		return
+	}
 	typed := c.typed(&in)
 	t.toServer(func() replica.Input {
 		if in.Secret {

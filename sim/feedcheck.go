@@ -5,6 +5,8 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 )
 
 // The checker "feed": what a device is shown is its account's feed from where it began, event by event,
@@ -82,6 +84,9 @@ func (k *checks) delivered(dev session.DeviceID, p *replica.Push) {
 // shows looks at an event that a device is shown, whether it wanted it or not.
 func (k *checks) shows(dev session.DeviceID, p *replica.Push) {
 	e := &p.Event
+	if transcribe.PushKind(p) == lin.PushUpgrade { // it only holds the number of its event
+		return
+	}
 	k.happens("stream %d shows", uint64(p.Conn), place{e.Account, e.N}, happened{e.Kind, e.Index, e.Conversation, e.From, e.To})
 	if before, ok := k.feed.events[place{e.Account, e.N - 1}]; ok && before.index > e.Index {
 		k.fail(ofFeed, "device %s is shown event %d of entry %d after one of entry %d", device(dev), e.N, e.Index, before.index)
@@ -89,11 +94,12 @@ func (k *checks) shows(dev session.DeviceID, p *replica.Push) {
 	if p.Message == nil || k.w.failure != nil {
 		return
 	}
-	req, _ := k.request(raftIndex(e.Index))
-	switch send, ok := req.Command.(chat.Send); {
-	case !ok:
-		k.fail(ofFeed, "device %s is shown %q as event %d, but entry %d is no message", device(dev), p.Message.Body, e.N, e.Index)
-	case send.Body != p.Message.Body:
-		k.fail(ofFeed, "device %s is shown %q as event %d, but entry %d is %q", device(dev), p.Message.Body, e.N, e.Index, send.Body)
+	m, all := p.Message, k.ledger.threads[e.Conversation]
+	k.w.markIf(m.Edited != 0, EditShown, k.w.servers[0].name)
+	switch text := k.textAt(m.Index, m.Edited); {
+	case m.Seq-1 >= uint64(len(all)) || all[m.Seq-1] != m.Index || e.Kind == chat.MessageEvent && m.Index != e.Index:
+		k.fail(ofFeed, "device %s is shown %q as event %d, but entry %d is not message %d", device(dev), m.Body, e.N, e.Index, m.Seq)
+	case text.Body != m.Body || text.Index != m.Edited:
+		k.fail(ofFeed, "device %s is shown %q as event %d, but entry %d is %q", device(dev), m.Body, e.N, max(m.Index, m.Edited), text.Body)
 	}
 }

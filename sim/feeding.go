@@ -8,6 +8,8 @@ import (
 	"parley/core/feed"
 	"parley/core/replica"
 	"parley/core/session"
+	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 )
 
 // reattach tries to get the feed again, from any server, after a moment.
@@ -36,7 +38,7 @@ func (c *client) attach() {
 		pos = c.seen
 	}
 	in := replica.Attach{Conn: t.id, Sub: f.asked, Device: c.dev.id, Token: c.dev.token, After: c.cursor,
-		FromCursor: !c.placed, Pos: replica.Pos{Epoch: pos.Epoch, Index: raftIndex(pos.Index)}}
+		FromCursor: !c.placed, Pos: replica.Pos{Epoch: pos.Epoch, Index: raftIndex(pos.Index)}, Rooms: c.knowsRooms(), Reads: c.knowsRooms()}
 	c.w.say(person(c.n), "attaches to n%d after %d", t.server.id, c.cursor)
 	t.toServer(func() replica.Input { return in })
 	asked := f.asked
@@ -96,6 +98,13 @@ func (c *client) pushed(t *stream, p replica.Push) {
 	if t != f.stream || p.Sub != f.asked || f.sub == 0 {
 		return
 	}
+	if !c.knowsRooms() && (p.Room != "" || p.Read != nil || p.Event.Kind > chat.CatchUpEvent) {
+		c.w.fail("feed", "c%d attached as a released device, and is shown what that cannot read", c.n)
+	}
+	if p.Read != nil {
+		c.w.checks.counted(c.uid(), p.Read, p.Pos.Index)
+		return
+	}
 	c.w.tape.heard(c, t, &p)
 	if err := takeNew(&f.reader, p.Event.N); err != nil {
 		c.w.fail("feed", "c%d: %v", c.n, err)
@@ -111,7 +120,12 @@ func (c *client) pushed(t *stream, p replica.Push) {
 	c.w.mark(EventUnacked, c.name)
 	c.w.history.push(f.sub, &p)
 	c.w.history.ack(f.sub, c.cursor) // attaching again tells the server as much, so it counts from here
-	if p.Message != nil {
+	switch transcribe.PushKind(&p) {
+	case lin.PushRoomCatchUp:
+		c.missed = p.Event
+	case lin.PushUpgrade:
+		c.w.mark(RoomOnOldDevice, c.name)
+	case lin.PushMessage:
 		c.meet(p.Members)
 		c.mark(p.Message)
 	}

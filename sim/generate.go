@@ -39,6 +39,7 @@ func Generate(seed uint64, profile Profile) Plan {
 		}
 		p.Ops = append(p.Ops, script(r, c, items/2+r.upTo(items), p.Clients, drawPace(r, size.rest(p.Clients)), does)...)
 	}
+	p.addRooms(d.roll(dicePlan, hashText("rooms")))
 	p.addAdministration(d.roll(dicePlan, hashText("administration")))
 	return p
 }

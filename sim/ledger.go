@@ -101,6 +101,7 @@ func (k *checks) decide(e *raft.Entry) {
 		l.chat.ApplyInternal(at, req.Command, &l.outcome)
 		k.reported(e, req.Command)
 		k.operatorEntry(e, req.Command)
+		k.followRooms(e.Index, 0, req.Command)
 	} else if d := l.executes(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
 		l.chat.Apply(at, chat.DeviceID(d.id), req.Command, evidence, &l.outcome)
@@ -108,6 +109,7 @@ func (k *checks) decide(e *raft.Entry) {
 		k.executed(e, &req)
 		k.authorized(d, &req, e.Index)
 		k.permitted(e, d, &req, evidence.Invite)
+		k.followRooms(e.Index, d.uid, req.Command)
 	}
 	for _, id := range l.outcome.Closed {
 		d := l.devices[session.DeviceID(id)]

@@ -51,6 +51,9 @@ func (k *checks) written(s *server, e *row.Effect) {
 	case k.once.table:
 		k.looked(ofExactlyOnce)
 		id, body := e.Row.Values[0].Int, e.Row.Values[6].Str
+		if id&1 == 1 || body == "" { // a notice, or taken back
+			return
+		}
 		if first, ok := k.once.messages[body]; ok && first != id {
 			k.fail(ofExactlyOnce, "n%d has %q as message %x; it is message %x already", s.id, body, id, first)
 		}

@@ -28,6 +28,7 @@ type persona struct {
 	settled  []settledCall
 	repeats  uint64
 	invite   chat.InviteHash // with which it signs up as a guest
+	missed   chat.Event      // the last catch-up event of a room, until it reads there
 
 	mistypes     bool // its password, until a server has said so
 	overconfirms bool // its next command claims that its own answer has come
@@ -139,6 +140,16 @@ func (c *client) do(op Op) {
 		c.administer(r, op)
 	case DoJoin:
 		c.join(r)
+	case DoRoomSend:
+		c.sendToRoom(r, op)
+	case DoRoom:
+		c.changeRoom(r, op)
+	case DoRoomRead:
+		c.readRoom(r)
+	case DoEdit:
+		c.edit(r, op)
+	case DoMarkRead:
+		c.markRead(r)
 	case DoRepeat:
 		c.repeat(r)
 	case DoDouble:
@@ -219,7 +230,8 @@ func (c *client) read(q replica.Query) {
 }
 
 // everything lists the reads that show all that the person has met.
-func (c *client) everything() (list []replica.Query) {
+func (c *client) everything() []replica.Query {
+	list := c.everyRoom()
 	for _, conv := range c.convs {
 		list = append(list, replica.History{Members: conv, Limit: 500})
 	}
@@ -245,7 +257,7 @@ func (c *client) answeredOp(r *replica.Reply, code string) {
 	case string(chat.QueueFull):
 		c.pause(2 * time.Second)
 	}
-	if r != nil && r.Result.Seq != 0 && code == "" {
+	if r != nil && r.Result.Members[0] != 0 && code == "" {
 		c.meet(r.Result.Members)
 	}
 	c.next()

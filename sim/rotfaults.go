@@ -79,8 +79,11 @@ func (w *world) rotAndRead(f Fault) {
 		c.beginSecond(there, n-1)
 		return
 	}
-	members, _ := l.chat.Members(event.conversation)
+	members, direct := l.chat.Members(event.conversation)
 	page := replica.History{Members: members, Before: event.from + 1 + r.next()%2, Limit: w.plan.Knobs.Page}
+	if !direct {
+		page.Conversation = event.conversation
+	}
 	c.aside(there, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
 }
 

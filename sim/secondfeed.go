@@ -36,7 +36,7 @@ func (c *client) beginSecond(place int, after uint64) {
 	c.seconds++
 	t := c.stream(place)
 	c.second = secondFeed{stream: t, sub: secondFrom + c.seconds, reader: feed.Reader{Cursor: after}}
-	in := replica.Attach{Conn: t.id, Sub: c.second.sub, Device: c.dev.id, Token: c.dev.token, After: after}
+	in := replica.Attach{Conn: t.id, Sub: c.second.sub, Device: c.dev.id, Token: c.dev.token, After: after, Rooms: c.knowsRooms()}
 	t.toServer(func() replica.Input { return in })
 }
 

@@ -242,6 +242,8 @@ func commandText(c chat.Command) string {
 		return "delete the account"
 	case chat.Send:
 		return fmt.Sprintf("send %q to %q", c.Body, c.To)
+	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead:
+		return roomCommandText(c)
 	case chat.Void:
 		return "void"
 	case chat.Heard:
@@ -285,6 +287,9 @@ func queryText(q replica.Query) string {
 	case replica.List:
 		return fmt.Sprintf("list %q", q.Prefix)
 	case replica.History:
+		if q.Members[0] == 0 {
+			return fmt.Sprintf("read %s after %d", whereText(chat.Where{Name: q.With, ID: q.Conversation}), q.After)
+		}
 		return fmt.Sprintf("read the talk of %d and %d after %d", q.Members[0], q.Members[1], q.After)
 	case replica.Whoami:
 		return "know who it is"
@@ -320,6 +325,9 @@ func replyText(r *replica.Reply) string {
 }
 
 func pushText(p *replica.Push) string {
+	if p.Read != nil {
+		return fmt.Sprintf("%d unread in conversation %d", p.Read.Unread, p.Read.ID)
+	}
 	if p.Message != nil {
 		return fmt.Sprintf("event %d: %q", p.Event.N, p.Message.Body)
 	}

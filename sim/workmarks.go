@@ -32,7 +32,7 @@ const (
 )
 
 func workMarks() []markInfo {
-	list := []markInfo{{FeedSkipped, true}}
+	list := append(roomMarks(), markInfo{FeedSkipped, true})
 	for _, m := range []Mark{RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, FeedElsewhere, FeedRewound, ReadTwice,
 		NameReused, NameSquatted, Undeliverable, NumberVoided, PasswordChanged,
 		HistoryBackwards, HistoryByName, ListContinued, Overclaimed, QuitEarly, DeviceLimitMet, TombstoneExpired, IdleDeviceClosed,

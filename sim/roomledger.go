@@ -1,0 +1,287 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/raft"
+)
+
+// roomLedger is who is in which conversation by the committed log, what has been edited, and what is unread. It follows
+// docs/rooms.md, and takes from core only the results of commands. It keeps the past, since replicas answer from there.
+type roomLedger struct {
+	on      bool // the plan has rooms; else nothing is kept
+	inForce bool // the log has raised the level
+
+	accounts      []*accountRecord // living ones, by uid
+	conversations []*conversationRecord
+	edits         map[uint64][]chat.Revision // by the entry that made the message
+}
+
+func newRoomLedger(p *Plan) roomLedger {
+	return roomLedger{on: p.hasRooms(), edits: map[uint64][]chat.Revision{}}
+}
+
+// What docs/rooms.md promises. The numbers are not taken from core, where they could be wrong.
+const (
+	keptNumbers = 32
+	roomQueue   = 256
+)
+
+type accountRecord struct {
+	uid            chat.UID
+	name           string
+	blocks         map[chat.UID]bool
+	length, cursor uint64 // of its feed
+}
+
+type conversationRecord struct {
+	id                chat.ConversationID
+	name              string // empty: a direct conversation
+	private, archived bool
+	messages          []messageRecord
+	members           []*memberRecord // former ones, too
+}
+
+type messageRecord struct {
+	at     raft.Index
+	author chat.UID
+}
+
+// memberRecord is one membership, from a join to a leave.
+type memberRecord struct {
+	*accountRecord
+	since, until raft.Index // until is 0 while it lasts
+	hidden       uint64     // it may not read the messages up to here
+	owner        bool
+
+	announced bool   // its feed has the join, or needs no word of it
+	fed       uint64 // its feed has the messages up to here
+
+	mark          uint64
+	own, mentions []uint64 // the last keptNumbers of each
+	counts        []unreadCount
+}
+
+// unreadCount is what a member is told from an entry on.
+type unreadCount struct {
+	since                  raft.Index
+	mark, unread, mentions uint64
+}
+
+func (v *conversationRecord) isDirect() bool { return v.name == "" }
+func (v *conversationRecord) last() uint64   { return uint64(len(v.messages)) }
+
+func (v *conversationRecord) member(uid chat.UID) *memberRecord {
+	return v.memberAt(uid, ^raft.Index(0))
+}
+
+func (v *conversationRecord) memberAt(uid chat.UID, at raft.Index) *memberRecord {
+	return firstOf(v.members, func(m *memberRecord) bool { return m.uid == uid && m.since <= at && (m.until == 0 || at < m.until) })
+}
+
+func (v *conversationRecord) present() []*memberRecord {
+	return slices.DeleteFunc(slices.Clone(v.members), func(m *memberRecord) bool { return m.until != 0 })
+}
+
+func (b *roomLedger) account(uid chat.UID) *accountRecord {
+	return firstOf(b.accounts, func(a *accountRecord) bool { return a.uid == uid })
+}
+
+func (b *roomLedger) conversation(id chat.ConversationID) *conversationRecord {
+	return firstOf(b.conversations, func(v *conversationRecord) bool { return v.id == id })
+}
+
+func firstOf[T any](list []*T, fits func(*T) bool) *T {
+	if i := slices.IndexFunc(list, fits); i >= 0 {
+		return list[i]
+	}
+	return nil
+}
+
+// followRooms enters a request that was just applied. by is its caller, or 0.
+func (k *checks) followRooms(at raft.Index, by chat.UID, cmd chat.Command) {
+	b, l := &k.rooms, &k.ledger
+	if !b.on {
+		return
+	}
+	if by != 0 {
+		k.allowedInRoom(at, by, cmd)
+	}
+	if by != 0 && l.outcome.Result.Code == chat.OK && k.w.failure == nil {
+		k.roomCommand(at, by, cmd)
+	}
+	if !b.inForce && l.chat.Level() >= chat.Rooms {
+		b.begin(at)
+	}
+	b.forgetDeleted(at, l.chat)
+	heard, _ := cmd.(chat.Heard)
+	for _, item := range heard.Items {
+		if feed, code := l.chat.Attach(item.Device); code == chat.OK {
+			a := b.account(feed.UID)
+			a.cursor = max(a.cursor, feed.Cursor)
+		}
+	}
+	k.fannedOut(at)
+}
+
+// begin makes #general. What was said so far counts as read.
+func (b *roomLedger) begin(at raft.Index) {
+	for _, v := range b.conversations {
+		for _, m := range v.members {
+			m.mark, m.own = v.last(), nil
+			v.count(at, m)
+		}
+	}
+	general := &conversationRecord{id: chat.ConversationID(at), name: chat.General}
+	for _, a := range b.accounts {
+		general.admit(at, a).announced = true
+	}
+	b.inForce, b.conversations = true, append(b.conversations, general)
+}
+
+func (b *roomLedger) forgetDeleted(at raft.Index, state *chat.State) {
+	b.accounts = slices.DeleteFunc(b.accounts, func(a *accountRecord) bool {
+		if uid, _ := state.Lookup(a.name); uid == a.uid {
+			return false
+		}
+		for _, v := range b.conversations {
+			v.dismiss(at, a.uid)
+		}
+		return true
+	})
+}
+
+// roomCommand follows a command that has succeeded.
+func (k *checks) roomCommand(at raft.Index, by chat.UID, cmd chat.Command) {
+	b, result := &k.rooms, &k.ledger.outcome.Result
+	v := b.conversation(result.Conversation)
+	switch c := cmd.(type) {
+	case chat.Signup:
+		b.accounts = append(b.accounts, &accountRecord{uid: by, name: c.Name, blocks: map[chat.UID]bool{}})
+		if v = firstOf(b.conversations, func(v *conversationRecord) bool { return v.name == chat.General && !v.archived && !v.private }); v != nil {
+			v.admit(at, b.account(by)).announced = true
+		}
+	case chat.Block:
+		b.account(by).blocks[result.UID] = true
+	case chat.Unblock:
+		b.account(by).blocks[result.UID] = false
+	case chat.Send:
+		if v == nil {
+			v = b.open(at, "", true, result.Members[:]...)
+		}
+		k.say(at, v, by, c.Body)
+	case chat.ChangeRoom:
+		k.roomChanged(at, v, by, &c)
+	case chat.Edit:
+		b.edit(at, v, c.Seq, c.Body)
+	case chat.Unsend:
+		b.edit(at, v, c.Seq, "")
+	case chat.MarkRead:
+		m := v.member(by)
+		if to := min(max(c.Seq, m.hidden), v.last()); to < m.mark == c.Back {
+			m.mark = to
+		}
+		v.count(at, m)
+	}
+}
+
+func (b *roomLedger) open(at raft.Index, name string, private bool, founders ...chat.UID) *conversationRecord {
+	v := &conversationRecord{id: chat.ConversationID(at), name: name, private: private}
+	for _, uid := range founders {
+		m := v.admit(at, b.account(uid))
+		m.announced, m.owner = true, true
+	}
+	b.conversations = append(b.conversations, v)
+	return v
+}
+
+func (k *checks) roomChanged(at raft.Index, v *conversationRecord, by chat.UID, c *chat.ChangeRoom) {
+	switch concerned := k.rooms.account(k.ledger.outcome.Result.UID); c.Op {
+	case chat.CreateRoom:
+		k.say(at, k.rooms.open(at, c.Room.Name, c.Private, by), by, "")
+	case chat.SetTopic, chat.ArchiveRoom:
+		v.archived = c.Op == chat.ArchiveRoom
+		k.say(at, v, by, "")
+	case chat.JoinRoom, chat.InviteMember:
+		if !concerned.blocks[by] {
+			v.admit(at, concerned)
+		}
+	case chat.LeaveRoom, chat.RemoveMember:
+		v.dismiss(at, concerned.uid)
+	case chat.SetMemberRole:
+		if m := v.member(concerned.uid); m != nil {
+			m.owner = c.Owner
+		}
+	}
+}
+
+func (v *conversationRecord) admit(at raft.Index, a *accountRecord) *memberRecord {
+	m := v.member(a.uid)
+	if m == nil {
+		m = &memberRecord{accountRecord: a, since: at, hidden: bit(v.private) * v.last(), fed: v.last(), mark: v.last()}
+		v.members = append(v.members, m)
+		v.count(at, m)
+	}
+	return m
+}
+
+func (v *conversationRecord) dismiss(at raft.Index, uid chat.UID) {
+	if m := v.member(uid); m != nil {
+		m.until = at
+	}
+}
+
+// say adds a message. People here mention somebody only at the end of one.
+func (k *checks) say(at raft.Index, v *conversationRecord, by chat.UID, body string) {
+	v.messages = append(v.messages, messageRecord{at, by})
+	for _, m := range v.present() {
+		switch {
+		case m.uid == by:
+			if m.own = append(m.own, v.last()); len(m.own) > keptNumbers {
+				k.w.markIf(m.own[0] > m.mark, MarkPushedOn, k.w.servers[0].name)
+				m.mark, m.own = max(m.mark, m.own[0]), m.own[1:]
+			}
+		case strings.HasSuffix(body, "@"+m.name) && !m.blocks[by]:
+			m.mentions = append(m.mentions[max(0, len(m.mentions)+1-keptNumbers):], v.last())
+		}
+		v.count(at, m)
+	}
+}
+
+func (b *roomLedger) edit(at raft.Index, v *conversationRecord, seq uint64, body string) {
+	made := uint64(v.messages[seq-1].at)
+	b.edits[made] = append(b.edits[made], chat.Revision{Index: uint64(at), Body: body})
+	for _, m := range v.present() {
+		m.mentions = slices.DeleteFunc(m.mentions, func(n uint64) bool { return n == seq && body == "" })
+		v.count(at, m)
+	}
+}
+
+func (v *conversationRecord) count(at raft.Index, m *memberRecord) {
+	unread := func(list []uint64) uint64 {
+		i, _ := slices.BinarySearch(list, m.mark+1)
+		return uint64(len(list) - i)
+	}
+	m.counts = append(m.counts, unreadCount{at, m.mark, v.last() - m.mark - unread(m.own), unread(m.mentions)})
+}
+
+func (m *memberRecord) countAt(at raft.Index) unreadCount {
+	i := len(m.counts) - 1
+	for m.counts[i].since > at {
+		i--
+	}
+	return m.counts[i]
+}
+
+// textAt is the text of the message that an entry made, when the log is applied up to another. Its Index is 0 if it is the first.
+func (k *checks) textAt(made, at uint64) chat.Revision {
+	text := chat.Revision{Body: k.ledger.bodies[made]}
+	for _, r := range k.rooms.edits[made] {
+		if r.Index <= at {
+			text = r
+		}
+	}
+	return text
+}
