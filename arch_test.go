@@ -75,7 +75,8 @@ var rooms = []room{
 	// thus its C types.
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row", modules: "modernc.org/sqlite modernc.org/libc",
 		tests: "core/replica/storagetest " + rapid},
-	{name: "realnet", ours: machines + " realnet/sqlite realnet/wire",
+	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
+	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf/proto golang.org/x/crypto/argon2",
 		tests:   "core/replica/storagetest realnet/realnettest " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",

@@ -20,14 +20,15 @@ import (
 //	go test ./realnet -run - -bench Send -disk -benchtime 20000x -cpuprofile cpu.out
 func BenchmarkSend(b *testing.B) {
 	for _, sessions := range []int{1, 64, 256, 1000} {
-		b.Run(fmt.Sprint(sessions), func(b *testing.B) { benchmarkSend(b, sessions) })
+		b.Run(fmt.Sprint(sessions), func(b *testing.B) { benchmarkSend(b, sessions, false) })
+		b.Run(fmt.Sprint(sessions, "-no-search"), func(b *testing.B) { benchmarkSend(b, sessions, true) })
 	}
 }
 
-func benchmarkSend(b *testing.B, sessions int) {
+func benchmarkSend(b *testing.B, sessions int, noSearch bool) {
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, 1_000_000
-	c := realnettest.Start(b, memory(realnettest.Options{Settings: &settings, Tuning: realnettest.Patient}))
+	c := realnettest.Start(b, memory(realnettest.Options{Settings: &settings, Tuning: realnettest.Patient, NoSearch: noSearch}))
 	leader := c.Addresses()[c.Leader()]
 	first := dial(b, leader)
 	var people []*realnettest.Person

@@ -38,6 +38,7 @@ func (k *storeKeeper) run() {
 			return // nothing is saved after a failure
 		}
 		k.server.lives.saved(&save)
+		k.server.index.Saved(&save)
 		if save.Release {
 			k.server.log.Info("a majority of the servers holds everything: the data from before the repair is removed")
 		}

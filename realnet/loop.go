@@ -9,6 +9,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/search"
 	"parley/realnet/wire"
 )
 
@@ -77,6 +78,7 @@ type loop struct {
 
 	keeper    *storeKeeper
 	readers   *storeWorkers
+	searchers *storeWorkers
 	porter    *porter
 	passwords *passwordPool
 	conns     map[replica.Conn]*chatSession
@@ -96,6 +98,7 @@ func newLoop(s *Server) *loop {
 	l := &loop{Server: s, conns: map[replica.Conn]*chatSession{}, answers: map[replica.Conn]chan<- replica.Reply{}}
 	l.keeper = newStoreKeeper(s)
 	l.readers = newStoreWorkers(s, readWorkers)
+	l.searchers = newStoreWorkers(s, search.Searchers)
 	l.porter = newPorter(s)
 	l.passwords = newPasswordPool(s.cfg.Argon, func(job passwordJob, ok bool, hash string) {
 		s.post(happening{input: passwordAnswer(job, ok, hash)})
@@ -114,6 +117,7 @@ func passwordAnswer(job passwordJob, ok bool, hash string) replica.Input {
 func (l *loop) close() {
 	l.passwords.close()
 	l.readers.close()
+	l.searchers.close()
 	l.porter.close()
 	l.keeper.close()
 }
@@ -367,6 +371,7 @@ func (l *loop) handOut() {
 	}
 	l.porter.handOut(o)
 	l.handOutPasswords()
+	l.handOutMatches()
 	l.handOutToClients()
 	for _, n := range o.Notes {
 		l.note(n)

@@ -44,7 +44,7 @@ func (t *trunk) refuseRoomCalls() {
 		}
 		t.owner.post(l.client, refusedHere{l, &wire.Reply{
 			Id: w.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer),
-			Why: fmt.Sprintf("n%d runs an older version, without rooms, edits and read marks: upgrade it first", t.hello.GetId()),
+			Why: fmt.Sprintf("n%d runs an older version, without rooms, edits, read marks, search and settings: upgrade it first", t.hello.GetId()),
 		}})
 		return true
 	})

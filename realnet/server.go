@@ -20,6 +20,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/search"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -50,6 +51,8 @@ type ServerConfig struct {
 
 	// Web serves browsers until its context ends; nil: nobody does. Package realnet/web has one.
 	Web func(context.Context, *Gateway)
+
+	NoSearch bool // keep no search index, and refuse searches
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -85,6 +88,7 @@ type Server struct {
 	lives    *lives   // what others may have seen of the store …
 	witness  *witness // … and what was seen of theirs
 	keys     *serverKeys
+	index    *search.Index
 	space    *space
 	refusals news
 	guests   *guests
@@ -227,6 +231,7 @@ func (s *Server) recover() error {
 	s.settings.Store(&s.home.Settings)
 	s.noteSettings()
 	s.logIgnored()
+	s.index = s.newIndex(&rec)
 	return nil
 }
 
@@ -255,6 +260,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { _ = s.grpc.Serve(guestListener{s.listener, s.guests}) }) // ends with Stop
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
+	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { paceHeap(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	if s.admin != nil {

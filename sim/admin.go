@@ -28,7 +28,7 @@ const (
 
 func adminMarks() (list []markInfo) {
 	for _, m := range []Mark{OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended, PasswordReset,
-		SettingChanged, PolicyEndedDevice, DeletedByOperator} {
+		SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit} {
 		list = append(list, markInfo{m, false})
 	}
 	return list
@@ -41,7 +41,7 @@ func (p *Plan) addAdministration(r *roll) {
 	}
 	kinds := []OpKind{DoOperate, DoAdminister, DoAdminister, DoAdminister, DoJoin}
 	if r.upTo(2) == 0 {
-		kinds = []OpKind{DoOperate, DoAdminister, DoJoin, DoSet, DoSet, DoSet, DoSet, DoManage, DoManage}
+		kinds = []OpKind{DoOperate, DoAdminister, DoJoin, DoSet, DoSet, DoSet, DoSet, DoManage, DoManage, DoSearch, DoSearch}
 	}
 	for i := range p.Ops {
 		if r.ppm(200_000) {
@@ -67,7 +67,11 @@ func (w *world) askServer(r *roll, cmd chat.Command) {
 }
 
 func (s *server) operate(r *roll, cmd chat.Command) {
-	call := replica.Call{ID: r.next(), Query: replica.Operate{Command: cmd}}
+	s.askAside(replica.Call{ID: r.next(), Query: replica.Operate{Command: cmd}})
+}
+
+// askAside makes a call without a connection.
+func (s *server) askAside(call replica.Call) {
 	if s.up && !s.older {
 		s.later(0, "operate", func() { s.take(replica.Calls{List: []replica.Call{call}}) })
 	}

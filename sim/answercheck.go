@@ -110,6 +110,8 @@ func (k *checks) truthful(s *server, c *openCall, r *replica.Reply) {
 		}
 	case r.Code == string(replica.BadPassword):
 		k.wrongPassword(s, c)
+	case r.Found != nil:
+		k.hits(s, d, r.Found)
 	case r.Identity != nil:
 		k.owner(c.Device, r.Identity.UID, "whoami")
 	case r.Thread != nil:

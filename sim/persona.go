@@ -130,6 +130,8 @@ func (c *client) do(op Op) {
 		} else {
 			c.submit(chat.Unblock{Name: name(op.To)}, false, c.answeredOp)
 		}
+	case DoSearch:
+		c.search(r)
 	case DoSet:
 		c.set(r)
 	case DoManage:

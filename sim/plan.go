@@ -120,7 +120,7 @@ func opKinds() []OpKind {
 	return []OpKind{DoSend, DoList, DoHistory, DoWhoami, DoLogout, DoDelete, DoTakeover, DoPasswd, DoRepeat, DoRest,
 		DoRoomSend, DoRoom, DoRoomRead, DoEdit, DoMarkRead,
 		DoDouble, DoPeek, DoBrowse, DoReadTwice, DoMoveFeed, DoSquat, DoHurry, DoBlock, DoOverclaim, DoQuit, DoMistype,
-		DoOperate, DoAdminister, DoJoin, DoSet, DoManage}
+		DoOperate, DoAdminister, DoJoin, DoSet, DoManage, DoSearch}
 }
 
 // ReadPlan reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:

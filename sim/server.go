@@ -324,6 +324,7 @@ func (s *server) perform() {
 		s.later(s.readDelay(), "fetch", func() { s.fetch(f) })
 	}
 	s.snapshots(out)
+	s.searches(out)
 	if n := out.Scrub; n > 0 {
 		s.later(s.readDelay(), "scrub", func() { s.scrub(n) })
 	}

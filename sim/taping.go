@@ -291,6 +291,8 @@ func queryText(q replica.Query) string {
 			return fmt.Sprintf("read %s after %d", whereText(chat.Where{Name: q.With, ID: q.Conversation}), q.After)
 		}
 		return fmt.Sprintf("read the talk of %d and %d after %d", q.Members[0], q.Members[1], q.After)
+	case replica.Search:
+		return "search"
 	case replica.Whoami:
 		return "know who it is"
 	case replica.Barrier:

@@ -19,7 +19,7 @@ import (
 type serveFlags struct {
 	data, listen, log, diary        string
 	advertise, peer                 string
-	insecure, attached              bool
+	insecure, attached, noSearch    bool
 	ballast, answers, buffers       size
 	requests, share, feeds, guesses int
 	limits                          realnet.Limits
@@ -44,6 +44,7 @@ func newServe(io stdio) *cobra.Command {
 	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
 	fl.StringVar(&f.peer, "peer", "", "`host:port` of a member: for a server that was away while its own address and all others changed")
 	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
+	fl.BoolVar(&f.noSearch, "no-search", false, "keep no search index, and refuse searches")
 	fl.StringVar(&f.log, "log", "text", "`text` or json")
 	fl.Var(&f.ballast, "ballast", "room kept in the directory, so that the server can start when the disk is full")
 	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")
@@ -123,6 +124,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web = f.web.serve
+	cfg.NoSearch = f.noSearch
 	if f.diary != "" {
 		d := diary.New(f.diary)
 		defer d.Close()

@@ -172,6 +172,8 @@ func (m *Machine) found(f fetch, rows []row.Row, out *Output) {
 	switch {
 	case f.call != nil && !f.messages:
 		m.placesFetched(f, rows, out)
+	case f.call != nil && f.reply.Found != nil:
+		m.hitsFetched(f, rows, out)
 	case f.call != nil:
 		m.threadFetched(f, rows, out)
 	case f.load != nil:

@@ -476,6 +476,8 @@ type Output struct {
 	Idle     bool   // after Resign: nothing is owed any more
 	Fatal    string // this replica must stop, for this reason; nothing else in Output counts
 	Cuts     []Conn // to be ended: their clients take no answers, and others wait for the memory
+
+	Matches []Match
 }
 
 // Reset empties o and keeps its capacity.

@@ -163,6 +163,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.stored(now, in.Saved, out)
 	case Fetched:
 		m.fetched(now, in, out)
+	case Matched:
+		m.matched(in, out)
 	case Exported:
 		m.exported(now, in)
 	case Loaded:

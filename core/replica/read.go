@@ -195,6 +195,9 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		m.charge(&m.turns.people[f.place], reading, time.Duration(len(names))*costOfName)
 	case ListBlocked:
 		r.Page = &Page{Names: m.chat.Blocked(uid)}
+	case Search:
+		m.search(f, c, q, uid, out)
+		return
 	case Whoami:
 		id := m.chat.Whoami(chat.DeviceID(c.Device))
 		r.Identity = &id

@@ -1,9 +1,17 @@
 package replica
 
 import (
+	"slices"
+	"time"
+
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/row"
+	"parley/core/session"
 )
+
+// A search has two steps. The shell's index names entries (Match, Matched); then their messages are fetched as for a History.
+// The index is not trusted: texts and rights come from the replicated state.
 
 // Search asks for the messages that hold all of some words, among those that the device's account may read.
 type Search struct {
@@ -34,3 +42,139 @@ const (
 	BadSearch chat.Code = "E_BAD_SEARCH"
 	NoSearch  chat.Code = "E_NO_SEARCH" // this server's index gives no answer now
 )
+
+// Match asks the shell's index for the entries that made matching messages.
+type Match struct {
+	ID      uint64
+	Words   string
+	Account chat.UID    // look in its direct conversations and in all public rooms, unless it is 0 …
+	Spans   []chat.Span // … and in these
+	Before  uint64      // only entries below
+	Limit   int
+	Through raft.Index // the store will soon be here; the index should wait for that
+}
+
+// Matched answers a Match.
+type Matched struct {
+	ID      uint64
+	Entries []uint64 // newest first
+	Indexed raft.Index
+	Took    time.Duration // it counts against the account's share
+	Code    chat.Code     // BadSearch, NoSearch, or none
+	Why     string
+}
+
+func (Matched) isInput() {}
+
+// maxMatches is how many may be out, each of another person. They take none of the store's turns, so a slow index delays no
+// other read.
+const maxMatches = 16
+
+func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
+
+// search begins to answer a Search.
+func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) {
+	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: &Found{Indexed: m.applied}}
+	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied}
+	if q.Before != 0 {
+		match.Before = min(match.Before, q.Before)
+	}
+	switch in, code := m.chat.Find(uid, chat.Where{Name: q.In}); {
+	case q.In == "":
+		match.Account, match.Spans = uid, m.chat.PrivateRooms(uid)
+	case code == chat.OK:
+		match.Spans = []chat.Span{{Conversation: in.ID, First: in.First}}
+	case code != chat.NoSuchMessage: // else the two have said nothing yet
+		m.rejectQuery(c, code, out)
+		return
+	}
+	if !m.mayMatch(f.place) {
+		m.refuseFor(c, Busy, busyAfter, out)
+		return
+	}
+	m.storeNow()
+	m.fetches.nextID++
+	match.ID = m.fetches.nextID
+	f.id, f.at, f.call, f.reply = match.ID, noView, new(*c), &r
+	m.reserve(&f)
+	m.fetches.out = append(m.fetches.out, f)
+	out.Matches = append(out.Matches, match)
+}
+
+// noView is the index of a fetch that waits for a Matched. It keeps nothing in the overlay.
+const noView = ^raft.Index(0)
+
+func (m *Machine) mayMatch(place int) bool {
+	n := 0
+	for i := range m.fetches.out {
+		if f := &m.fetches.out[i]; f.at == noView {
+			if n++; n == maxMatches || f.place == place {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// storeNow has all that is applied written without the usual delay: the index reads only the store.
+func (m *Machine) storeNow() {
+	m.seal(m.now)
+	for i := range m.store.sealed {
+		m.store.sealed[i].turn = m.now
+	}
+}
+
+func (m *Machine) matched(in Matched, out *Output) {
+	i := slices.IndexFunc(m.fetches.out, func(f fetch) bool { return f.id == in.ID })
+	if i < 0 { // the rows were replaced meanwhile
+		return
+	}
+	f := m.fetches.out[i]
+	m.fetches.out = slices.Delete(m.fetches.out, i, i+1)
+	m.charge(&m.turns.people[f.place], reading, in.Took)
+	switch {
+	case f.call == nil: // who asked has gone
+		m.done(&f)
+	case in.Code != chat.OK:
+		m.done(&f)
+		m.reply(f.call, Reply{Class: session.Rejected, Code: string(in.Code), Why: in.Why, Pos: f.reply.Pos}, out)
+	default:
+		r, entries := *f.reply, in.Entries
+		f.reply, r.Found = &r, &Found{Indexed: in.Indexed}
+		if n := f.call.Query.(Search).limit(); len(entries) > n {
+			entries, r.Found.Next = entries[:n], entries[n-1]
+		}
+		m.fetchMessages(f, slices.Sorted(slices.Values(entries)), out)
+	}
+}
+
+// hitsFetched answers with those messages that the account may read now, and whose present text the index has seen.
+func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
+	r, found := *f.reply, *f.reply.Found
+	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
+	if code != chat.OK {
+		m.await(f.call) // and is refused as any read
+		return
+	}
+	for _, stored := range slices.Backward(rows) {
+		msg, err := chat.MessageOf(stored)
+		msg = f.edits.applied(msg)
+		in, code := m.chat.Find(uid, chat.Where{ID: msg.Conversation})
+		switch {
+		case err != nil, msg.Unsent(), msg.Edited > uint64(found.Indexed):
+		case code != chat.OK, msg.Seq < in.First:
+		case f.call.Query.(Search).In == "" && m.chat.Blocks(uid, in.Partner):
+		default:
+			found.Hits = append(found.Hits, Hit{msg, in.Name, m.chat.ShownName(msg.Author)})
+		}
+	}
+	r.Found, found.Indexed = &found, min(found.Indexed, r.Pos.Index)
+	m.reply(f.call, r, out)
+}
+
+func (f *Found) size() (n int) {
+	for i := range f.Hits {
+		n += perMessage + len(f.Hits[i].Message.Body)
+	}
+	return n
+}

@@ -356,6 +356,8 @@ func (m *Machine) price(r *turn) (messages, bytes int) {
 		return min(n, loadingEach), n * each
 	}
 	switch q := r.call.Query.(type) {
+	case Search:
+		return 0, q.limit() * each
 	case History:
 		n := clampPage(q.Limit, 50, m.chat.Settings().PageMessages)
 		return min(n, loadingEach), n * each
@@ -383,6 +385,9 @@ func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
 // size is about how long an answer is.
 func (r *Reply) size() int {
 	n := 0
+	if r.Found != nil {
+		n = r.Found.size()
+	}
 	if r.Page != nil {
 		n = perName * len(r.Page.Names)
 	}

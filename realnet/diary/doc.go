@@ -59,7 +59,7 @@ var closed = []any{
 
 	replica.Knows{}, replica.Require{}, chat.Raise{}, replica.ListBlocked{}, chat.Block{}, chat.Unblock{}, replica.Taken{},
 	replica.Operate{}, replica.Change{}, chat.ByOperator{}, chat.CreateInvite{}, chat.SetRole{}, chat.Suspend{}, chat.Resume{}, chat.ResetPassword{},
-	chat.Set{}, chat.SetPassword{}, chat.DeleteUser{}, replica.Search{},
+	chat.Set{}, chat.SetPassword{}, chat.DeleteUser{}, replica.Search{}, replica.Matched{},
 }
 
 // tables are compared by pointer, so a diary holds their names.

@@ -52,7 +52,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Push]():        {8, 8},
 	reflect.TypeFor[chat.Event]():          {7, 7},
 	reflect.TypeFor[chat.Message]():        {9, 9},
-	reflect.TypeFor[replica.Output]():      {18},
+	reflect.TypeFor[replica.Output]():      {18, 19},
 }
 
 // fields is how many of a type's fields are in a diary.

@@ -42,6 +42,8 @@ type Options struct {
 	MakeStore func(dir string, h *realnet.Home) error
 
 	Web func(context.Context, *realnet.Gateway) // of each server; nil: none
+
+	NoSearch bool
 }
 
 // Patient timing keeps a leader in its place on a machine that is busy with other things, for tests in
@@ -159,7 +161,7 @@ func (c *Cluster) Restart(i int) {
 	c.t.Helper()
 	cfg := realnet.ServerConfig{
 		Dir: c.Dir(i), Logger: c.options.Logger, Argon: CheapArgon, Tuning: c.options.Tuning,
-		OpenStore: c.options.OpenStore, Limits: c.options.Limits, Web: c.options.Web,
+		OpenStore: c.options.OpenStore, Limits: c.options.Limits, Web: c.options.Web, NoSearch: c.options.NoSearch,
 	}
 	if c.options.Diary != nil {
 		cfg.Diary = c.options.Diary(i)

@@ -84,7 +84,7 @@ func checkRoomCall(commandOrQuery any) error {
 // NeedsRooms is replica.NeedsRooms for a call that is ready to be sent.
 func NeedsRooms(w *Call) bool {
 	cmd, q, _ := decodeWhat(w, chat.Token{})
-	return replica.NeedsRooms(cmd, q)
+	return replica.NeedsRooms(cmd, q) || w.GetSearch() != nil || w.GetSet() != nil // they came with the same version
 }
 
 func encodeWhere(w chat.Where) *Where { return &Where{Name: w.Name, Id: uint64(w.ID)} }

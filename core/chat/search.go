@@ -1,0 +1,54 @@
+package chat
+
+import "parley/core/row"
+
+// What a search index needs to know of the rows, and of an account's rights.
+
+// ChangesAfter asks for the first n messages after an index, and for the first n edits.
+func ChangesAfter(index uint64, n int) []row.Range {
+	const last = 1<<63 - 1
+	messages, edits := MessageAt(index+1), EditLogRange(index+1, last)
+	messages.To, messages.Limit, edits.Limit = last, n, n
+	return []row.Range{messages, edits}
+}
+
+// Audience is who may read all of a conversation, for ever. That of a private room is zero: see PrivateRooms.
+type Audience struct {
+	Public bool
+	Pair   [2]UID
+}
+
+// AudienceRanges asks for the rows that tell the audiences of conversations.
+func AudienceRanges(ids []ConversationID) (ranges []row.Range) {
+	for _, t := range []*row.Table{conversationTable, roomTable} {
+		for _, id := range ids {
+			ranges = append(ranges, row.Range{Table: t, From: int64(id), To: int64(id)})
+		}
+	}
+	return ranges
+}
+
+// AudienceOf reads one of these rows.
+func AudienceOf(r row.Row) (ConversationID, Audience) {
+	v := r.Values
+	if r.Table == roomTable {
+		return ConversationID(v[0].Int), Audience{Public: v[2].Int == 0}
+	}
+	return ConversationID(v[0].Int), Audience{Pair: [2]UID{UID(v[1].Int), UID(v[2].Int)}}
+}
+
+// PrivateRooms lists what an account may read of private rooms.
+func (s *State) PrivateRooms(uid UID) (list []Span) {
+	for _, m := range s.byUID[uid].rooms {
+		if m.room.private {
+			list = append(list, Span{m.room.thread.id, m.first()})
+		}
+	}
+	return list
+}
+
+// Blocks says whether one account blocks another.
+func (s *State) Blocks(uid, other UID) bool {
+	a, b := s.byUID[uid], s.byUID[other]
+	return a != nil && b != nil && a.blocks(b)
+}

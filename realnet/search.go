@@ -1,0 +1,47 @@
+package realnet
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"time"
+
+	"parley/core/replica"
+	"parley/realnet/search"
+)
+
+const searchName = "search"
+
+func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
+	return search.New(search.Config{
+		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()), Rows: s.store.Rows, Log: s.log,
+		Spare: func() int64 { // the index goes well before messages are refused
+			if free, ok := s.space.free(); ok {
+				return free - 2*s.space.soft
+			}
+			return math.MaxInt64
+		},
+	}, rec.Condemned)
+}
+
+// keepIndex ends with ctx.
+func (s *Server) keepIndex(ctx context.Context) {
+	if !s.cfg.NoSearch {
+		s.index.Run(ctx)
+	} else if err := os.RemoveAll(filepath.Join(s.cfg.Dir, searchName)); err != nil {
+		s.log.Warn("the search index could not be removed", "err", err)
+	}
+}
+
+func (l *loop) handOutMatches() {
+	for _, m := range l.out.Matches {
+		if l.cfg.NoSearch {
+			l.again = append(l.again, replica.Matched{ID: m.ID, Code: replica.NoSearch, Why: "this server runs with --no-search"})
+			continue
+		}
+		asked := time.Now()
+		l.searchers.put(func() (replica.Input, *replica.Stop) { return l.index.Find(l.aborted, &m, asked), nil })
+	}
+}

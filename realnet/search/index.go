@@ -1,0 +1,272 @@
+// Package search keeps one server's full-text index, in an SQLite FTS5 database of its own.
+//
+// The index is made from stored rows, and nothing depends on it: whatever goes wrong, it is deleted and built again. It only
+// names entries. The replica reads the messages from its store, and checks the rights once more (core/replica/search.go).
+package search
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+)
+
+// Config is fixed for the life of an Index.
+type Config struct {
+	Dir     string // the index's own; it is made and deleted as needed
+	History string // differs between clusters, and between epochs of one
+	Rows    Rows
+	Spare   func() int64 // bytes of the disk that the index may still take; below 0 it has to go
+	Log     *slog.Logger
+}
+
+// Searchers is how many calls of Find are worth making at once.
+const Searchers = 2
+
+const (
+	followEvery = time.Second
+	waitAtMost  = 2 * time.Second // for the index to reach a search's position …
+	waitBelow   = 20_000          // … if it lacks fewer entries than this
+	findWithin  = 2 * time.Second
+
+	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time.
+	floodRate  = 10_000
+	floodShare = 20
+)
+
+// Index follows a store while Run runs. It is safe for concurrent use.
+type Index struct {
+	cfg       Config
+	wake      chan struct{} // cap 1
+	damaged   chan error    // cap 1: why the file is to be deleted
+	condemned atomic.Bool   // the store's rows are of no use
+	waiting   atomic.Int32  // searches that wait for progress
+	progress  atomic.Pointer[progress]
+
+	mu   sync.RWMutex // searches hold it to read; Run, to open and close the file
+	file file
+
+	needs int64 // spare bytes without which Run does not build the index
+}
+
+// progress is how the index stands. Run replaces it, and then closes outdated.
+type progress struct {
+	through  raft.Index
+	off      error // why there is no index
+	outdated chan struct{}
+}
+
+var (
+	errStarting  = errors.New("the search index is being opened: try again")
+	errCondemned = errors.New("this server is fetching its data again")
+	errNoSpace   = errors.New("the server's disk has no room for the search index")
+	errBroken    = errors.New("the search index has failed, and will be built again: the server's log says why")
+	errSlow      = errors.New("the search took too long: use rarer words, or name a conversation")
+)
+
+// New touches no file yet. condemned is that of replica.Recovered.
+func New(cfg Config, condemned bool) *Index {
+	x := &Index{cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1)}
+	x.progress.Store(&progress{off: errStarting, outdated: make(chan struct{})})
+	x.Saved(&replica.Save{Condemn: condemned})
+	return x
+}
+
+// Saved tells the index of a save that the store has done. It never waits.
+func (x *Index) Saved(s *replica.Save) {
+	if s.Condemn || s.Install != nil {
+		x.condemned.Store(s.Install == nil)
+	}
+	if s.Condemn { // the index was made of these rows
+		offer(x.damaged, errCondemned)
+	}
+	if s.Condemn || s.Applied != 0 && x.waiting.Load() > 0 {
+		offer(x.wake, struct{}{})
+	}
+}
+
+func offer[T any](to chan<- T, v T) {
+	select {
+	case to <- v:
+	default:
+	}
+}
+
+// Run keeps the index up to date until ctx ends.
+func (x *Index) Run(ctx context.Context) {
+	defer x.close()
+	var (
+		pause, wake = followEvery, x.wake
+		backoff     time.Duration // after the next failure
+		stored      raft.Index
+		storedAt    time.Time
+	)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+		case <-time.After(pause):
+		}
+		begin := time.Now()
+		b, err := x.step()
+		switch pause, wake = followEvery, x.wake; {
+		case err != nil:
+			x.cfg.Log.Warn("search indexing failed", "err", err, "again-in", backoff)
+			pause, wake, backoff = backoff, nil, min(2*backoff+time.Second, 10*time.Minute)
+			continue
+		case b == nil:
+			continue
+		case b.through == b.stored:
+			backoff = 0
+		case b.stored > stored && float64(b.stored-stored) > floodRate*begin.Sub(storedAt).Seconds():
+			pause, wake = (floodShare-1)*time.Since(begin), nil
+		default:
+			pause = 0
+		}
+		stored, storedAt = b.stored, begin
+	}
+}
+
+// step indexes one batch; none, if there is to be no index now.
+func (x *Index) step() (*batch, error) {
+	select {
+	case err := <-x.damaged:
+		return nil, errors.Join(err, x.discard(errBroken))
+	default:
+	}
+	switch {
+	case x.condemned.Load():
+		return nil, x.discard(errCondemned)
+	case x.cfg.Spare() < x.needs:
+		if info, err := os.Stat(filepath.Join(x.cfg.Dir, fileName)); err == nil {
+			x.needs = 2*info.Size() + 16*batchBytes // more than it frees, or it would be built and deleted for ever
+		}
+		return nil, x.discard(errNoSpace)
+	}
+	if err := x.open(); err != nil {
+		return nil, errors.Join(err, x.discard(errBroken))
+	}
+	through := x.progress.Load().through
+	b, err := readBatch(x.cfg.Rows, through)
+	switch {
+	case err != nil: // what the index has stays good
+		return nil, fmt.Errorf("read the store: %w", err)
+	case b.stored < through:
+		err = fmt.Errorf("the index is at entry %d, the store only at %d", through, b.stored)
+	case len(b.documents) > 0:
+		err = x.file.write(b)
+	}
+	if err != nil {
+		return nil, errors.Join(err, x.discard(errBroken))
+	}
+	x.publish(b.through, nil)
+	return b, nil
+}
+
+// open opens the file, or sees that the open one is still there.
+func (x *Index) open() error {
+	if x.file.DB != nil {
+		_, err := os.Stat(filepath.Join(x.cfg.Dir, fileName))
+		return err
+	}
+	f, through, err := openFile(x.cfg.Dir, x.cfg.History)
+	if err != nil {
+		return err
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.file, x.needs = f, 0
+	x.publish(through, nil)
+	return nil
+}
+
+func (x *Index) close() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.file.DB != nil {
+		_ = x.file.Close() // the next open finds what is wrong
+		x.file = file{}
+	}
+}
+
+func (x *Index) discard(why error) error {
+	if x.progress.Load().off != why {
+		x.cfg.Log.Warn("search is off on this server for now", "reason", why)
+		x.publish(0, why)
+	}
+	x.close()
+	return os.RemoveAll(x.cfg.Dir)
+}
+
+func (x *Index) publish(through raft.Index, off error) {
+	close(x.progress.Swap(&progress{through, off, make(chan struct{})}).outdated)
+}
+
+// Find answers a Match that was asked for at some moment. Its wait for the index counts from then.
+func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) replica.Matched {
+	answer := replica.Matched{ID: q.ID}
+	words, err := parse(q.Words)
+	if err != nil {
+		answer.Code, answer.Why = replica.BadSearch, err.Error()
+		return answer
+	}
+	x.await(ctx, q.Through, asked.Add(waitAtMost))
+	begin := time.Now()
+	if answer.Entries, answer.Indexed, err = x.find(ctx, words, q); err != nil {
+		answer.Code, answer.Why = replica.NoSearch, err.Error()
+	}
+	answer.Took = time.Since(begin)
+	return answer
+}
+
+// await lets an index that is nearly there reach an entry.
+func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) {
+	ctx, stop := context.WithDeadline(ctx, until)
+	defer stop()
+	x.waiting.Add(1)
+	defer x.waiting.Add(-1)
+	offer(x.wake, struct{}{})
+	for ctx.Err() == nil {
+		p := x.progress.Load()
+		if p.off != errStarting && (p.off != nil || p.through >= through || through-p.through > waitBelow) {
+			return
+		}
+		select {
+		case <-p.outdated:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (x *Index) find(ctx context.Context, words string, q *replica.Match) ([]uint64, raft.Index, error) {
+	ctx, stop := context.WithTimeout(ctx, findWithin)
+	defer stop()
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	p := x.progress.Load()
+	if p.off != nil || x.file.DB == nil {
+		return nil, 0, cmp.Or(p.off, errStarting)
+	}
+	entries, err := x.file.find(ctx, words, q)
+	switch {
+	case err == nil:
+		return entries, p.through, nil
+	case ctx.Err() != nil:
+		return nil, 0, errSlow
+	case !isDamage(err):
+		return nil, 0, fmt.Errorf("read the search index: %w", err)
+	}
+	offer(x.damaged, err)
+	offer(x.wake, struct{}{})
+	return nil, 0, errBroken
+}

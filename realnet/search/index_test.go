@@ -1,0 +1,231 @@
+package search
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+)
+
+// fixture is a chat whose rows are in memory, and an index that the test steps itself.
+type fixture struct {
+	testing.TB
+	*Index
+	chat   *chat.State
+	tables map[*row.Table][]row.Row // by key
+	at     chat.Stamp
+	spare  int64
+}
+
+func newFixture(t testing.TB, names ...string) *fixture {
+	settings := chat.DefaultSettings()
+	settings.MaxQueue = 1_000_000
+	f := &fixture{TB: t, chat: chat.New(settings), tables: map[*row.Table][]row.Row{}, at: chat.Stamp{Index: 1, Level: chat.Rooms}}
+	f.Index = New(Config{Dir: filepath.Join(t.TempDir(), "a ?#%"), Rows: f.rows, Spare: func() int64 { return f.spare }, Log: slog.New(slog.DiscardHandler)}, false)
+	t.Cleanup(f.close)
+	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Rooms}, new(chat.Outcome))
+	for _, name := range names {
+		f.do(name, chat.Signup{Name: name}, nil)
+	}
+	return f
+}
+
+func (f *fixture) do(who string, cmd chat.Command, about *chat.Message) *chat.Message {
+	var device chat.DeviceID
+	var out chat.Outcome
+	copy(device[:], who)
+	f.at.Index++
+	if f.chat.Apply(f.at, device, cmd, chat.Evidence{Message: about}, &out); out.Result.Code != chat.OK {
+		f.Fatalf("%s: %+v: %s", who, cmd, out.Result.Code)
+	}
+	for _, e := range f.chat.Flush(out.Effects) {
+		t := e.Row.Table
+		if i, found := slices.BinarySearchFunc(f.tables[t], e.Row, func(a, b row.Row) int { return row.CompareKeys(t, a.Key(), b.Key()) }); found {
+			f.tables[t][i] = e.Row
+		} else {
+			f.tables[t] = slices.Insert(f.tables[t], i, e.Row)
+		}
+	}
+	return out.Message
+}
+
+func (f *fixture) say(who, to, body string) *chat.Message {
+	return f.do(who, chat.Send{To: to, Body: body}, nil)
+}
+
+func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
+	view := replica.Rows{Index: raft.Index(f.at.Index), Sets: make([][]row.Row, len(ranges))}
+	for i, r := range ranges {
+		for _, v := range f.tables[r.Table] {
+			n := v.Values[r.Table.Key-1].Int
+			if r.From <= n && n <= r.To && (r.Table.Key == 1 || v.Values[0].Int == r.Eq) && (r.Limit == 0 || len(view.Sets[i]) < r.Limit) {
+				view.Sets[i] = append(view.Sets[i], v)
+			}
+		}
+	}
+	return view, nil
+}
+
+func (f *fixture) query(who string) *replica.Match {
+	uid, _ := f.chat.Lookup(who)
+	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1, Limit: 3}
+}
+
+// finds demands that the index, once it is level, gives exactly these as its first three hits.
+func (f *fixture) finds(who, query string, want ...*chat.Message) {
+	f.Helper()
+	if b, err := f.step(); err != nil || b == nil || b.through != b.stored {
+		f.Fatalf("the index is not level: %v", err)
+	}
+	words, err := parse(query)
+	if err != nil {
+		f.Fatal(err)
+	}
+	got, err := f.file.find(f.Context(), words, f.query(who))
+	if err != nil || !slices.EqualFunc(got, want, func(entry uint64, m *chat.Message) bool { return entry == m.Index }) {
+		f.Errorf("%s searches %q: entries %v, %v; want %d others", who, query, got, err, len(want))
+	}
+}
+
+// Case, width and accents do not count. Chinese and Japanese are found inside sentences. FTS5's syntax is text.
+func TestWords(t *testing.T) {
+	f := newFixture(t, "ada")
+	for _, c := range []struct{ body, found, missed string }{
+		{"Deploy the Café at Straße 9", `cafe DEPLOY|strasse|dep*|"the cafe"|“at straße|ｄｅｐｌｏｙ`, `dep|"cafe the"|deploy OR other|_public|_u2|terms:deploy`},
+		{"明天在北京开会, use Go语言", "北京|京|开会 明天|go|北*", "京北|南京"},
+		{"サーバーが落ちました", "サーバー|落ち|ｻｰﾊﾞｰ", "サーハー|か"},
+		{"서울에서 만나요 👍🏽", "서울|👍", "부산"},
+		{"a NOT b; see example.org/x_y", "a NOT b|(see|example.org|x_y|-a ^b", "org.example|NEAR(a b)"},
+	} {
+		m := f.say("ada", "ada", c.body)
+		for query := range strings.SplitSeq(c.found, "|") {
+			f.finds("ada", query, m)
+		}
+		for query := range strings.SplitSeq(c.missed, "|") {
+			f.finds("ada", query)
+		}
+	}
+	for _, bad := range []string{"", `" * ?`, "a*", strings.Repeat("a ", 17), strings.Repeat("a.", 65), strings.Repeat("a", 257)} {
+		if words, err := parse(bad); err == nil {
+			t.Errorf("%q is taken as %s", bad, words)
+		}
+	}
+}
+
+// Whatever is typed is refused or runs without an error, and finds nothing of other people.
+func FuzzQuery(f *testing.F) {
+	f.Add(`x") OR ("secret`)
+	f.Add("secret* \x00\xff ＂ ＿public")
+	f.Fuzz(func(t *testing.T, query string) {
+		if _, err := parse(query); err == nil {
+			x := newFixture(t, "ada", "eve")
+			x.say("ada", "ada", "secret _public _u3")
+			x.finds("eve", query)
+		}
+	})
+}
+
+// The index itself keeps to the rights, and hidden messages take no place on a page.
+func TestRightsArePartOfTheQuery(t *testing.T) {
+	f, room := newFixture(t, "ada", "bob", "eve"), chat.Where{Name: "#ops"}
+	public, direct := f.say("ada", chat.General, "word"), f.say("ada", "bob", "word")
+	f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: true}, nil)
+	for range 10 {
+		f.say("ada", "#ops", "word")
+	}
+	f.do("ada", chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "bob"}, nil)
+	f.finds("bob", "word", f.say("ada", "#ops", "word"), direct, public)
+	f.finds("eve", "word", public)
+	f.do("bob", chat.ChangeRoom{Op: chat.LeaveRoom, Room: room}, nil)
+	f.finds("bob", "word", direct, public)
+	f.do("bob", chat.Logout{}, nil)
+	uid, _ := f.chat.Lookup("bob")
+	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.DeleteUser{Name: "bob", UID: uid}}, new(chat.Outcome))
+	f.do("bob", chat.Signup{Name: "bob"}, nil)
+	f.finds("bob", "word", public)
+}
+
+// Edits and unsends are followed, over several reads of the store, and a new index comes to the same.
+func TestEditsAreFollowed(t *testing.T) {
+	f, in := newFixture(t, "ada"), chat.Where{Name: "ada"}
+	edited, unsent := f.say("ada", "ada", "first"), f.say("ada", "ada", "first")
+	f.finds("ada", "first", unsent, edited)
+	var said []*chat.Message
+	for i := range rowsAtOnce + 2 {
+		said = append(said, f.say("ada", "ada", fmt.Sprint("n", i)))
+		f.do("ada", chat.Edit{In: in, Seq: edited.Seq, Body: "between"}, edited)
+		f.do("ada", chat.Edit{In: in, Seq: edited.Seq, Body: "second"}, edited)
+	}
+	f.do("ada", chat.Unsend{In: in, Seq: unsent.Seq}, unsent)
+	for range 2 {
+		f.finds("ada", "first")
+		f.finds("ada", "between")
+		f.finds("ada", "second", edited)
+		for i, m := range said {
+			f.finds("ada", fmt.Sprint("n", i), m)
+		}
+		_ = f.discard(errBroken)
+	}
+}
+
+// An index that cannot be trusted is deleted, and the next step builds it again.
+func TestIndexIsBuiltAgain(t *testing.T) {
+	overwrite := func(f *fixture, from int) {
+		f.close()
+		path := filepath.Join(f.cfg.Dir, fileName)
+		b, _ := os.ReadFile(path)
+		copy(b[from:], bytes.Repeat([]byte{0xa5}, 4096))
+		_ = os.WriteFile(path, b, 0o600)
+	}
+	for name, harm := range map[string]func(*fixture){
+		"removed":        func(f *fixture) { _ = os.RemoveAll(f.cfg.Dir) },
+		"no database":    func(f *fixture) { overwrite(f, 0) },
+		"other epoch":    func(f *fixture) { f.close(); f.cfg.History = "other" },
+		"store put back": func(f *fixture) { f.publish(1000, nil) },
+		"wrong rows": func(f *fixture) {
+			f.Saved(&replica.Save{Condemn: true})
+			f.Saved(&replica.Save{Install: new(replica.Snapshot)})
+		},
+		"a search meets damage": func(f *fixture) {
+			overwrite(f, 4096)
+			_, _ = f.step()
+			for err := errSlow; err == errSlow; {
+				_, _, err = f.find(f.Context(), "word", f.query("ada"))
+			}
+		},
+	} {
+		f := newFixture(t, "ada")
+		m := f.say("ada", "ada", "word")
+		f.finds("ada", "word", m)
+		harm(f)
+		if _, err := f.step(); err == nil {
+			t.Errorf("%s: not noticed", name)
+		}
+		f.finds("ada", "word", m)
+	}
+}
+
+// On a disk that fills up the index gives its room back. It returns only when there is more room than that.
+func TestIndexYieldsItsRoom(t *testing.T) {
+	f := newFixture(t, "ada")
+	m := f.say("ada", "ada", "word")
+	f.finds("ada", "word", m)
+	for _, f.spare = range []int64{-1, 1 << 20} {
+		_, _ = f.step()
+		_, _, err := f.find(t.Context(), "word", f.query("ada"))
+		if _, gone := os.Stat(f.cfg.Dir); gone == nil || err != errNoSpace {
+			t.Fatalf("%d bytes to spare: %v, %v", f.spare, gone, err)
+		}
+	}
+	f.spare = 1 << 30
+	f.finds("ada", "word", m)
+}
