@@ -112,6 +112,8 @@ func (r *reader) reply() *Reply {
 			m.Name = in.text()
 		case 17<<3 | block:
 			m.Listing = once(&in, m.Listing, &Listing{})
+		case 60<<3 | block:
+			m.Found = once(&in, m.Found, &Found{})
 		default:
 			in.odd = true
 		}

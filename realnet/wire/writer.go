@@ -94,6 +94,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Listing != nil {
 		w.rare(17, m.Listing)
 	}
+	if m.Found != nil {
+		w.rare(60, m.Found)
+	}
 	w.close(at)
 }
 
