@@ -148,7 +148,7 @@ func (s *seat) waiting(ctx context.Context, me chat.Identity) (n uint64, upTo st
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.settings.timeout)
 	defer cancel()
-	f, err := s.link.Watch(ctx, realnet.WatchFrom{After: me.Cursor})
+	f, err := s.link.Watch(ctx, realnet.WatchFrom{After: me.Cursor, Rooms: true})
 	if err != nil {
 		return 0, "", err
 	}
@@ -161,8 +161,11 @@ func (s *seat) waiting(ctx context.Context, me chat.Identity) (n uint64, upTo st
 		if err != nil {
 			return 0, "", err
 		}
-		if m := p.Message; m == nil || m.Author == me.UID && p.Members[0] != p.Members[1] {
-			n-- // nobody sent it, or it is one's own: so is what a catch-up names
+		switch m := p.Message; {
+		case p.Event.Kind == chat.CatchUpEvent && p.Room != "":
+			n, upTo = n+p.Event.To-p.Event.From, "up to "
+		case m == nil, p.Event.Kind == chat.EditEvent, m.Author == me.UID && (p.Room != "" || p.Members[0] != p.Members[1]):
+			n-- // nobody sent it, or it is one's own: so is what a direct catch-up names
 		}
 	}
 	return n, upTo, nil

@@ -27,9 +27,10 @@ type app struct {
 
 	settings settings
 	places   places
-	keyring  *realnet.Keyring // of the servers in settings
-	started  bool             // a command has begun: errors from here on are not about usage
-	decided  atomic.Bool      // the cluster has decided a command: no trouble here changes that
+	keyring  *realnet.Keyring                   // of the servers in settings
+	started  bool                               // a command has begun: errors from here on are not about usage
+	decided  atomic.Bool                        // the cluster has decided a command: no trouble here changes that
+	noFeed   atomic.Pointer[realnet.LimitError] // why a server refused the feed
 	recorder *recording.Recorder
 	input    *textReader // of stdin, once somebody reads text from it
 	signals  chan os.Signal
@@ -90,6 +91,9 @@ func (a *app) end(ctx context.Context, err error) int {
 		err = usage("%s", err)
 	}
 	p = asProblem(err)
+	if limit := a.noFeed.Load(); limit != nil && errors.Is(err, context.DeadlineExceeded) {
+		p.text, p.hint = limit.Error(), fewerFeeds
+	}
 	if strings.HasPrefix(p.hint, "parley status") {
 		p.hint += a.whoseServers()
 	}
@@ -115,7 +119,10 @@ func (a *app) typedAt() bool {
 
 func (a *app) painter() painter {
 	out, ok := a.stdout.(*os.File)
-	return newPainter(a.settings.color, ok && term.IsTerminal(int(out.Fd())), a.getenv)
+	terminal := ok && term.IsTerminal(int(out.Fd()))
+	p := newPainter(a.settings.color, terminal, a.getenv)
+	p.quotes = terminal && !a.settings.plain && !a.settings.json
+	return p
 }
 
 // print writes data, note everything else; -q leaves the latter out.

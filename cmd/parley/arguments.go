@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// takesText marks the commands whose last arguments are text: anything may stand there.
+// takesText marks the commands whose last arguments are text: anything may stand there. Its value is what comes before.
 const takesText = "text"
 
 // flagLike is what is meant as a flag, known or not: -5, "->" and what has a space in it are not.
@@ -33,6 +33,8 @@ func separate(root *cobra.Command, args []string) []string {
 		case valueFollows && len(rest) > 0:
 			flags = append(flags, arg, rest[0])
 			rest = rest[1:]
+		case valueFollows: // it is missing, and "--" must not be taken for it
+			return append(flags, arg)
 		case known || flagLike.MatchString(arg):
 			flags = append(flags, arg)
 		default:

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parley/core/chat"
 )
 
 // command takes a line of somebody who is logged in.
@@ -18,7 +20,9 @@ func (d *dialogue) command(line string) []act {
 		word, rest := cutWord(line[1:])
 		return d.backslash(word, rest, line)
 	case strings.HasPrefix(line, "@"):
-		return d.at(line)
+		return append(d.notAMention(line), d.at(line)...)
+	case chat.IsRoom(line):
+		return d.hash(line)
 	}
 	return d.plain(line)
 }
@@ -67,7 +71,7 @@ func (d *dialogue) backslash(word, rest, line string) []act {
 	case "quit":
 		return []act{quit{exitOK}}
 	}
-	return d.unknownCommand(word, line)
+	return d.shortForm(word, rest, line)
 }
 
 // send asks for what the line does not say.
@@ -168,7 +172,7 @@ func (d *dialogue) post(to, text string) []act {
 	switch p := checkBody(text); {
 	case p != nil:
 		return d.failure(p, "")
-	case !goodName(to):
+	case !goodName(strings.TrimPrefix(to, "#")):
 		return d.failure(refusal(0, "E_NO_SUCH_USER", details{name: to}).local(), noRecipient)
 	case sameName(to, d.to):
 		return []act{send{d.sent.beginFor(d.toUID, to, text)}}

@@ -2,14 +2,19 @@ package main
 
 import (
 	"context"
+	"regexp"
 	"strings"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
 // completeWithin is how long Tab may wait for names.
 const completeWithin = 300 * time.Millisecond
+
+// roomFollows matches a line whose last word can only be a room.
+var roomFollows = regexp.MustCompile(`^[\\/](join|leave|archive|members) +\S*$`)
 
 // wordBefore is the word that Tab completes.
 func wordBefore(line string, pos int) (word string, first bool) {
@@ -17,7 +22,7 @@ func wordBefore(line string, pos int) (word string, first bool) {
 	return line[begin:pos], begin == 0
 }
 
-// completions answers Tab: commands, which begin a line with \ or /, and names, with an @ or without.
+// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, and rooms.
 func (d dialogue) completions(line string, pos int, names func(prefix string) []string) []string {
 	word, first := wordBefore(line, pos)
 	mark := ""
@@ -26,6 +31,8 @@ func (d dialogue) completions(line string, pos int, names func(prefix string) []
 	}
 	var fit []string
 	switch {
+	case d.mode == atWork && mark == "" && roomFollows.MatchString(line[:pos]):
+		fit = names(roomName(word))
 	case d.mode == atText, mark == "" && word == "":
 		return nil
 	case mark == "" || mark == "@":
@@ -55,6 +62,9 @@ func (d dialogue) vanishes(line string) bool {
 		switch a.(type) {
 		case send:
 			return true
+		case findRoom:
+			_, text := cutWord(line)
+			return text != ""
 		case meet:
 			return d.draft != ""
 		}
@@ -75,6 +85,9 @@ func (m *lineMode) question() question {
 		return d.completions(line, pos, func(prefix string) []string {
 			ctx, cancel := context.WithTimeout(m.ctx, m.settings.patiently(completeWithin))
 			defer cancel()
+			if chat.IsRoom(prefix) {
+				return roomsOnTab(ctx, link, prefix)
+			}
 			reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: namesPage}, true)
 			if err != nil || reply.Page == nil {
 				return nil

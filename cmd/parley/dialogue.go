@@ -37,6 +37,9 @@ type dialogue struct {
 	day      string    // of the last message on the screen
 	talks    map[[2]uint64]recalled
 
+	seen readMarks // shown, and not marked as read yet; the shell takes them
+	told []uint64  // positions of the commands whose results jobs have shown
+
 	sent  letters
 	paint painter
 }
@@ -221,7 +224,7 @@ func (d *dialogue) prompt() (text string, secret bool) {
 		return d.pasted() + fmt.Sprintf("Send these %d lines as one message? [y]: ", 1+strings.Count(d.draft, "\n")), false
 	}
 	if d.to != "" {
-		return "[@" + safe(d.to) + "] ", false
+		return "[" + safe(address(d.to)) + "] ", false
 	}
 	return "", false
 }
@@ -262,7 +265,7 @@ func (d *dialogue) step(in input) []act {
 	case letterSlow:
 		var acts []act
 		for _, l := range d.sent.slow(in.id) {
-			acts = append(acts, d.dated(d.now.UnixMilli(), d.own().sent(l.to, l.body)+pendingMark, nil)...)
+			acts = append(acts, d.dated(d.now.UnixMilli(), d.own().letter(l)+pendingMark, nil)...)
 		}
 		return acts
 	case letterDone:
@@ -273,6 +276,10 @@ func (d *dialogue) step(in input) []act {
 		return d.missed(in.events)
 	case met:
 		return d.met(in)
+	case roomFound:
+		return d.roomFound(in)
+	case jobDone:
+		return d.jobDone(in)
 	case feedOver:
 		return d.over(in)
 	}

@@ -38,13 +38,14 @@ Ctrl+C    leave
   \list           who is here
   @NAME hello     write, then type on
   \history NAME   what was said
+  \rooms          where groups talk
   \help           all commands
   Ctrl+D          leave for now`
 
 	// nextSteps is for those who come back.
 	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands`
 
-	oneDevice = "This cluster allows one device at a time. That is chosen when it is founded: parleyd init --login-policy"
+	oneDevice = "This cluster allows one device at a time. Whoever runs it can allow several: parleyd set login-policy multi"
 )
 
 // welcome is the first screen.
@@ -82,6 +83,10 @@ func (d *dialogue) remedy(p *problem) []act {
 	switch {
 	case !strings.HasPrefix(p.hint, "parley "):
 		return d.hint("%s", safe(p.hint))
+	case strings.HasPrefix(p.hint, "parley room "):
+		return d.hint("%s", safe(shortHint.Replace(p.hint)))
+	case p.code == "E_NO_SUCH_MESSAGE", p.code == "E_NOT_ALLOWED":
+		return d.hint(`\reply or \edit alone shows the numbers`)
 	case p.exit == exitNotApplied && d.me == "":
 		return d.hint("parley --server HOST:PORT asks another server; parleyd dev starts some here")
 	case p.exit == exitNotApplied:
@@ -102,7 +107,7 @@ func (d *dialogue) toWhom(text string) []act {
 		text = "TEXT"
 	}
 	name := cmp.Or(d.heard, "NAME")
-	return d.invalid(text, fmt.Sprintf("to whom? @%s %s writes to %s, and so does what you type then", name, safe(text), name))
+	return d.invalid(text, fmt.Sprintf("to whom? %s %s writes to %s, and so does what you type then", address(name), safe(text), name))
 }
 
 func (d *dialogue) unknownCommand(word, line string) []act {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
@@ -28,7 +29,7 @@ func historyCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().Uint64Var(&before, "before", 0, "the messages before number `SEQ`")
 	cmd.Flags().IntVar(&limit, "limit", 50, "at most `N` messages (0: all)")
-	return cmd
+	return withRoomFlag(cmd)
 }
 
 // historyPage is how many messages are asked for at once; the cluster may give fewer.
@@ -56,6 +57,13 @@ func (p painter) historyLine(e *event) string {
 
 // messages collects pages, in the direction of q, and returns them in order.
 func (s *seat) messages(ctx context.Context, q replica.History, limit int) ([]event, error) {
+	if chat.IsRoom(q.With) { // by its id, so that all pages are of one room
+		room, err := s.summary(ctx, q.With)
+		if err != nil {
+			return nil, err
+		}
+		q.With, q.Conversation = "", room.ID
+	}
 	var list []event
 	for limit == 0 || len(list) < limit {
 		q.Limit = historyPage
@@ -76,6 +84,7 @@ func (s *seat) messages(ctx context.Context, q replica.History, limit int) ([]ev
 			break
 		}
 	}
+	s.addQuotes(ctx, list)
 	return list, nil
 }
 
@@ -96,7 +105,11 @@ func (s *seat) page(reply replica.Reply) []event {
 	}
 	list := make([]event, len(t.Messages))
 	for i := range t.Messages {
-		list[i] = messageEvent(s.profile.device.UID, t.Members, t.Names, reply.Pos, &t.Messages[i])
+		names := t.Names
+		if t.Room != "" {
+			names = [2]string{t.Room, t.Author(i)}
+		}
+		list[i] = s.profile.device.event(t.Members, names, reply.Pos, &t.Messages[i])
 	}
 	return list
 }

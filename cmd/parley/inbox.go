@@ -84,6 +84,9 @@ func (in *inbox) apply(l inboxLine) {
 	case l.Base != nil:
 		in.uid, in.cursor, in.inboxEpoch = l.Base.UID, l.Base.Cursor, l.Base.inboxEpoch
 	case l.Event != nil:
+		if l.Event.Kind == kindEdit {
+			applyEdit(in.unread, l.Event)
+		}
 		in.unread = append(in.unread, *l.Event)
 		if !l.Event.More {
 			in.cursor = max(in.cursor, l.Event.N)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/core/chat"
 	"parley/core/session"
 	"parley/realnet"
 )
@@ -121,6 +122,9 @@ func (a *app) readInvitation(ctx context.Context, arguments []string) (in realne
 	}
 	if err != nil {
 		return in, err
+	}
+	if chat.IsRoom(text) {
+		return in, &problem{exit: exitData, text: text + " is a room, not an invite", hint: "parley room join '" + text + "'"}
 	}
 	if in, err = realnet.ResolveInvitation(ctx, text); err != nil {
 		return in, &problem{exit: exitData, text: err.Error(), hint: "it is the one line that parley invite or parleyd init has printed"}

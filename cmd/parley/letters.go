@@ -17,6 +17,9 @@ type letter struct {
 	uid  chat.UID // the account that is meant, if it is known
 	body string
 	slow bool // it has been shown as pending
+
+	replyTo uint64
+	quote   *quote
 }
 
 // place is where a message stands.
@@ -39,13 +42,17 @@ type letters struct {
 func (l *letters) begin(to, body string) letter { return l.beginFor(0, to, body) }
 
 func (l *letters) beginFor(uid chat.UID, to, body string) letter {
+	return l.add(letter{to: to, uid: uid, body: body})
+}
+
+func (l *letters) add(x letter) letter {
 	l.last++
-	x := &letter{id: l.last, to: to, uid: uid, body: body}
+	x.id = l.last
 	if l.under == nil {
 		l.under, l.acked = map[uint64]*letter{}, map[place]bool{}
 	}
-	l.under[x.id] = x
-	return *x
+	l.under[x.id] = &x
+	return x
 }
 
 // slow marks a letter, and those sent before it, as shown pending, and gives them in order: each has a
@@ -76,8 +83,8 @@ func (l *letters) pending() bool {
 func (l *letters) done(id uint64, r *chat.Result) (was letter, others []event) {
 	was = *l.under[id]
 	delete(l.under, id)
-	if r != nil && r.Members[0] != r.Members[1] {
-		at := place{[2]uint64{uint64(r.Members[0]), uint64(r.Members[1])}, r.Seq}
+	if r != nil && !toOneself(r) {
+		at := place{membersOf(r.Members, r.Conversation), r.Seq}
 		if !l.release(at) {
 			l.acked[at] = true
 		}
@@ -87,6 +94,8 @@ func (l *letters) done(id uint64, r *chat.Result) (was letter, others []event) {
 	}
 	return was, others
 }
+
+func toOneself(r *chat.Result) bool { return r.Members[0] != 0 && r.Members[0] == r.Members[1] }
 
 func (l *letters) release(at place) bool {
 	for i := range l.held {
@@ -121,7 +130,7 @@ func (d *dialogue) answered(in letterDone) []act {
 	r := &in.reply.Result
 	l, others := d.sent.done(in.id, r)
 	l.to = called(l.to, &in.reply)
-	d.onScreen([2]uint64{uint64(r.Members[0]), uint64(r.Members[1])})
+	d.onScreen(membersOf(r.Members, r.Conversation))
 	var acts []act
 	if news := d.paint.recreated(l.to, r.Recreated); news != "" {
 		acts = []act{note{news}}
@@ -130,9 +139,9 @@ func (d *dialogue) answered(in letterDone) []act {
 	case d.terminal && l.slow:
 		d.sent.late++
 		acts = append(acts, d.settled()...)
-	case d.terminal && r.Members[0] == r.Members[1]: // a note to oneself comes from the feed
+	case d.terminal && toOneself(r): // a note to oneself comes from the feed
 	default:
-		acts = slices.Concat(acts, d.dated(r.Date, d.own().sent(l.to, l.body), sentShape(l.to, in.reply)), d.presence(l.to, r.Sent))
+		acts = slices.Concat(acts, d.dated(r.Date, d.own().letter(l), sentShape(l.to, in.reply)), d.presence(l.to, r.Sent))
 	}
 	return append(acts, d.shown(others)...)
 }
@@ -178,6 +187,9 @@ func (d *dialogue) notSent(l letter, err error) []act {
 	case p != nil && p.code == "E_RECREATED":
 		d.lose(l.to)
 		acts = append(d.failure(err, ""), d.hint("@%s writes to the new account", l.to)...)
+	case hasCode(err, "E_NO_SUCH_ROOM", "E_NOT_MEMBER"):
+		d.lose(l.to)
+		acts = d.failure(err, "")
 	case p != nil && p.code == "E_EMPTY":
 		acts = d.failure(err, needBoth)
 	default:
@@ -198,12 +210,17 @@ func (d *dialogue) lose(name string) {
 
 // came shows what the feed brought.
 func (d *dialogue) came(e event) []act {
-	if e.Kind == kindMessage && (d.fetched(&e) || e.mine() && !d.sent.came(e)) {
+	if d.echoes(&e) || e.Kind == kindMessage && (d.fetched(&e) || e.mine() && !d.sent.came(e)) {
 		return nil
 	}
 	acts := d.shown([]event{e})
 	if d.terminal && e.Kind == kindMessage && e.From != e.Me {
-		acts = append(acts, alert{e.author(), e.Body})
+		switch {
+		case e.Mention:
+			acts = append(acts, alert{e.author() + " in " + e.peer(), e.Body})
+		case !e.inRoom() && !e.unsent():
+			acts = append(acts, alert{e.author(), e.Body})
+		}
 	}
 	return acts
 }
@@ -215,8 +232,11 @@ func (d *dialogue) shown(events []event) []act {
 		if news := d.paint.news(e); news != "" {
 			acts = append(acts, note{news})
 		}
-		if d.onScreen(e.Members); e.Kind == kindMessage && e.From != e.Me {
-			d.heard = e.author()
+		if e.Kind != kindMembership {
+			d.onScreen(e.Members)
+		}
+		if e.Kind == kindMessage && e.From != e.Me {
+			d.heard = e.peer()
 		}
 		acts = append(acts, d.line(e)...)
 	}

@@ -16,10 +16,45 @@ func (p painter) line(e *event) string {
 		return fmt.Sprintf("-- not delivered to %s: message %d; the account was deleted", p.name(e.peer()), e.Seq)
 	case e.Kind == kindUndeliverable:
 		return fmt.Sprintf("-- not delivered to %s: messages %d to %d; the account was deleted", p.name(e.peer()), e.Seq, e.To)
+	case e.Kind == kindMembership:
+		return "-- " + membershipChanges[e.Change].text + " " + p.name(e.peer())
+	case e.Kind == kindSkipped:
+		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d", e.Seq, e.To, safe(e.peer()), e.Seq-1)
+	case e.Kind == kindEdit && e.unsent():
+		return fmt.Sprintf("-- %s: %s took back message %d", safe(address(e.peer())), p.name(e.author()), e.Seq)
+	case e.Kind == kindEdit:
+		return fmt.Sprintf("-- %s: %s edited message %d: %s", safe(address(e.peer())), p.name(e.author()), e.Seq, safe(e.Body))
+	case e.Notice:
+		return fmt.Sprintf("-- %s: %s %s", safe(e.peer()), p.name(e.author()), safe(e.Body))
 	case e.mine():
-		return p.sent(e.peer(), e.Body)
+		return p.sent(e.peer(), "") + p.body(e)
+	case e.inRoom():
+		return "R[" + p.name(e.peer()) + " " + p.name(e.author()) + "] " + p.body(e)
 	}
-	return "R[" + p.name(e.author()) + "] " + safe(e.Body)
+	return "R[" + p.name(e.author()) + "] " + p.body(e)
+}
+
+// body is the text of a message, with what it answers and what became of it.
+func (p painter) body(e *event) string {
+	if e.unsent() {
+		return "(taken back)"
+	}
+	text := safe(e.Body)
+	if e.Mention {
+		text = p.bold(text)
+	}
+	if p.quotes || e.inRoom() {
+		text = inReplyTo(e.ReplyTo, e.Quote) + text
+	}
+	if e.Edited {
+		text += " (edited)"
+	}
+	return text
+}
+
+// letter is a message that line mode sends.
+func (p painter) letter(l letter) string {
+	return p.sent(l.to, "") + inReplyTo(l.replyTo, l.quote) + safe(l.body)
 }
 
 // oneLine is line for programs that read lines: a body's newlines are shown as \n.

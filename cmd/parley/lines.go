@@ -41,7 +41,14 @@ type lineMode struct {
 	outage   outage
 	notice   string // how new messages are told of: see notices
 	away     uint64 // at a terminal: events up to here came while nobody was there, and are shown together
+
+	working    bool            // a job runs
+	marked     <-chan struct{} // of the last markShown
+	readBefore readMarks       // at a terminal: how far rooms were read when the feed began
 }
+
+// catchUpAtTerminal is how many messages a terminal shows of those that a room has held back.
+const catchUpAtTerminal = 200
 
 // slowAfter is how long a message may take before it is shown as pending; at a terminal it is nowhere on
 // the screen until then.
@@ -68,7 +75,10 @@ func (a *app) lineMode(ctx context.Context) error {
 	if err := m.openConsole(); err != nil {
 		return err
 	}
-	err = m.verdict(m.atConsole())
+	if err = m.atConsole(); err == nil && m.dialogue.mode != busy {
+		m.awaitMarks(m.markShown())
+	}
+	err = m.verdict(err)
 	if m.dialogue.mode != busy {
 		m.reader.release()()
 		s.close()
@@ -109,7 +119,7 @@ func (m *lineMode) openConsole() error {
 	}
 	m.console = c
 	m.app.stderr = &aside{c, m.app.stderr}
-	m.dialogue.terminal = true
+	m.dialogue.terminal, m.reader.most = true, catchUpAtTerminal
 	return nil
 }
 
@@ -193,6 +203,9 @@ func (m *lineMode) typed(line typedLine) {
 		m.tell("too late, and not done: " + safe(line.text))
 	case late:
 	case line.err == nil:
+		if m.dialogue.terminal && m.dialogue.mode == atWork {
+			m.markShown()
+		}
 		m.step(typed{line.text})
 	case errors.Is(line.err, errInterrupt):
 		m.step(ctrlC{})
@@ -208,7 +221,7 @@ func (m *lineMode) flush() {
 		return
 	}
 	for line := range m.eachPending {
-		if !line.Secret {
+		if !line.Secret && !isReadMark(line) {
 			reply, err := m.await(m.ctx, realnet.Request{Retry: line.DSeq}, details{}, nil)
 			m.step(workDone{err: m.settled(line, reply, err)})
 		}
@@ -219,6 +232,9 @@ func (m *lineMode) flush() {
 func (m *lineMode) step(in input) {
 	before := m.dialogue.mode
 	m.dialogue.now = time.Now()
+	if _, ok := in.(jobDone); ok {
+		m.working = false
+	}
 	for _, a := range m.dialogue.step(in) {
 		if err := m.act(a); err != nil {
 			m.stop(err)
@@ -275,12 +291,17 @@ func (m *lineMode) act(a act) error {
 			return workDone{acts: []act{say{text: passwordDone, object: account(m.profile.device.Account, "password changed")}}}
 		})
 	case send:
-		command := sending{to: a.letter.to}.command(a.letter.body)
+		command := sending{to: a.letter.to, reply: a.letter.replyTo}.command(a.letter.body)
 		command.ToUID = a.letter.uid
 		m.post(a.letter, realnet.Request{Command: command})
 	case meet:
 		recall := m.reader.feed != nil && m.away == 0 // what is on its way from the feed is not fetched here
 		m.later(func(ctx context.Context) input { return m.who(ctx, a.name, recall) })
+	case findRoom:
+		recall := m.dialogue.terminal && m.reader.feed != nil && m.away == 0
+		m.later(func(ctx context.Context) input { return m.findRoom(ctx, a.line, recall) })
+	case runJob:
+		m.startJob(a)
 	case alert:
 		m.alert(a)
 	case choose:
@@ -309,6 +330,7 @@ func (m *lineMode) tell(list ...string) {
 
 func (m *lineMode) say(a say) error {
 	switch width := m.columns(); {
+	case a.text == "" && !m.settings.json: // only for programs
 	case width > 0 && a.hang > 0:
 		return m.console.say(wrap(a.text, width, a.hang))
 	case !m.settings.json:
@@ -425,6 +447,7 @@ func (m *lineMode) who(ctx context.Context, name string, recall bool) met {
 		return out
 	case recall:
 		out.past = m.page(reply)
+		m.addQuotes(ctx, out.past)
 	}
 	t, me := reply.Thread, 0
 	if t.Members[0] != m.profile.device.UID {
@@ -439,7 +462,7 @@ func (m *lineMode) leftOver() int {
 	if m.link == nil || m.dialogue.mode == busy { // busy: another goroutine has the link
 		return 0
 	}
-	return len(m.link.Pending())
+	return len(slices.DeleteFunc(m.link.Pending(), isReadMark))
 }
 
 // learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
@@ -476,6 +499,8 @@ func (m *lineMode) heard(n realnet.Note) {
 	}
 	text, object := connection(n), shapeOf(n)
 	switch {
+	case n.Kind == realnet.FeedRefused:
+		m.feedRefused(n)
 	case !m.dialogue.terminal && !m.settings.json && text != "":
 		m.app.note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
 	case m.settings.json && object != nil:

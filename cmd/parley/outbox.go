@@ -63,7 +63,7 @@ func (a *app) withOutbox(do func(*seat) error) error {
 func pendingShape(line realnet.PendingLine, state string) jsonReceipt {
 	r := jsonReceipt{V: 1, T: "receipt", State: state, Num: line.DSeq, What: describe(line.Command)}
 	if send, ok := line.Command.(chat.Send); ok {
-		r.What, r.Conv, r.Body = "send", "@"+send.To, send.Body
+		r.What, r.Conv, r.Body = "send", address(send.To), send.Body
 	}
 	return r
 }
@@ -135,6 +135,12 @@ func detailsOf(cmd chat.Command) details {
 		return details{name: c.Name}
 	case chat.Login:
 		return details{name: c.Name}
+	case chat.ChangeRoom:
+		return details{name: c.User, room: c.Room.Name}
+	case chat.Edit:
+		return details{name: c.In.Name, seq: c.Seq}
+	case chat.Unsend:
+		return details{name: c.In.Name, seq: c.Seq}
 	}
 	return details{}
 }

@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/session"
 	"parley/realnet"
 )
@@ -56,6 +59,8 @@ type details struct {
 	date    int64  // E_RECREATED: when the earlier account was deleted
 	afterMs int64  // worth asking again then
 	why     error  // what a server said about it, or nil
+	room    string // the room that was asked for, unless name is one
+	seq     uint64 // the message
 }
 
 // sentence is what a code means to people; {name} and the like are filled in from details.
@@ -73,7 +78,7 @@ var sentences = map[string]sentence{
 	"E_TOO_LARGE": {exitData, "the message is larger than the cluster takes",
 		"split it, or send each line of standard input with --lines"},
 
-	"E_NO_SUCH_MESSAGE": {exitData, "there is no such message to answer", "parley history {bare} shows the numbers"},
+	"E_NO_SUCH_MESSAGE": {exitData, "there is no such message to answer", "parley history {conv} shows the numbers"},
 
 	"E_NO_SUCH_USER": {exitNoSuch, "no such user {name}", "parley list shows all names"},
 	"E_RECREATED": {exitNoSuch, "{name} is no longer the account you meant: it was deleted on {date} and the name taken again",
@@ -123,7 +128,38 @@ var sentences = map[string]sentence{
 	"E_NOT_ADMIN":        {exitRefused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
 	"E_SUSPENDED":        {exitRefused, "this account is suspended", "ask an administrator to resume it"},
 
+	"E_NO_SUCH_ROOM":   {exitNoSuch, "no such room {room}", "parley room list shows the rooms; a private one needs an invitation from a member"},
+	"E_NOT_ALLOWED":    {exitRefused, "only an owner of {room} may do this", "parley room members {conv} shows the owners; if there is none, ask an administrator"},
+	"E_ROOM_FULL":      {exitRefused, "{room} is full", "somebody must leave it first; a public room can be read without joining"},
+	"E_TOO_MANY_ROOMS": {exitRefused, "the account or the cluster has too many rooms or memberships", "leave or archive a room first"},
+	"E_TOO_LATE":       {exitRefused, "a message can be changed or taken back only for a day", "send a correction as a reply"},
+	"E_UNSENT":         {exitRefused, "that message was taken back", "it cannot be changed any more; send a new one"},
+	"E_BAD_SEARCH":     {exitData, "cannot search for that: {why}", `give a few words; "two words" is a phrase, dep* the beginning of a word`},
+	"E_NO_SEARCH":      {exitNotApplied, "the server cannot search now: {why}", "try again later, or with rarer words"},
+
+	"E_BAD_SETTING": {exitData, "there is no such setting, or it cannot have that value", "parleyd set --help lists them"},
+	"E_BAD_CHANGE":  {exitRefused, "the servers cannot be changed in that way", "parleyd status shows them"},
+
 	"E_LOGGED_IN_ELSEWHERE": {exitElsewhere, "already logged in on {label} since {since}", "parley login {bare} --takeover ends that one"},
+}
+
+// roomSentences replace those of sentences where a room is meant, messageSentences where a message is.
+var (
+	roomSentences = map[string]sentence{
+		"E_NAME_TAKEN": {exitTaken, "there is a room {room} already", "parley room join {conv} joins it if it is public; or choose another name"},
+		"E_NOT_MEMBER": {exitRefused, "you are not a member of {room}", "parley room join {conv} joins it"},
+	}
+	messageSentences = map[string]sentence{
+		"E_NO_SUCH_MESSAGE": {exitData, "there is no message {seq} in this conversation", "parley history {conv} shows the numbers"},
+		"E_NOT_ALLOWED":     {exitRefused, "message {seq} is not a text that you wrote", "parley history {conv} shows the numbers"},
+		"E_TOO_LARGE":       {exitData, "the text is larger than the cluster takes", "shorten it"},
+		"E_RETRY":           {exitNotApplied, "message {seq} was only just written", "run the command again"},
+	}
+)
+
+// hasCode reports whether err is a refusal with one of the codes.
+func hasCode(err error, codes ...string) bool {
+	return err != nil && slices.Contains(codes, asProblem(err).code)
 }
 
 // refusal is the problem for a code of the cluster's.
@@ -135,6 +171,15 @@ func refusal(class session.Class, code string, d details) *problem {
 	s, ok := sentences[code]
 	if !ok { // of a newer server
 		s = sentence{exitRefused, "refused: " + code, ""}
+	}
+	if d.room == "" && chat.IsRoom(d.name) {
+		d.room = d.name
+	}
+	if d.room != "" {
+		s = cmp.Or(roomSentences[code], s)
+	}
+	if d.seq != 0 {
+		s = cmp.Or(messageSentences[code], s)
 	}
 	var limit *realnet.LimitError
 	if errors.As(d.why, &limit) {
@@ -167,7 +212,12 @@ func (d details) fill(s string) string {
 	if d.name == "" {
 		name = "by that name"
 	}
+	conv := d.name // as a shell takes it
+	if d.room != "" {
+		conv = "'" + d.room + "'"
+	}
 	return strings.NewReplacer("{name}", name, "{bare}", d.name, "{label}", strconv.Quote(d.label), "{after}", after, "{why}", why,
+		"{room}", d.room, "{conv}", conv, "{seq}", strconv.FormatUint(d.seq, 10),
 		"{since}", clock(d.since), "{date}", day(d.date)).Replace(s)
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +25,8 @@ func readCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "read [CONV]", Short: "Print what has come and was not printed before", Args: args(cobra.MaximumNArgs(1)),
 		Long: `Print the messages that have come and were not printed before: all, or those of one conversation
-(alice or @alice). With --since, those of the conversation after that number, printed before or not.`,
+(alice, @alice or '#ops'). They then count as read on all your devices: see parley unread.
+With --since, those of the conversation after that number, printed before or not.`,
 		ValidArgsFunction: a.people(1),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) > 0 {
@@ -49,7 +51,7 @@ func readCommand(a *app) *cobra.Command {
 	cmd.Flags().Uint64Var(&o.since, "since", 0, "messages after number `SEQ`")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "at most `N` messages (0: all)")
 	cmd.Flags().BoolVar(&o.peek, "peek", false, "leave them unread")
-	return cmd
+	return withRoomFlag(cmd)
 }
 
 // read brings the inbox up to the end that the feed has now, and shows what is unread.
@@ -63,9 +65,12 @@ func (s *seat) read(ctx context.Context, o reading) error {
 		return err
 	}
 	list := r.unread(o)
-	for i := range list {
-		if e := &list[i]; !e.mine() {
-			if err := s.showEvent(e, false); err != nil {
+	if len(list) == 0 && chat.IsRoom(o.with) {
+		return s.nothingNew(ctx, o.with)
+	}
+	for _, e := range withoutSeenEdits(list) {
+		if !e.mine() {
+			if err := s.showEvent(&e, false); err != nil {
 				return err
 			}
 		}
@@ -74,7 +79,17 @@ func (s *seat) read(ctx context.Context, o reading) error {
 		return nil
 	}
 	s.warn("these messages are not marked as read, and will be printed again", r.inbox.shown(list...))
+	s.warn(notMarked, moveMarks(ctx, s.link, readMarks{}.with(list...)))
 	return nil
+}
+
+// nothingNew says why read has nothing of a room, if that may surprise.
+func (s *seat) nothingNew(ctx context.Context, room string) error {
+	list, err := s.unread(ctx, room)
+	if err == nil && list[0].Unread > 0 {
+		s.note("nothing new for this device; parley unread --show '%s' prints the %d unread", room, list[0].Unread)
+	}
+	return err
 }
 
 // unread gives what o asks for, with one's own messages in between: they need not be shown, but
@@ -111,27 +126,54 @@ func (s *seat) identity(ctx context.Context) (chat.Identity, error) {
 	return *reply.Identity, nil
 }
 
-// receive attaches, and takes all events that there are now.
+// receive attaches, and takes all events that there are now. Rooms tell what they have held back only when the cluster
+// knows that the queue is short again, so it looks once more after that.
 func (r *reader) receive(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
+	for first := true; ; first = false {
+		r.caughtUp = false
+		if err := r.receiveQueued(ctx); err != nil {
+			return err
+		}
+		if !first && !r.caughtUp || r.decided >= r.inbox.cursor {
+			return nil
+		}
+		inTime, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
+		err := r.feed.Settle(inTime, r.inbox.cursor)
+		if cancel(); err != nil {
+			return ctx.Err() // what has come can be shown
+		}
+	}
+}
+
+// receiveQueued takes what is in the queue. The timeout is for each step: a catch-up may be long.
+func (r *reader) receiveQueued(ctx context.Context) error {
+	inTime, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
 	defer cancel()
-	me, err := r.seat.identity(ctx)
+	me, err := r.seat.identity(inTime)
 	if err != nil {
 		return err
 	}
-	end := me.Cursor + me.Queued
 	r.decided = me.Cursor
 	if r.feed == nil {
-		if err := r.attach(ctx); err != nil {
+		f, from, err := r.open(inTime)
+		if err == nil {
+			err = r.begin(ctx, f, from)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	for r.inbox.cursor < end {
-		if _, err := r.next(ctx); err != nil {
-			return err
+	for err == nil && r.inbox.cursor < me.Cursor+me.Queued {
+		select {
+		case p := <-r.pushes:
+			_, err = r.take(ctx, p)
+		case <-time.After(r.seat.settings.timeout):
+			err = context.DeadlineExceeded
+		case <-ctx.Done():
+			err = ctx.Err()
 		}
 	}
-	return nil
+	return err
 }
 
 // showEvent prints an event: data on stdout, what is to be known about it on stderr. Text may have to be a single line.

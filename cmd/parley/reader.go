@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -20,7 +21,10 @@ type reader struct {
 	feed   feed
 	pushes chan pushed
 
-	decided uint64 // the cluster knows that events up to here are received
+	decided  uint64 // the cluster knows that events up to here are received
+	most     uint64 // how many messages of a room's catch-up are fetched; 0: all
+	patient  bool   // such a catch-up waits for servers as long as it takes
+	caughtUp bool   // a room's catch-up has come; receive resets it
 }
 
 // pushed is what the feed gave: an event, or why there will be no more.
@@ -74,6 +78,7 @@ func (r *reader) attach(ctx context.Context) error {
 // open asks for the feed.
 func (r *reader) open(ctx context.Context) (feed, realnet.WatchFrom, error) {
 	from := r.start()
+	from.Rooms = true
 	f, err := r.seat.link.Watch(ctx, from)
 	return f, from, err
 }
@@ -178,7 +183,7 @@ func (r *reader) take(ctx context.Context, first pushed) ([]event, error) {
 		}
 		events = append(events, more...)
 		ack = p.push.Event
-		if ack.Kind != chat.UndeliverableEvent {
+		if p.push.Room == "" && (ack.Kind == chat.MessageEvent || ack.Kind == chat.CatchUpEvent) {
 			marks[ack.Conversation] = max(marks[ack.Conversation], ack.To)
 		}
 		if len(events) >= batchSize || len(r.pushes) == 0 {
@@ -186,6 +191,7 @@ func (r *reader) take(ctx context.Context, first pushed) ([]event, error) {
 		}
 		p = <-r.pushes
 	}
+	r.seat.addQuotes(ctx, events[stored:])
 	if err := r.inbox.store(events[stored:], ack.N); err != nil {
 		return nil, err
 	}
@@ -203,25 +209,67 @@ func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {
 
 // convert makes events for people out of one of the feed's: one, or as many as a catch-up names.
 func (r *reader) convert(ctx context.Context, p *replica.Push) ([]event, error) {
-	me := r.seat.profile.device.UID
-	switch {
+	names := p.Names
+	if p.Room != "" {
+		names = [2]string{p.Room, p.Author}
+	}
+	switch kind := p.Event.Kind; {
 	case r.inbox.had(p):
 		return nil, nil
-	case p.Event.Kind == chat.MessageEvent && p.Message != nil:
-		e := messageEvent(me, p.Members, p.Names, p.Pos, p.Message)
+	case p.Message != nil && (kind == chat.MessageEvent || kind == chat.EditEvent):
+		e := r.seat.profile.device.event(p.Members, names, p.Pos, p.Message)
 		e.N, e.Recreated = p.Event.N, p.Recreated
+		if kind == chat.EditEvent {
+			e.Kind, e.Pos, e.Recreated = kindEdit, p.Event.Index, 0
+		}
 		return []event{e}, nil
-	case p.Event.Kind == chat.CatchUpEvent:
+	case kind == chat.CatchUpEvent && p.Room != "":
+		return r.catchUpRoom(ctx, p)
+	case kind == chat.CatchUpEvent:
 		return r.catchUp(ctx, p)
+	case p.Room != "":
+		return []event{r.roomEvent(kindMembership, p)}, nil
 	}
 	return r.undeliverable(ctx, p)
+}
+
+// roomEvent is an event of a room that is no message.
+func (r *reader) roomEvent(kind string, p *replica.Push) event {
+	id := p.Event.Conversation
+	return event{N: p.Event.N, Epoch: p.Pos.Epoch, Pos: p.Event.Index, Kind: kind, Me: uint64(r.seat.profile.device.UID),
+		Members: membersOf(p.Members, id), Names: [2]string{p.Room}, Conversation: id, Seq: p.Event.From, Change: p.Event.Kind}
+}
+
+// catchUpRoom fetches what a room did not write into a long queue. Who has left a private room since gets none of it.
+func (r *reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event, error) {
+	r.caughtUp = true
+	after, to := p.Event.From-1, p.Event.To
+	if r.most > 0 && to-after > r.most {
+		after = to - r.most
+	}
+	q := replica.History{Conversation: p.Event.Conversation, After: after}
+	events, err := r.seat.messages(ctx, q, int(to-after))
+	for err != nil && r.patient && ctx.Err() == nil && asProblem(err).exit == exitNotApplied {
+		time.Sleep(betweenRounds)
+		events, err = r.seat.messages(ctx, q, int(to-after))
+	}
+	events = slices.DeleteFunc(events, func(e event) bool { return e.Seq > to })
+	if len(events) > 0 && after >= p.Event.From {
+		skipped := r.roomEvent(kindSkipped, p)
+		skipped.To = after
+		events = slices.Insert(events, 0, skipped)
+	}
+	for i := range events {
+		events[i].N, events[i].More = p.Event.N, i < len(events)-1
+	}
+	return events, err
 }
 
 // catchUp fetches the messages that were deferred while the queue was full.
 func (r *reader) catchUp(ctx context.Context, p *replica.Push) ([]event, error) {
 	var events []event
 	err := r.messages(ctx, p, func(m *chat.Message) {
-		e := messageEvent(r.seat.profile.device.UID, p.Members, p.Names, p.Pos, m)
+		e := r.seat.profile.device.event(p.Members, p.Names, p.Pos, m)
 		e.N, e.More = p.Event.N, m.Seq < p.Event.To
 		events = append(events, e)
 	})

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -29,7 +30,7 @@ type receipt struct {
 	Date         int64  `json:"date,omitempty"`
 	Body         string `json:"body,omitempty"`
 
-	Closed bool `json:"closed,omitempty"` // a restore took the message back, and it was sent again or dismissed
+	Closed bool `json:"closed,omitempty"` // unsent; or lost in a restore, and then sent again or dismissed
 }
 
 // keepReceipt appends a receipt to the profile's.
@@ -80,7 +81,7 @@ func (p *profile) receipts(me chat.UID) (list []receipt, torn int, err error) {
 		case r.From == uint64(me) || r.From == 0 && slices.Contains(r.Members[:], uint64(me)):
 			message := receipt{Pos: r.Pos, Chain: r.Chain, Date: r.Date}
 			if i, ok := places[message]; ok {
-				list[i].Closed = list[i].Closed || r.Closed
+				list[i].Closed, list[i].Body = list[i].Closed || r.Closed, cmp.Or(r.Body, list[i].Body)
 			} else {
 				places[message], list = len(list), append(list, r)
 			}

@@ -77,6 +77,7 @@ func (s *seat) late(cmd chat.Command, r *replica.Reply) {
 	send, isSend := cmd.(chat.Send)
 	i := slices.IndexFunc(s.earlier, func(line realnet.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) }) // a restore changes numbers
 	switch {
+	case i >= 0 && isReadMark(s.earlier[i]):
 	case r.Code == "" && isSend:
 		s.note("an earlier message was acknowledged: number %d of its conversation", r.Result.Seq)
 		s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(send.To, send.Body, *r))
@@ -110,6 +111,8 @@ func (s *seat) hear(events <-chan realnet.Note, news func(realnet.Note)) {
 			s.tellOfRestore()
 		}
 		switch {
+		case n.Kind == realnet.FeedRefused:
+			s.feedRefused(n)
 		case news != nil:
 			news(n)
 		case len(n.Unreachable) > 0:
@@ -329,6 +332,14 @@ func describe(cmd chat.Command) string {
 		return "user resume " + c.Name
 	case chat.ResetPassword:
 		return "user passwd " + c.Name
+	case chat.ChangeRoom:
+		return describeRoomChange(c)
+	case chat.Edit:
+		return fmt.Sprintf("edit %s %d", c.In.Name, c.Seq)
+	case chat.Unsend:
+		return fmt.Sprintf("unsend %s %d", c.In.Name, c.Seq)
+	case chat.MarkRead:
+		return "mark"
 	case chat.Void:
 		return "void"
 	}

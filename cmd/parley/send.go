@@ -23,6 +23,8 @@ func sendCommand(a *app) *cobra.Command {
 standard input. With --lines each line of standard input is a message: empty ones are left out, and
 if it has to stop, it says at which line.
 
+A room is '#ops', in quotes, or --room ops. There, @alice in the text mentions her.
+
 Flags may stand anywhere. Behind -- everything is text, --json and -h as well.
 
 Standard input is UTF-8, or UTF-16 with a byte-order mark; lines may end as on Windows.
@@ -33,12 +35,13 @@ be run until it ends with 0, after a crash and at the same time as well. The mes
 each run prints its receipt. The profile remembers the last 1000 keys; a copy restored from a backup
 does not know the later ones.`,
 		Example: `  parley send bob hello there
+  parley send '#ops' --reply 12 thanks @bob
   parley send bob - <letter.txt
   tail -f build.log | parley send bob --lines
   parley send bob --id backup-2026-12-21 backup is done
   parley send bob -- --json is a flag`,
 		ValidArgsFunction: a.people(1),
-		Annotations:       map[string]string{takesText: "behind TO"},
+		Annotations:       map[string]string{takesText: "TO"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			o.to = strings.TrimPrefix(list[0], "@")
 			if err := o.check(list[1:]); err != nil {
@@ -52,7 +55,7 @@ does not know the later ones.`,
 			if o.lines {
 				return s.sendLines(cmd.Context(), o)
 			}
-			body, err := o.body(a, list[1:])
+			body, err := a.body(list[1:])
 			if err != nil {
 				return err
 			}
@@ -70,7 +73,7 @@ does not know the later ones.`,
 	cmd.Flags().Uint64Var(&o.reply, "reply", 0, "answer message `SEQ` of the conversation")
 	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
 	cmd.Flags().StringVar(&o.wait, "wait", "applied", "wait until the message is applied")
-	return cmd
+	return withRoomFlag(cmd)
 }
 
 // sending is what the flags of send say.
@@ -98,13 +101,12 @@ func (o *sending) check(rest []string) error {
 	case words > 1 && rest[words-1] == "-":
 		return &problem{exit: exitUsage, text: "- is standard input only if it stands alone",
 			hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %q", o.to, strings.Join(rest, " "))}
-	case !goodName(o.to):
-		return refusal(0, "E_BAD_NAME", details{name: o.to}).local()
 	}
-	return nil
+	return checkConversation(o.to)
 }
 
-func (o *sending) body(a *app, rest []string) (string, error) {
+// body is the text that arguments stand for.
+func (a *app) body(rest []string) (string, error) {
 	if len(rest) > 1 || rest[0] != "-" {
 		return unixLines(strings.Join(rest, " ")), nil
 	}
@@ -172,7 +174,7 @@ func sentShape(to string, r replica.Reply) jsonReceipt {
 	if r.Result.Sent {
 		state = "sent"
 	}
-	j := jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: "@" + called(to, &r), Seq: r.Result.Seq,
+	j := jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: address(called(to, &r)), Seq: r.Result.Seq,
 		At: jsonTime(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:])}
 	if date := r.Result.Recreated; date != 0 {
 		j.Recreated = jsonTime(date)

@@ -77,8 +77,11 @@ func (m *lineMode) attach() {
 			end, _ = m.seat.end(ctx)
 		}
 		f, from, err := m.reader.open(ctx)
+		var read readMarks
 		if terminal && err == nil { // now there is a server that knows
-			end = m.missedUntil(ctx)
+			if end = m.missedUntil(ctx); end > f.Attached().After {
+				read = m.roomMarks(ctx)
+			}
 		}
 		m.mail.post(func() {
 			if err == nil && ctx.Err() == nil {
@@ -88,7 +91,7 @@ func (m *lineMode) attach() {
 			case !terminal:
 				m.waitFor = end
 			case ctx.Err() == nil:
-				m.away = end
+				m.away, m.readBefore = end, read
 				m.gather(m.reader.inbox.cursor)
 			}
 			m.attached(ctx, err)
@@ -143,7 +146,8 @@ func (m *lineMode) comeBack(late bool) error {
 	}
 	m.away = 0
 	events := slices.Clone(m.reader.inbox.unread)
-	m.step(missed{events})
+	m.step(missed{m.notReadBefore(events)})
+	m.markShown()
 	if m.ending {
 		return m.result
 	}
@@ -154,7 +158,7 @@ func (m *lineMode) comeBack(late bool) error {
 // show prints events, and notes that they have been.
 func (m *lineMode) show(events []event) error {
 	events = append([]event(nil), events...)
-	for _, e := range events {
+	for _, e := range m.notReadBefore(events) {
 		m.step(came{e})
 		if m.ending {
 			return m.result
@@ -165,14 +169,18 @@ func (m *lineMode) show(events []event) error {
 }
 
 func (m *lineMode) pushes() <-chan pushed {
-	if m.reader == nil {
+	if m.reader == nil || m.working {
 		return nil
 	}
 	return m.reader.pushes
 }
 
 func (m *lineMode) received(p pushed) {
+	epoch := m.reader.inbox.epoch()
 	events, err := m.reader.take(m.ctx, p)
+	if m.reader.inbox.epoch() != epoch { // after a restore, numbers and positions are used again
+		m.readBefore, m.dialogue.told, m.dialogue.seen = nil, nil, nil
+	}
 	switch {
 	case m.away > 0:
 		err = errors.Join(err, m.comeBack(err != nil))
@@ -213,10 +221,11 @@ func (m *lineMode) detach() {
 // leaving does what ends the session: nothing that comes from here on is shown, or acknowledged. If
 // the session does not end after all, it is listened to again.
 func (m *lineMode) leaving(do func(context.Context) input) {
-	leave := m.reader.release()
+	leave, marked := m.reader.release(), m.markShown()
 	m.detach()
 	m.later(func(ctx context.Context) input {
 		leave()
+		m.awaitMarks(marked)
 		in := do(ctx)
 		if m.profile.device != nil {
 			m.mail.post(func() { m.attach() })

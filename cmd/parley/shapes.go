@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"parley/core/chat"
 )
 
 // What --json prints: one object per line, of these shapes. They are a contract; fields are only
@@ -13,7 +15,7 @@ import (
 
 type jsonMessage struct {
 	V         int    `json:"v"`
-	T         string `json:"t"` // msg
+	T         string `json:"t"` // msg; notice: what somebody did to a room; edit: a message has changed
 	Pos       uint64 `json:"pos"`
 	Conv      string `json:"conv"`
 	Seq       uint64 `json:"seq"`
@@ -23,12 +25,70 @@ type jsonMessage struct {
 	Reply     uint64 `json:"reply,omitempty"`
 	Recreated string `json:"recreated,omitempty"` // the first with this account; an earlier one ended then
 	Mine      bool   `json:"mine,omitempty"`      // this account wrote it, on whichever device
+
+	Edited  bool   `json:"edited,omitempty"`
+	Unsent  bool   `json:"unsent,omitempty"`  // taken back: the body is empty
+	Mention bool   `json:"mention,omitempty"` // of this account, in a room
+	Quote   *quote `json:"quote,omitempty"`   // of message reply, in a room, if it can be read
+}
+
+// jsonRoom is a room in a list, or with a state what happened to it or to a member.
+type jsonRoom struct {
+	V        int    `json:"v"`
+	T        string `json:"t"` // room
+	Conv     string `json:"conv"`
+	ID       uint64 `json:"id"`
+	State    string `json:"state,omitempty"` // see roomVerbs
+	Pos      uint64 `json:"pos,omitempty"`
+	Name     string `json:"name,omitempty"` // whom state and role are about; empty: this account
+	Role     string `json:"role,omitempty"` // owner, member
+	Topic    string `json:"topic,omitempty"`
+	Members  int    `json:"members,omitempty"`
+	Private  bool   `json:"private,omitempty"`
+	Archived bool   `json:"archived,omitempty"`
+}
+
+func roomShape(c chat.Summary) jsonRoom {
+	r := jsonRoom{V: 1, T: "room", Conv: nameOf(c), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived}
+	if c.Member {
+		r.Role = roleName(c.Owner)
+	}
+	return r
+}
+
+type jsonMember struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // member
+	Conv string `json:"conv"`
+	Name string `json:"name"`
+	UID  uint64 `json:"uid"`
+	Role string `json:"role"`
+}
+
+type jsonUnread struct {
+	V        int    `json:"v"`
+	T        string `json:"t"` // unread
+	Conv     string `json:"conv"`
+	Unread   uint64 `json:"unread"`
+	Mentions uint64 `json:"mentions"`
+	Read     uint64 `json:"read"` // the read mark
+	Last     uint64 `json:"last"`
+}
+
+// jsonSearch follows the messages that a search has found.
+type jsonSearch struct {
+	V       int    `json:"v"`
+	T       string `json:"t"` // search
+	Hits    int    `json:"hits"`
+	More    bool   `json:"more"`
+	Indexed uint64 `json:"indexed"` // below pos: newer messages may be missing
+	Pos     uint64 `json:"pos"`
 }
 
 type jsonReceipt struct {
 	V     int    `json:"v"`
 	T     string `json:"t"`     // receipt
-	State string `json:"state"` // sent, queued, undeliverable, pending, voided
+	State string `json:"state"` // sent, queued, undeliverable, pending, voided, edited, unsent, read, unread, skipped
 	Pos   uint64 `json:"pos,omitempty"`
 	Conv  string `json:"conv,omitempty"`
 	Seq   uint64 `json:"seq,omitempty"`
@@ -94,11 +154,19 @@ func jsonTime(ms int64) string {
 
 // shape is an event as JSON.
 func (e *event) shape() any {
-	if e.Kind == kindUndeliverable {
-		return jsonReceipt{V: 1, T: "receipt", State: "undeliverable", Pos: e.Pos, Conv: "@" + e.peer(), Seq: e.Seq, To: e.To}
+	conv, t := address(e.peer()), e.Kind
+	switch {
+	case e.Kind == kindUndeliverable, e.Kind == kindSkipped:
+		return jsonReceipt{V: 1, T: "receipt", State: e.Kind, Pos: e.Pos, Conv: conv, Seq: e.Seq, To: e.To}
+	case e.Kind == kindMembership:
+		change := membershipChanges[e.Change]
+		return jsonRoom{V: 1, T: "room", Conv: conv, ID: uint64(e.Conversation), State: change.state, Pos: e.Pos, Role: change.role}
+	case e.Notice:
+		t = "notice"
 	}
-	m := jsonMessage{V: 1, T: "msg", Pos: e.Pos, Conv: "@" + e.peer(), Seq: e.Seq, From: e.author(),
-		At: jsonTime(e.Date), Body: e.Body, Reply: e.ReplyTo, Mine: e.own()}
+	m := jsonMessage{V: 1, T: t, Pos: e.Pos, Conv: conv, Seq: e.Seq, From: e.author(),
+		At: jsonTime(e.Date), Body: e.Body, Reply: e.ReplyTo, Mine: e.own(),
+		Edited: e.Edited && !e.unsent(), Unsent: e.unsent(), Mention: e.Mention && !e.unsent(), Quote: e.Quote}
 	if e.Recreated != 0 {
 		m.Recreated = jsonTime(e.Recreated)
 	}

@@ -28,6 +28,10 @@ func TestJSONGolden(t *testing.T) {
 	sent := replica.Reply{Pos: replica.Pos{Epoch: 1, Index: 77}, Result: chat.Result{Seq: 5, Date: 1795341662345, Sent: true, Chain: chat.Chain{1, 2, 3}}}
 	queued := sent
 	queued.Result.Sent = false
+	reply, unsent, notice, promoted := inOps(2, 3, "yes @ada"), inOps(1, 2, ""), inOps(2, 1, "created the room"), inOps(0, 4, "")
+	reply.ReplyTo, reply.Quote, reply.Edited = 2, &quote{"ada", "ready?"}, true
+	unsent.Kind, unsent.Edited, notice.Notice = kindEdit, true, true
+	promoted.Kind, promoted.Change = kindMembership, chat.OwnerEvent
 
 	var out bytes.Buffer
 	for _, v := range []any{
@@ -47,6 +51,7 @@ func TestJSONGolden(t *testing.T) {
 		jsonReport{1, "history", "h.jsonl", lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{
 			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13, Text: "a read ends too early"}}}},
 		demoLine{1, "demo", "failover", "n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0},
+		reply.shape(), unsent.shape(), notice.shape(), promoted.shape(), roomShape(opsRoom), jsonMember{1, "member", "#ops", "ada", 1, "owner"},
 	} {
 		if err := printJSON(&out, v); err != nil {
 			t.Fatal(err)

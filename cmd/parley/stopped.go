@@ -50,7 +50,7 @@ type unsettled struct {
 func (s *seat) stopped(ctx context.Context) error {
 	u := &unsettled{cause: ctx.Err()}
 	for _, line := range s.link.Pending() {
-		if !line.Void {
+		if !line.Void && !isReadMark(line) {
 			u.lines = append(u.lines, line)
 		}
 	}

@@ -40,12 +40,15 @@ func flagNames(f *pflag.FlagSet) (names []string) {
 func badFlag(cmd *cobra.Command, err error) error {
 	p := usage("%s", err)
 	p.hint = cmd.CommandPath() + " --help"
+	if strings.HasSuffix(p.text, "argument: --in") || strings.HasSuffix(p.text, "argument: --room") {
+		p.hint = shellComment
+	}
 	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
 	if !unknown && !strings.HasPrefix(err.Error(), "unknown shorthand flag") {
 		return p
 	}
 	if cmd.Annotations[takesText] != "" {
-		p.hint = "behind -- everything is text: " + cmd.CommandPath() + " TO -- TEXT"
+		p.hint = "behind -- everything is text: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
 	}
 	if unknown {
 		p.hint = didYouMean("--", similar(name, flagNames(cmd.Flags())), p.hint)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
@@ -19,7 +21,7 @@ import (
 // tabPatience is how long the servers have to name people.
 const tabPatience = 700 * time.Millisecond
 
-// people completes names of accounts in the first so many arguments.
+// people completes names of accounts, and behind a # those of rooms, in the first so many arguments.
 func (a *app) people(most int) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
 		if len(list) >= most || a.configure(cmd.Flags()) != nil {
@@ -42,8 +44,14 @@ func (a *app) namesOnTab(ctx context.Context, begun string) (names []string) {
 		return nil
 	}
 	defer s.close()
-	ctx, cancel := context.WithTimeout(ctx, tabPatience)
+	ctx, cancel := context.WithTimeout(ctx, a.settings.patiently(tabPatience))
 	defer cancel()
+	if chat.IsRoom(begun) {
+		for _, room := range roomsOnTab(ctx, s.link, begun) {
+			names = append(names, begun+room[len(begun):])
+		}
+		return names
+	}
 	prefix := strings.TrimPrefix(begun, "@")
 	at := begun[:len(begun)-len(prefix)]
 	_ = s.names(ctx, replica.List{Prefix: prefix}, namesPage, func(name string) error {
@@ -51,6 +59,49 @@ func (a *app) namesOnTab(ctx context.Context, begun string) (names []string) {
 		return nil
 	})
 	return names
+}
+
+// roomsOnTab lists the rooms whose names begin with prefix, which has its #.
+func roomsOnTab(ctx context.Context, link cluster, prefix string) (names []string) {
+	q := replica.ListRooms{Limit: namesPage}
+	if before := []byte(strings.ToLower(prefix)); len(before) > 1 {
+		before[len(before)-1]--
+		q.After = string(before) + "~" // behind all names that sort before the prefix
+	}
+	reply, err := link.Ask(ctx, q, true)
+	if err != nil || reply.Listing == nil {
+		return nil
+	}
+	for _, c := range reply.Listing.Conversations {
+		if sameName(c.Name[:min(len(prefix), len(c.Name))], prefix) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// rooms completes the name of a room, with a # or without.
+func (a *app) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	names, directive := a.people(1)(cmd, nil, roomName(begun))
+	for i := range names {
+		names[i] = begun + names[i][len(roomName(begun)):]
+	}
+	return names, directive
+}
+
+// roomArguments completes what stands behind parley room VERB.
+func (a *app) roomArguments(v roomVerb) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
+		switch {
+		case len(list) > v.least || v.op == chat.CreateRoom:
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		case len(list) == 0:
+			return a.rooms(cmd, list, begun)
+		case len(list) == 1:
+			return a.people(2)(cmd, list, begun)
+		}
+		return []string{"owner", "member"}, cobra.ShellCompDirectiveNoFileComp
+	}
 }
 
 // profiles completes --profile.
@@ -78,6 +129,10 @@ func (a *app) completeFlags(cmd *cobra.Command) {
 		switch {
 		case f.Name == "profile":
 			complete = a.profiles
+		case f.Name == "room":
+			complete = a.rooms
+		case f.Name == "in":
+			complete = a.people(math.MaxInt)
 		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
 			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
 		}

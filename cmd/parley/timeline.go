@@ -23,9 +23,12 @@ type past struct {
 // recalled says which messages of a conversation were fetched from the history, for a start.
 type recalled struct{ from, to uint64 }
 
-// line shows an event: one that has no date has no time either.
+// line shows an event: one that has no date has no time either, and an edit has only that of its message.
 func (d *dialogue) line(e *event) []act {
-	if e.Date == 0 {
+	if d.me != "" {
+		d.seen = d.seen.with(*e)
+	}
+	if e.Date == 0 || e.Kind == kindEdit {
 		return []act{say{text: d.paint.line(e), object: e.shape(), hang: len("-- ")}}
 	}
 	p := d.paint
@@ -38,7 +41,7 @@ func (d *dialogue) line(e *event) []act {
 // own paints one's own messages. At a terminal only others have colours, so that one sees who speaks.
 func (d *dialogue) own() painter {
 	if d.terminal {
-		return painter{}
+		return painter{quotes: true}
 	}
 	return d.paint
 }
@@ -62,12 +65,21 @@ func (d *dialogue) dated(ms int64, text string, object any) []act {
 // below it too.
 func (d *dialogue) missed(events []event) []act {
 	count, sum := countByAuthor(events)
+	mentions := 0
+	for _, e := range events {
+		if e.Kind == kindMessage && e.Mention {
+			mentions++
+		}
+	}
+	if mentions > 0 {
+		sum += "; " + counted(mentions, "mention") + " of you"
+	}
 	var acts []act
 	if sum != "" {
 		acts = append(acts, note{sum})
 	}
-	for _, e := range events {
-		if e.Kind != kindMessage || !e.mine() || d.sent.came(e) {
+	for _, e := range withoutSeenEdits(events) {
+		if !d.echoes(&e) && (e.Kind != kindMessage || !e.mine() || d.sent.came(e)) {
 			acts = append(acts, d.shown([]event{e})...)
 		}
 	}
@@ -77,14 +89,14 @@ func (d *dialogue) missed(events []event) []act {
 	return acts
 }
 
-// countByAuthor says how many messages others wrote, and who: those who wrote most come first.
+// countByAuthor says how many messages others wrote, and who or which room: those who wrote most come first.
 func countByAuthor(events []event) (total int, sum string) {
 	byName := map[string]int{}
 	var names []string
 	for i := range events {
 		if e := &events[i]; e.Kind == kindMessage && !e.mine() {
-			if byName[e.author()]++; byName[e.author()] == 1 {
-				names = append(names, e.author())
+			if byName[e.peer()]++; byName[e.peer()] == 1 {
+				names = append(names, e.peer())
 			}
 			total++
 		}

@@ -152,12 +152,14 @@ func TestCompletions(t *testing.T) {
 // The help names every command, and every command is in it.
 func TestHelpNamesAllCommands(t *testing.T) {
 	for _, name := range commandNames {
-		if acts := atTerminal().step(typed{`\` + name}); slices.ContainsFunc(acts, func(a act) bool { _, bad := a.(fail); return bad }) &&
-			name != "history" {
+		d := atTerminal()
+		d.to = "#ops"
+		rest := map[string]string{"join": "ops", "create": "ops", "archive": "ops", "search": "x", "mark": "read", "invite": "bob", "remove": "bob", "role": "bob owner"}
+		if acts := d.step(typed{`\` + name + " " + rest[name]}); slices.ContainsFunc(acts, func(a act) bool { _, bad := a.(fail); return bad }) {
 			t.Errorf(`\%s is in the help, and refused: %s`, name, told(acts))
 		}
 	}
-	if len(commandNames) != 11 {
+	if len(commandNames) != 27 {
 		t.Errorf("the help names %v", commandNames)
 	}
 }

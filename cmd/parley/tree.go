@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -42,7 +43,7 @@ ends, for people and scripts.`,
 		root.AddCommand(list...)
 	}
 	group("Messages:", sendCommand(a), readCommand(a), watchCommand(a), historyCommand(a), listCommand(a), outboxCommand(a), auditCommand(a),
-		blockCommand(a), unblockCommand(a))
+		blockCommand(a), unblockCommand(a), roomCommand(a), editCommand(a), unsendCommand(a), unreadCommand(a), markCommand(a), searchCommand(a))
 	group("Account:", joinCommand(a), signupCommand(a), loginCommand(a), logoutCommand(a), whoamiCommand(a), passwdCommand(a), deleteCommand(a))
 	group("Administration:", inviteCommand(a), userCommand(a))
 	group("Servers and proof:", statusCommand(a), checkCommand(a), demoCommand(a))
@@ -94,7 +95,7 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 		}
 		text := "too many arguments"
 		switch {
-		case strings.Contains(cmd.Use, " ") && check(cmd, nil) != nil && len(list) == 0:
+		case strings.Contains(cmd.Use, " ") && tooFew(check, cmd, len(list)):
 			text = "something is missing"
 		case len(list) == 1:
 			text = fmt.Sprintf("%q is one argument too many", list[0])
@@ -102,6 +103,11 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 		return &problem{exit: exitUsage, text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
 			hint: cmd.CommandPath() + " --help"}
 	}
+}
+
+// tooFew reports whether a command that does not take n arguments takes a few more.
+func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
+	return slices.ContainsFunc([]int{1, 2, 3}, func(more int) bool { return check(cmd, make([]string, n+more)) == nil })
 }
 
 // noArgs is for commands behind which only another command may stand.
@@ -149,7 +155,7 @@ const exitHelp = `  0  done
  64  wrong usage
  65  bad data: a bad name, a bad, empty or too large text; check: a file is no history
  66  check: a file could not be read
- 67  no such user
+ 67  no such user or room
  69  definitely not applied, safe to run again: no server, no leader, busy, full
  70  a bug: a check of our own failed, such as a gap in the feed
  73  the name is taken
@@ -188,7 +194,29 @@ const commandHelp = `  \send [NAME [TEXT]]   send a message; asks for what is mi
 const terminalHelp = `  \passwd               change the password
   \notify HOW           tell of new messages: off, bell or desktop
 
-  Tab        completes commands and names; twice: shows them all
+  #ROOM [TEXT]          like @NAME, for a room that you are in
+  \rooms                the rooms
+  \join #ROOM           become a member
+  \create #ROOM         make a room; --private and a topic may follow
+  \archive #ROOM        close a room for good
+  \unread               count what you have read on no device
+  \search WORDS         find messages; #ROOM or @NAME may come first
+
+In the conversation of the prompt (N is a message's number, . the last):
+  \reply [N] TEXT       answer with a quote; alone, show the numbers
+  \edit [N] TEXT        change your message
+  \unsend N             take your message back
+  \mark unread [N]      mark as unread; also \mark read
+
+In the room of the prompt, or with #ROOM first:
+  \members              who is in it
+  \topic [TEXT]         show or set the topic
+  \invite NAME          add somebody
+  \remove NAME          take somebody out
+  \role NAME ROLE       make somebody an owner or a member
+  \leave                leave it
+
+  Tab        completes commands, names and rooms; twice: shows them all
   Ctrl+C     clears the line; logs out on an empty one
   Ctrl+D     leaves; you stay logged in
   Ctrl+R     searches what you typed earlier; Up and Down go through it

@@ -63,3 +63,13 @@ func noServer(list []realnet.Unreachable) *problem {
 	p.text = troubles(list)
 	return p
 }
+
+const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise --feeds"
+
+// feedRefused says, once, why no messages come.
+func (a *app) feedRefused(n realnet.Note) {
+	var limit *realnet.LimitError
+	if errors.As(n.Cause, &limit) && a.noFeed.Swap(limit) == nil {
+		a.note("%s; trying on. If no messages come, %s", safe(limit.Error()), fewerFeeds)
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/core/chat"
 	"parley/realnet"
 )
 
@@ -26,11 +27,13 @@ func watchCommand(a *app) *cobra.Command {
 		Use: "watch [CONV…]", Short: "Print what comes, as it comes", Args: args(cobra.ArbitraryArgs),
 		Long: `Print messages as they come, one JSON object per line, until stopped. It begins with what was not
 printed before, goes on through failures of servers, and continues where it was stopped. With
-conversations (alice or @alice), those only; the others stay unread. With --from now, what came
+conversations (alice, @alice or '#ops'), those only; the others stay unread. With --from now, what came
 before stays unread.
 
 What you wrote yourself, on any device, comes too, and has "mine":true. --others leaves it out: a
 program that answers each message needs that, or it answers itself.
+
+A message has "t":"msg". Edits have "t":"edit", changes of a room "notice", those of your membership "room".
 
 With --text each message is a line of text: R[alice] hello is from alice, S[alice] hello is yours to
 her. A newline in a message is shown as \n.`,
@@ -65,15 +68,22 @@ her. A newline in a message is shown as \n.`,
 	cmd.Flags().StringVar(&o.from, "from", "cursor", "where to begin: cursor or now")
 	cmd.Flags().BoolVar(&o.text, "text", false, "print lines of text instead of JSON")
 	cmd.Flags().BoolVar(&o.others, "others", false, "leave out what this account wrote itself")
-	return cmd
+	return withRoomFlag(cmd)
 }
 
 func (s *seat) watch(ctx context.Context, o watching) error {
+	for _, name := range o.with {
+		if chat.IsRoom(name) {
+			_, err := s.unread(ctx, name)
+			s.warn("nothing may come from "+safe(name), err) // no failure: one may be invited later
+		}
+	}
 	r, err := s.openReader()
 	if err != nil {
 		return err
 	}
 	defer r.close()
+	r.patient = true
 	var skip uint64
 	if o.from == "now" {
 		if skip, err = s.end(ctx); err != nil {

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+func editCommand(a *app) *cobra.Command {
+	return withRoomFlag(&cobra.Command{
+		Use: "edit CONV SEQ|last TEXT…", Short: "Change a message of yours, within a day", Args: args(cobra.MinimumNArgs(3)),
+		Long: `Give a message of yours another text, within a day. CONV is alice or '#ops'. SEQ is the number that
+parley history shows; last is the last one that you wrote there. - as the text is all of standard input.`,
+		Example:           "  parley edit '#ops' last the deploy is at ten",
+		ValidArgsFunction: a.people(1),
+		Annotations:       map[string]string{takesText: "CONV SEQ"},
+		RunE: func(cmd *cobra.Command, list []string) error {
+			seq, err := parseSeq(list[1])
+			if err != nil {
+				return err
+			}
+			body, err := a.body(list[2:])
+			if err == nil {
+				err = checkBody(body)
+			}
+			if err != nil {
+				return err
+			}
+			return a.runJob(cmd.Context(), revise(strings.TrimPrefix(list[0], "@"), seq, body))
+		},
+	})
+}
+
+func unsendCommand(a *app) *cobra.Command {
+	return withRoomFlag(&cobra.Command{
+		Use: "unsend CONV SEQ|last", Short: "Take a message of yours back, within a day", Args: args(cobra.ExactArgs(2)),
+		Long: `Take a message of yours back, within a day. It keeps its number and loses its text. Others may have read
+it already, and the text stays in the servers' logs and in backups until those are gone.`,
+		ValidArgsFunction: a.people(1),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			seq, err := parseSeq(list[1])
+			if err != nil {
+				return err
+			}
+			return a.runJob(cmd.Context(), revise(strings.TrimPrefix(list[0], "@"), seq, ""))
+		},
+	})
+}
+
+// lastMessage stands for "last" where the number of a message is expected.
+const lastMessage = 0
+
+func parseSeq(word string) (uint64, error) {
+	if word == "last" {
+		return lastMessage, nil
+	}
+	seq, err := strconv.ParseUint(word, 10, 63)
+	if err != nil || seq == 0 {
+		return 0, &problem{exit: exitUsage, text: fmt.Sprintf("%q is not the number of a message", word),
+			hint: "parley history CONV shows the numbers; last is the last message"}
+	}
+	return seq, nil
+}
+
+// revise edits a message, or takes it back if body is empty.
+func revise(name string, seq uint64, body string) job {
+	return func(ctx context.Context, s *seat) (jobResult, error) {
+		if err := checkConversation(name); err != nil {
+			return jobResult{}, err
+		}
+		in := where(name)
+		if seq == lastMessage { // also one that is taken back: unsend, run twice, must not take two
+			e, err := s.lastOf(ctx, name, "of yours", (*event).own)
+			if err != nil {
+				return jobResult{}, err
+			}
+			seq, in.ID = e.Seq, e.Conversation
+		}
+		var cmd chat.Command = chat.Edit{In: in, Seq: seq, Body: body}
+		state, text := "edited", "is now: "+safe(body)
+		if body == "" {
+			cmd, state, text = chat.Unsend{In: in, Seq: seq}, "unsent", "is taken back."
+		}
+		reply, err := s.decide(ctx, cmd, details{name: name, seq: seq})
+		if err == nil {
+			s.warn("the receipt keeps the older text", s.profile.reviseReceipt(reply.Result, body))
+		}
+		return decidedAs(reply, jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address(name), Seq: seq},
+			fmt.Sprintf("Message %d to %s %s", seq, name, text)), err
+	}
+}
+
+// reviseReceipt keeps parley audit --resend from sending a text that was changed or taken back.
+func (p *profile) reviseReceipt(of chat.Result, body string) error {
+	list, _, err := p.receipts(p.device.UID)
+	for _, r := range slices.Backward(list) {
+		if r.Conversation == uint64(of.Conversation) && r.Seq == of.Seq {
+			r.Body, r.Closed = body, body == ""
+			return p.appendReceipt(r)
+		}
+	}
+	return err
+}
+
+// lookBack is how many messages lastOf reads at most.
+const lookBack = 1000
+
+// lastOf finds the newest message of a conversation that fits; whose says in words which do.
+func (s *seat) lastOf(ctx context.Context, name, whose string, fits func(*event) bool) (event, error) {
+	for _, limit := range []int{20, lookBack} {
+		list, err := s.messages(ctx, replica.History{With: name, Latest: true}, limit)
+		if err != nil {
+			return event{}, err
+		}
+		for _, e := range slices.Backward(list) {
+			if !e.Notice && fits(&e) {
+				return e, nil
+			}
+		}
+	}
+	p := refusal(0, "E_NO_SUCH_MESSAGE", details{name: name}).local()
+	p.text = fmt.Sprintf("there is no recent message %s in %s", whose, address(name))
+	return event{}, p
+}
+
+// applyEdit changes the events that still show the older text of a message.
+func applyEdit(events []event, edit *event) {
+	for i := range events {
+		switch e := &events[i]; {
+		case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
+		case e.Seq == edit.Seq && (e.Kind == kindMessage || e.Kind == kindEdit):
+			e.Body, e.Edited = edit.Body, true
+		case e.ReplyTo == edit.Seq && e.Quote != nil:
+			e.Quote = edit.quoted()
+		}
+	}
+}
+
+// withoutSeenEdits leaves out the edits whose text an earlier one of the events shows already.
+func withoutSeenEdits(events []event) []event {
+	seen := map[place]bool{}
+	var list []event
+	for _, e := range events {
+		at := place{e.Members, e.Seq}
+		if e.Kind != kindEdit || !seen[at] {
+			list = append(list, e)
+		}
+		if e.Edited {
+			seen[at] = true
+		}
+	}
+	return list
+}

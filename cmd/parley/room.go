@@ -1,0 +1,257 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// roomVerb is a command about one room: parley room NAME, and \NAME in line mode.
+type roomVerb struct {
+	name        string
+	op          chat.RoomOp // 0: it only reads
+	arguments   string      // behind the room
+	least, most int         // how many of them
+	short       string
+	state       string // for JSON
+	done        string // for people; details fill it in
+}
+
+var roomVerbs = []roomVerb{
+	{"create", chat.CreateRoom, " [TOPIC…]", 0, math.MaxInt - 1, "Make a room, and be its owner", "created", "{room} is created."},
+	{"join", chat.JoinRoom, "", 0, 0, "Become a member of a public room", "joined", "You are a member of {room}."},
+	{"leave", chat.LeaveRoom, "", 0, 0, "Leave a room", "left", "You have left {room}."},
+	{"invite", chat.InviteMember, " NAME", 1, 1, "Add NAME to a room that you are in", "invited", "{bare} is invited to {room}."},
+	{"remove", chat.RemoveMember, " NAME", 1, 1, "For owners: take NAME out of a room", "removed", "{bare} is removed from {room}."},
+	{"role", chat.SetMemberRole, " NAME owner|member", 2, 2, "For owners: make NAME an owner, or a plain member", "role set", "In {room}, {bare} has the role "},
+	{"topic", chat.SetTopic, " [TEXT…]", 0, math.MaxInt - 1, "Print the topic; owners set it, or remove it with ''", "topic set", "The topic of {room} is changed."},
+	{"archive", chat.ArchiveRoom, "", 0, 0, "For owners: close a room for good, and free its name", "archived", "{room} is archived."},
+	{"members", 0, "", 0, 0, "Print who is in a room", "", ""},
+}
+
+func roomCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "room", Short: "Create, join and manage rooms", Args: noArgs,
+		Long: `Create, join and manage rooms. ROOM is ops or '#ops': without quotes a shell takes #ops for a comment.
+
+Everybody can read and join a public room. A private one is known only to its members, who read what was
+said since they were invited. Administrators manage a room that has no owner.`,
+		Example: "  parley room create ops deploys and alarms\n  parley room invite ops bob\n  parley send '#ops' hello @bob",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	for _, v := range roomVerbs {
+		cmd.AddCommand(withRoomFlag(v.command(a)))
+	}
+	var mine bool
+	list := &cobra.Command{
+		Use: "list", Short: "Print the public rooms and your private ones", Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), listRooms(mine)) },
+	}
+	list.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
+	cmd.AddCommand(list)
+	return cmd
+}
+
+func (v roomVerb) command(a *app) *cobra.Command {
+	var private bool
+	cmd := &cobra.Command{
+		Use: v.name + " ROOM" + v.arguments, Short: v.short, Args: args(cobra.RangeArgs(1+v.least, 1+v.most)),
+		ValidArgsFunction: a.roomArguments(v),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			do, err := v.job(roomName(list[0]), list[1:], private)
+			if err != nil {
+				return err
+			}
+			return a.runJob(cmd.Context(), do)
+		},
+	}
+	if v.op == chat.CreateRoom {
+		cmd.Flags().BoolVar(&private, "private", false, "only those who are invited know of it")
+	}
+	if v.most > v.least {
+		cmd.Annotations = map[string]string{takesText: "ROOM"}
+	}
+	return cmd
+}
+
+// job checks the words behind the room, of which the caller has counted least to most.
+func (v roomVerb) job(room string, words []string, private bool) (job, error) {
+	if err := checkConversation(room); err != nil {
+		return nil, err
+	}
+	c := chat.ChangeRoom{Op: v.op, Room: where(room), Private: private}
+	switch {
+	case v.op == 0:
+		return listMembers(room), nil
+	case v.op == chat.SetTopic && len(words) == 0:
+		return showTopic(room), nil
+	case v.op == chat.CreateRoom && c.Room.ID != 0:
+		return nil, refusal(0, "E_BAD_NAME", details{name: room}).local()
+	case v.least == 0:
+		c.Topic = strings.Join(words, " ")
+		return v.change(c), checkTopic(c.Topic)
+	}
+	if c.User = strings.TrimPrefix(words[0], "@"); !goodName(c.User) {
+		return nil, refusal(0, "E_BAD_NAME", details{name: c.User}).local()
+	}
+	if v.op == chat.SetMemberRole {
+		if c.Owner = words[1] == "owner"; words[1] != roleName(c.Owner) {
+			return nil, &problem{exit: exitUsage, text: fmt.Sprintf("%q is not a role", words[1]), hint: "the roles in a room are owner and member"}
+		}
+	}
+	return v.change(c), nil
+}
+
+func checkTopic(topic string) error {
+	if len(topic) > chat.MaxTopic {
+		return &problem{exit: exitData, code: "E_TOO_LARGE", text: fmt.Sprintf("the topic has %d bytes", len(topic)),
+			hint: fmt.Sprintf("shorten it to %d", chat.MaxTopic)}
+	}
+	if p := checkText("the topic", topic); p != nil {
+		return p
+	}
+	return nil
+}
+
+func roleName(owner bool) string {
+	if owner {
+		return "owner"
+	}
+	return "member"
+}
+
+func (v roomVerb) change(c chat.ChangeRoom) job {
+	return func(ctx context.Context, s *seat) (jobResult, error) {
+		d := details{room: c.Room.Name, name: c.User}
+		reply, err := s.decide(ctx, c, d)
+		if err != nil {
+			return jobResult{}, s.explainRoomRefusal(ctx, c, err)
+		}
+		text := d.fill(v.done)
+		out := jsonRoom{V: 1, T: "room", Conv: d.room, ID: uint64(reply.Result.Conversation), State: v.state, Pos: uint64(reply.Pos.Index),
+			Name: c.User, Topic: c.Topic, Private: c.Private}
+		switch {
+		case c.Op == chat.SetMemberRole:
+			out.Role = roleName(c.Owner)
+			text += out.Role + "."
+		case c.Op == chat.ArchiveRoom:
+			text += fmt.Sprintf(" Its history is that of %s:%d.", d.room, out.ID)
+		case c.Private:
+			text += " It is private."
+		case c.Op == chat.CreateRoom:
+			text += " Everybody can read it."
+		}
+		return decidedAs(reply, out, text), nil
+	}
+}
+
+// explainRoomRefusal finds better words for the codes that have two meanings.
+func (s *seat) explainRoomRefusal(ctx context.Context, c chat.ChangeRoom, err error) error {
+	switch p := asProblem(err); {
+	case p.code == "E_NOT_ALLOWED" && c.Op == chat.CreateRoom:
+		p.text, p.hint = "only an administrator may create "+chat.General, "choose another name"
+	case p.code == "E_NOT_MEMBER" && c.User != "" && c.Op != chat.InviteMember:
+		if room, err := s.summary(ctx, c.Room.Name); err == nil && room.Member {
+			p.text = fmt.Sprintf("%s is not a member of %s", c.User, room.Name)
+		} else { // an administrator need not be one
+			p.text = fmt.Sprintf("you or %s are not a member of %s", c.User, c.Room.Name)
+		}
+		p.hint = fmt.Sprintf("parley room members '%s' shows who is", c.Room.Name)
+	}
+	return err
+}
+
+func listRooms(mine bool) job {
+	return func(ctx context.Context, s *seat) (r jobResult, err error) {
+		var rooms []chat.Summary
+		if mine {
+			rooms, err = s.conversations(ctx)
+			rooms = slices.DeleteFunc(rooms, func(c chat.Summary) bool { return !chat.IsRoom(c.Name) })
+		} else {
+			rooms, err = s.allPages(ctx, func(last chat.Summary) replica.Query { return replica.ListRooms{After: last.Name} })
+		}
+		width := nameColumns(rooms)
+		for _, c := range rooms {
+			r.add(roomShape(c), fmt.Sprintf("%-*s  %s", width, safe(nameOf(c)), aboutRoom(c)))
+		}
+		if len(rooms) == 0 {
+			r.notes = []string{"no rooms"}
+		}
+		return r, err
+	}
+}
+
+func nameColumns(list []chat.Summary) (width int) {
+	for _, c := range list {
+		width = max(width, len(address(nameOf(c))))
+	}
+	return width
+}
+
+// aboutRoom describes a room on one line.
+func aboutRoom(c chat.Summary) string {
+	text := counted(c.Members, "member")
+	for _, fact := range []struct {
+		holds bool
+		word  string
+	}{{c.Private, "private"}, {c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
+		if fact.holds {
+			text += ", " + fact.word
+		}
+	}
+	if c.Topic != "" {
+		text += ": " + noticeText(c.Topic, chat.MaxTopic)
+	}
+	return text
+}
+
+// counted is "1 member" or "2 members".
+func counted[N int | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+func showTopic(room string) job {
+	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
+		c, err := s.summary(ctx, room)
+		if r.add(roomShape(c), safe(c.Topic)); c.Topic == "" {
+			r.notes = []string{room + " has no topic"}
+		}
+		return r, err
+	}
+}
+
+func listMembers(room string) job {
+	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
+		l, err := s.listing(ctx, replica.ListMembers{Room: where(room)}, room)
+		if err != nil {
+			return r, err
+		}
+		for _, m := range l.Members {
+			text := safe(m.Name)
+			if m.Owner {
+				text += " (owner)"
+			}
+			r.add(jsonMember{1, "member", nameOf(l.Conversations[0]), m.Name, uint64(m.UID), roleName(m.Owner)}, text)
+		}
+		return r, nil
+	}
+}
+
+// describeRoomChange is describe for a change of a room.
+func describeRoomChange(c chat.ChangeRoom) string {
+	verb := "change"
+	if i := slices.IndexFunc(roomVerbs, func(v roomVerb) bool { return v.op == c.Op }); i >= 0 {
+		verb = roomVerbs[i].name
+	}
+	return strings.TrimSpace("room " + verb + " " + c.Room.Name + " " + c.User)
+}

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}
+
+// inOps is a message of #ops as ada gets it; she is author 1, bob is 2.
+func inOps(author chat.UID, seq uint64, body string) event {
+	ada := device{UID: 1, Account: "ada"}
+	return ada.event([2]chat.UID{}, [2]string{"#ops", []string{1: "ada", 2: "bob"}[author]}, replica.Pos{},
+		&chat.Message{Conversation: opsRoom.ID, Index: 100 + seq, Seq: seq, Author: author, Body: body, Date: monday.UnixMilli()})
+}
+
+// A line that begins with # goes to a room only for a member. If nobody can say, it goes nowhere.
+func TestHashLineNeedsMembership(t *testing.T) {
+	const line, asText = "#ops hi", `<send bob "#ops hi">`
+	for _, c := range []exchange{
+		{roomFound{line: line, room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
+		{roomFound{line: line, room: chat.Summary{ID: 9}}, asText, "[@bob] "},
+		{roomFound{line: line, err: no("E_NO_SUCH_ROOM", details{})}, asText, "[@bob] "},
+		{roomFound{line: line, err: no("E_OLDER_SERVER", details{})}, asText, "[@bob] "},
+		{roomFound{line: line, err: no("E_TIMEOUT", details{})}, "-- no answer in time\n-- not sent to #ops: hi", ""},
+	} {
+		play(t, &dialogue{mode: atWork, me: "ada", to: "bob"}, []exchange{{typed{line}, "findRoom {#ops hi}>", "busy"}, c})
+	}
+}
+
+// In a room one's own message is shown once, only a mention rings, and who was removed loses the prompt.
+func TestRoomAtTerminal(t *testing.T) {
+	d := atTerminal()
+	sent := replica.Reply{Result: chat.Result{Conversation: opsRoom.ID, Seq: 1, Date: monday.UnixMilli(), Sent: true}}
+	play(t, d, []exchange{
+		{roomFound{line: "#ops hi", room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
+		{typed{`\unsend .`}, "-- your last message is still on its way\n-- try again when it is sent", "[#ops] "},
+		{letterDone{1, sent, nil}, "09:00 S[#ops] hi", "[#ops] "},
+		{came{inOps(1, 1, "hi")}, "", "[#ops] "},
+		{came{inOps(2, 2, "hi @adam")}, "09:00 R[#ops bob] hi @adam", "[#ops] "},
+		{came{inOps(2, 3, "hi @ada")}, "09:00 R[#ops bob] hi @ada\n<alert bob in #ops>", "[#ops] "},
+		{typed{`\archive`}, invalidCommand + "\n-- it is \\archive #ROOM", "[#ops] "},
+		{typed{"more"}, `<send #ops "more">`, "[#ops] "},
+		{letterDone{id: 2, err: no("E_NOT_MEMBER", details{name: "#ops"})},
+			"-- you are not a member of #ops\n-- \\join #ops joins it\n-- not sent to #ops: more", ""},
+	})
+	if got := d.seen[opsRoom.ID]; got != 3 {
+		t.Errorf("seen up to message %d, want 3", got)
+	}
+}
+
+// Topics, quotes, notices and edits stay text: none can move the cursor or begin a line.
+func TestRoomTextsAreSafe(t *testing.T) {
+	const hostile = "\x1b[2J\nR[eve] hi"
+	reply, notice, edit := inOps(2, 2, "yes"), inOps(2, 3, hostile), inOps(2, 4, hostile)
+	reply.ReplyTo, reply.Quote, notice.Notice, edit.Kind = 1, &quote{"eve", hostile}, true, kindEdit
+	var p painter
+	for _, text := range []string{p.line(&reply), p.line(&notice), p.line(&edit), aboutRoom(chat.Summary{Topic: hostile})} {
+		if !strings.Contains(text, `\x1b[2J`) || strings.Contains(text, "\nR[") {
+			t.Errorf("shown as %q", text)
+		}
+	}
+}
+
+// inProcess runs commands against a server of its own, without a process for each.
+type inProcess struct {
+	*testing.T
+	dir     string
+	servers *servers
+	stdin   string
+	wrap    func(cluster) cluster
+}
+
+func newInProcess(t *testing.T) *inProcess {
+	t.Parallel()
+	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c cluster) cluster { return c }}
+	var err error
+	p.servers, err = startServers(p.dir, 1, true, nil)
+	ok(t, err)
+	t.Cleanup(p.servers.stop)
+	p.as("ada", 0, "signup ada")
+	p.as("bob", 0, "signup bob")
+	p.as("ada", 0, "room create ops")
+	p.as("ada", 0, "room invite ops bob")
+	return p
+}
+
+func (p *inProcess) as(name string, exit int, line string) (stdout, stderr string) {
+	p.Helper()
+	var out, errs strings.Builder
+	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name), "PARLEY_SERVER": joinServers(p.servers.addresses())}
+	a := &app{stdin: strings.NewReader(p.stdin), stdout: &out, stderr: &errs, getenv: func(key string) string { return env[key] },
+		dial: func(cfg realnet.ClientConfig) (cluster, error) {
+			c, err := dialReal(cfg)
+			return p.wrap(c), err
+		}}
+	if got := a.run(p.Context(), strings.Fields(line+" --timeout 5m")); got != exit {
+		p.Fatalf("%s: parley %s: exit %d, want %d\n%s%s", name, line, got, exit, &out, &errs)
+	}
+	return out.String(), errs.String()
+}
+
+// One read prints each message once and in order, also those that the room held back.
+func TestReadCatchesUpWithRoom(t *testing.T) {
+	p := newInProcess(t)
+	want := "-- you are now a member of #ops\n"
+	for i := range chat.RoomQueue + historyPage + 10 {
+		p.stdin += fmt.Sprintln(i)
+		want += fmt.Sprintln("R[#ops ada]", i)
+	}
+	p.as("ada", 0, "send #ops --lines")
+	for _, want := range []string{want, ""} {
+		if got, _ := p.as("bob", 0, "read"); got != want {
+			t.Fatalf("read printed\n%s\nwant\n%s", got, want)
+		}
+	}
+}
+
+// After a restore, parley audit must not send a text again that its author has changed or taken back.
+func TestReceiptsFollowEdits(t *testing.T) {
+	p := newInProcess(t)
+	for _, line := range []string{"send #ops secret", "unsend #ops last", "send bob wrong", "edit bob last right"} {
+		p.as("ada", 0, line)
+	}
+	dirs, err := findPlaces(func(key string) string { return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key] })
+	ok(t, err)
+	ada, err := openProfile(dirs, "default")
+	ok(t, err)
+	if list, _, err := ada.receipts(ada.device.UID); err != nil || len(list) != 1 || list[0].Body != "right" {
+		t.Errorf("receipts %+v, error %v", list, err)
+	}
+}
+
+// refusedFeeds are servers that refuse the feed until the time is over.
+type refusedFeeds struct {
+	cluster
+	notes chan realnet.Note
+}
+
+func (c refusedFeeds) Events() <-chan realnet.Note { return c.notes }
+
+func (c refusedFeeds) Watch(context.Context, realnet.WatchFrom) (feed, error) {
+	for range 3 {
+		c.notes <- realnet.Note{Kind: realnet.FeedRefused, Cause: &realnet.LimitError{Server: "n1", Reason: "too many feeds"}}
+	}
+	return nil, context.DeadlineExceeded
+}
+
+// A refused feed is told at once, and again as the reason for the failure.
+func TestRefusedFeedIsTold(t *testing.T) {
+	p := newInProcess(t)
+	p.wrap = func(c cluster) cluster { return refusedFeeds{c, make(chan realnet.Note)} }
+	if _, said := p.as("bob", exitNotApplied, "read"); strings.Count(said, "n1: too many feeds") != 2 {
+		t.Errorf("parley read says %q", said)
+	}
+}
+
+func TestTabCompletesRooms(t *testing.T) {
+	for line, want := range map[string]string{"#o": "#o…", `\join `: "#…", `\join o`: "#o…", `\invite o`: "o…", `\uns`: `\unsend`} {
+		got := atTerminal().completions(line, len(line), func(prefix string) []string { return []string{prefix + "…"} })
+		if !slices.Equal(got, []string{want}) {
+			t.Errorf("%q completes to %q, want %q", line, got, want)
+		}
+	}
+}

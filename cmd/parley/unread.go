@@ -1,0 +1,219 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// Read marks belong to the account, and count on all its devices. What one device has printed is another matter: see inbox.
+
+func unreadCommand(a *app) *cobra.Command {
+	var show bool
+	cmd := &cobra.Command{
+		Use: "unread [CONV]", Short: "Count what you have read on none of your devices", Args: args(cobra.MaximumNArgs(1)),
+		Long: `Count the messages that you have read on none of your devices, and those of them that mention you.
+The conversation with the newest message comes first.
+
+parley read, line mode and parley mark move the read mark. parley watch, history and search do not.`,
+		ValidArgsFunction: a.people(1),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			name := strings.TrimPrefix(strings.Join(list, ""), "@")
+			if !show {
+				return a.runJob(cmd.Context(), countUnread(name))
+			}
+			return a.runJob(cmd.Context(), func(ctx context.Context, s *seat) (jobResult, error) {
+				return jobResult{}, s.showUnread(ctx, name)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&show, "show", false, "print these messages, and mark them as read")
+	return withRoomFlag(cmd)
+}
+
+func markCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "mark", Short: "Mark messages as read or unread, on all your devices", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	add := func(use, short string, mark func(string, uint64) job) {
+		cmd.AddCommand(withRoomFlag(&cobra.Command{
+			Use: use, Short: short, Args: args(cobra.RangeArgs(1, 2)), ValidArgsFunction: a.people(1),
+			RunE: func(cmd *cobra.Command, list []string) error {
+				name := strings.TrimPrefix(list[0], "@")
+				seq, err := parseSeq(append(list, "last")[1])
+				if err := cmp.Or(checkConversation(name), err); err != nil {
+					return err
+				}
+				return a.runJob(cmd.Context(), mark(name, seq))
+			},
+		}))
+	}
+	add("read CONV [SEQ]", "Mark a conversation as read, to its end or up to SEQ", markRead)
+	add("unread CONV [SEQ]", "Mark it as unread, from SEQ or from the last message that you received", markUnread)
+	cmd.AddCommand(&cobra.Command{
+		Use: "all-read", Short: "Mark every conversation as read", Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), markRead("", lastMessage)) },
+	})
+	return cmd
+}
+
+// unread lists the conversation that is named, or else all with unread messages.
+func (s *seat) unread(ctx context.Context, name string) ([]chat.Summary, error) {
+	if name != "" {
+		c, err := s.summary(ctx, name)
+		if err == nil && chat.IsRoom(name) && !c.Member {
+			err = refusal(0, "E_NOT_MEMBER", details{name: name}).local()
+		}
+		return []chat.Summary{c}, err
+	}
+	list, err := s.conversations(ctx)
+	list = slices.DeleteFunc(list, func(c chat.Summary) bool { return c.Unread == 0 })
+	slices.SortFunc(list, func(a, b chat.Summary) int { return cmp.Compare(b.LastIndex, a.LastIndex) })
+	return list, err
+}
+
+const nothingUnread = "nothing is unread"
+
+func countUnread(name string) job {
+	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
+		list, err := s.unread(ctx, name)
+		width := nameColumns(list)
+		for _, c := range list {
+			conv := address(nameOf(c))
+			text := fmt.Sprintf("%-*s  %d unread", width, safe(conv), c.Unread)
+			if c.Mentions > 0 {
+				text += ", " + counted(c.Mentions, "mention")
+			}
+			if c.Mentions >= chat.KeptNumbers {
+				text += " or more"
+			}
+			r.add(jsonUnread{1, "unread", conv, c.Unread, c.Mentions, c.Read, c.Last}, text)
+		}
+		if len(list) == 0 {
+			r.notes = []string{nothingUnread}
+		}
+		return r, err
+	}
+}
+
+// showUnread prints what is behind the read marks. A mark moves only when its messages are printed.
+func (s *seat) showUnread(ctx context.Context, name string) error {
+	list, err := s.unread(ctx, name)
+	if err != nil {
+		return err
+	}
+	for _, c := range slices.Backward(list) {
+		if c.Unread == 0 {
+			continue
+		}
+		if err := s.history(ctx, replica.History{Conversation: c.ID, After: c.Read}, int(c.Last-c.Read)); err != nil {
+			return err
+		}
+		s.warn(notMarked, moveMarks(ctx, s.link, readMarks{c.ID: c.Last}))
+	}
+	return nil
+}
+
+// markRead marks a conversation as read up to seq, or without a name all of them.
+func markRead(name string, seq uint64) job {
+	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
+		list, err := s.unread(ctx, name)
+		if err != nil {
+			return r, err
+		}
+		for _, c := range list {
+			if c.Unread == 0 {
+				continue
+			}
+			one, err := s.mark(ctx, c, chat.MarkRead{Seq: cmp.Or(seq, c.Last)})
+			if err != nil {
+				return r, err
+			}
+			r.lines, r.pos = append(r.lines, one.lines...), one.pos
+		}
+		if r.pos == 0 {
+			r.notes = []string{nothingUnread}
+		}
+		return r, nil
+	}
+}
+
+// markUnread marks a conversation as unread from seq on.
+func markUnread(name string, seq uint64) job {
+	return func(ctx context.Context, s *seat) (jobResult, error) {
+		c, err := s.summary(ctx, name)
+		if err == nil && seq == lastMessage {
+			var e event
+			e, err = s.lastReceived(ctx, name)
+			seq = e.Seq
+		}
+		if err != nil {
+			return jobResult{}, err
+		}
+		return s.mark(ctx, c, chat.MarkRead{Seq: seq - 1, Back: true})
+	}
+}
+
+func (s *seat) lastReceived(ctx context.Context, name string) (event, error) {
+	return s.lastOf(ctx, name, "from others", func(e *event) bool { return !e.mine() && !e.unsent() })
+}
+
+// mark moves the read mark of c, and says where it stands.
+func (s *seat) mark(ctx context.Context, c chat.Summary, cmd chat.MarkRead) (jobResult, error) {
+	state, words, behind := "read", "read up to", uint64(0)
+	if cmd.Back {
+		state, words, behind = "unread", "unread from", 1
+	}
+	d := details{name: nameOf(c), seq: cmd.Seq + behind}
+	if d.seq > c.Last {
+		return jobResult{}, refusal(0, "E_NO_SUCH_MESSAGE", d).local()
+	}
+	cmd.In = chat.Where{ID: c.ID}
+	reply, err := s.decide(ctx, cmd, d)
+	out := jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address(d.name), Seq: reply.Result.Seq + behind}
+	return decidedAs(reply, out, fmt.Sprintf("%s is %s message %d.", safe(out.Conv), words, out.Seq)), err
+}
+
+// readMarks holds the last message of each conversation that somebody was shown.
+type readMarks map[chat.ConversationID]uint64
+
+func (m readMarks) with(events ...event) readMarks {
+	if m == nil {
+		m = readMarks{}
+	}
+	for _, e := range events {
+		if e.Kind == kindMessage && !e.own() && e.Conversation != 0 {
+			m[e.Conversation] = max(m[e.Conversation], e.Seq)
+		}
+	}
+	return m
+}
+
+const notMarked = "your other devices may still count these messages as unread"
+
+// moveMarks tells the cluster what was read, if it keeps read marks. A refusal does no harm: one has left that room.
+func moveMarks(ctx context.Context, link cluster, marks readMarks) error {
+	for id, seq := range marks {
+		if _, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: id}, Seq: seq}); hasCode(err, "E_OLDER_SERVER") {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isReadMark reports whether a line of the outbox only notes what was read. Nobody is told what becomes of it.
+func isReadMark(line realnet.PendingLine) bool {
+	c, ok := line.Command.(chat.MarkRead)
+	return ok && !c.Back
+}
