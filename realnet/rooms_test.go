@@ -21,15 +21,19 @@ func (p invitee) ask(q replica.Query) replica.Reply {
 	return r
 }
 
+func awaitRooms(c *realnettest.Cluster) {
+	c.Until("rooms are in force", func() bool {
+		return min(c.Status(0).GetLevel(), c.Status(1).GetLevel(), c.Status(2).GetLevel()) >= uint32(chat.Rooms)
+	})
+}
+
 // A room, its edits and its read marks outlive the leader and a restart of all, on real stores and sockets.
 func TestRoomSurvivesCrashes(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
-	c.Until("rooms are in force", func() bool {
-		return min(c.Status(0).GetLevel(), c.Status(1).GetLevel(), c.Status(2).GetLevel()) >= uint32(chat.Rooms)
-	})
+	awaitRooms(c)
 	ada, bob := signUpWith(t, c, "ada", nil, chat.OK), signUpWith(t, c, "bob", nil, chat.OK)
 	ops := chat.Where{Name: "#ops"}
 	ada.must(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Topic: "on call", Private: true})
@@ -76,5 +80,45 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("feed: %q, want %q", got, want)
+	}
+}
+
+// The time from sending 256 bytes until all 1,000 members have them, with three servers and all clients in this process.
+func BenchmarkRoomDelivery(b *testing.B) {
+	settings := realnettest.Settings()
+	settings.OpenAuth = true
+	c := realnettest.Start(b, realnettest.Options{Settings: &settings, Tuning: realnettest.Patient})
+	awaitRooms(c)
+	pool := realnet.NewClientPool(2, 0)
+	defer pool.Close()
+	must := func(err error) {
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	var clients []*realnet.Client
+	var feeds []*realnet.Feed
+	for i := range chat.MaxMembers {
+		client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{byte(i), byte(i >> 8), 1}, Pool: pool})
+		must(err)
+		defer client.Close()
+		_, err = client.Do(b.Context(), chat.Signup{Name: fmt.Sprint("u", i)})
+		must(err)
+		feed, err := client.Watch(b.Context(), realnet.WatchFrom{Rooms: true})
+		must(err)
+		clients, feeds = append(clients, client), append(feeds, feed)
+	}
+	for n := 0; b.Loop(); n++ {
+		r, err := clients[n%len(clients)].Do(b.Context(), chat.Send{To: chat.General, Body: fmt.Sprintf("%256d", n)})
+		if must(err); r.Code != "" {
+			b.Fatal(r.Code)
+		}
+		for _, feed := range feeds {
+			p, err := feed.Next(b.Context())
+			if must(err); p.Message == nil || p.Message.Seq != r.Result.Seq {
+				b.Fatalf("%+v instead of message %d", p.Event, r.Result.Seq)
+			}
+			feed.Ack(p.Event.N)
+		}
 	}
 }

@@ -17,8 +17,8 @@ func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome
 		if !s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
 			s.evict(a, out)
 		}
-		if s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
-			s.close(a.abandoned(at), DeviceClosed, out)
+		if old := a.abandoned(at); old != nil && s.settings.MultiLogin && len(a.devices) >= s.settings.MaxDevices {
+			s.close(old, DeviceClosed, out)
 		}
 		s.open(at, a, dev, label)
 		out.Opened = true

@@ -31,9 +31,26 @@ func (m *mender) learnRooms(by map[*row.Table][]row.Row) {
 	}
 	for _, r := range slices.Concat(by[editTable], by[editLogTable]) {
 		if rev, err := RevisionOf(r); err == nil {
-			m.note(m.thread(rev.Conversation), rev.Seq, rev.Message)
+			t := m.thread(rev.Conversation)
+			t.edited = true
+			m.note(t, rev.Seq, rev.Message)
 		}
 	}
+}
+
+// isRoom says whether a conversation is known to be a room, or cannot stand as a direct one.
+func (m *mender) isRoom(id ConversationID, t *remainder) bool {
+	switch n := len(t.members); {
+	case t.row != nil || t.isRoom:
+		return t.row == nil
+	case n == 0:
+		return t.edited // an edit may be the only copy of its text
+	case n > 2 || uint64(t.members[n-1]) > uint64(id):
+		return true
+	}
+	return slices.ContainsFunc(m.order, func(other ConversationID) bool {
+		return m.threads[other].row != nil && slices.Equal(m.threads[other].members, t.members)
+	})
 }
 
 // room puts a room together. One whose row is gone becomes private: it may have been.

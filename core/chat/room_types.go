@@ -1,6 +1,6 @@
 package chat
 
-// The commands of feature level Rooms, and what can be read of rooms. docs/rooms.md has the rules.
+// The commands of feature level Rooms, and what can be read of rooms. docs/room-rules.md has the rules.
 
 // Where names a conversation: by ID if that is not 0, else by Name, which is "#room" or the name of an account.
 // Archived rooms and conversations with deleted accounts have only their ID.

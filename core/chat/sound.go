@@ -120,7 +120,7 @@ func Reached(rows []row.Row) (at uint64) {
 		}
 	}
 	at = max(at, messages)
-	for _, r := range slices.Concat(by[accountTable], by[mailboxTable]) {
+	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[roomTable], by[membershipTable], by[editLogTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
 	for _, r := range by[deviceTable] {
@@ -369,7 +369,7 @@ func (m *mender) devices(rows []row.Row) {
 
 // conversation puts one together, with all its messages.
 func (m *mender) conversation(id ConversationID, t *remainder) {
-	if t.row == nil && (t.isRoom || len(t.members) > 2) {
+	if m.isRoom(id, t) {
 		m.room(id, t)
 		return
 	}

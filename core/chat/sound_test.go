@@ -170,6 +170,8 @@ func mustStand(r row.Row, gone map[string]bool) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(gone)), func(key string) bool { return strings.HasPrefix(key, table+" ") })
 	}
 	switch r.Table {
+	case threadTable: // if the end is not known, the last places move into the row that is made anew
+		return !lacks("room") && !lacks("conversation")
 	case membershipTable:
 		return !lacks("account") && !lacks("mailbox") && !lacks("feed")
 	case readMarkTable:

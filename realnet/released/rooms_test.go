@@ -54,10 +54,9 @@ func TestRoomsAndReleasedPrograms(t *testing.T) {
 	must(create, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ada"}, chat.Send{To: "#ops", Body: "hello"},
 		chat.Unsend{In: chat.Where{Name: "ada"}, Seq: 1}, chat.Send{To: "ada", Body: "after"})
 	got := ada.parley("read")
-	t.Log(got)
-	for _, want := range []string{"#ops", "you are a member now", "bob: hello [upgrade parley", "bob took back a message", "after"} {
+	for _, want := range []string{"[taken back]", "#ops", "you are a member now", "bob: hello [upgrade parley", "bob took back a message", "after"} {
 		if !strings.Contains(got, want) {
-			t.Errorf("the released device does not show %q", want)
+			t.Errorf("the released device does not show %q:\n%s", want, got)
 		}
 	}
 }

@@ -6630,7 +6630,8 @@ type Message struct {
 	ReplyTo       uint64                 `protobuf:"varint,8,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	Chain         []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
 	Notice        bool                   `protobuf:"varint,10,opt,name=notice,proto3" json:"notice,omitempty"` // the room's own words about what the author did
-	Edited        uint64                 `protobuf:"varint,11,opt,name=edited,proto3" json:"edited,omitempty"` // position of the last edit; without a body it was taken back
+	Edited        uint64                 `protobuf:"varint,11,opt,name=edited,proto3" json:"edited,omitempty"` // position of the last edit
+	Unsent        bool                   `protobuf:"varint,12,opt,name=unsent,proto3" json:"unsent,omitempty"` // it was taken back; body says so for clients that do not know this field
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6740,6 +6741,13 @@ func (x *Message) GetEdited() uint64 {
 		return x.Edited
 	}
 	return 0
+}
+
+func (x *Message) GetUnsent() bool {
+	if x != nil {
+		return x.Unsent
+	}
+	return false
 }
 
 // Event is one place in an account's feed.
@@ -8375,7 +8383,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\x04R\x06cursor\x12\x16\n" +
 	"\x06queued\x18\x06 \x01(\x04R\x06queued\x12\x14\n" +
-	"\x05admin\x18\a \x01(\bR\x05admin\"\x8a\x02\n" +
+	"\x05admin\x18\a \x01(\bR\x05admin\"\xa2\x02\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -8388,7 +8396,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05chain\x18\t \x01(\fR\x05chain\x12\x16\n" +
 	"\x06notice\x18\n" +
 	" \x01(\bR\x06notice\x12\x16\n" +
-	"\x06edited\x18\v \x01(\x04R\x06edited\"\xcb\x01\n" +
+	"\x06edited\x18\v \x01(\x04R\x06edited\x12\x16\n" +
+	"\x06unsent\x18\f \x01(\bR\x06unsent\"\xcb\x01\n" +
 	"\x05Event\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12(\n" +

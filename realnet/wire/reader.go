@@ -265,6 +265,8 @@ func (r *reader) message(m *Message) {
 			m.Notice = in.bool()
 		case 11<<3 | number:
 			m.Edited = in.uint()
+		case 12<<3 | number:
+			m.Unsent = in.bool()
 		default:
 			in.odd = true
 		}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -193,8 +194,8 @@ func decodeIdentity(w *Identity) (*chat.Identity, error) {
 func encodeMessage(m *chat.Message) *Message {
 	return &Message{
 		Index: m.Index, Conversation: uint64(m.Conversation), Seq: m.Seq, Author: uint64(m.Author),
-		Time: m.Time, Date: m.Date, Body: []byte(m.Body), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
-		Notice: m.Notice, Edited: m.Edited,
+		Time: m.Time, Date: m.Date, Body: []byte(cmp.Or(m.Body, "[taken back]")), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
+		Notice: m.Notice, Edited: m.Edited, Unsent: m.Unsent(),
 	}
 }
 
@@ -203,6 +204,9 @@ func decodeMessage(w *Message) (chat.Message, error) {
 		Index: w.GetIndex(), Conversation: chat.ConversationID(w.GetConversation()), Seq: w.GetSeq(),
 		Author: chat.UID(w.GetAuthor()), Time: w.GetTime(), Date: w.GetDate(), Body: string(w.GetBody()),
 		ReplyTo: w.GetReplyTo(), Notice: w.GetNotice(), Edited: w.GetEdited(),
+	}
+	if w.GetUnsent() {
+		m.Body = ""
 	}
 	return m, fill("message chain", m.Chain[:], w.GetChain())
 }

@@ -175,6 +175,7 @@ func (w *writer) message(m *Message) {
 	w.bytes(9, m.Chain)
 	w.bool(10, m.Notice)
 	w.uint(11, m.Edited)
+	w.bool(12, m.Unsent)
 	w.close(at)
 }
 
