@@ -115,12 +115,13 @@ func Reached(rows []row.Row) (at uint64) {
 	for _, id := range slices.Sorted(maps.Keys(m.threads)) {
 		t := m.threads[id]
 		messages += t.last
+		at = max(at, uint64(id))
 		for _, uid := range t.members {
 			at = max(at, uint64(uid))
 		}
 	}
 	at = max(at, messages)
-	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[roomTable], by[membershipTable], by[editLogTable]) {
+	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
 	for _, r := range by[deviceTable] {

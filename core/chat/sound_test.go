@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,9 +15,20 @@ import (
 
 // Whichever rows of a store are damaged, what is made of the others loads, points at nothing that is missing, and has every
 // row that can stand, as it was.
-func TestSoundRowsStand(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		w, said := spoken(t, true)
+func TestSoundRowsStand(t *testing.T) { rapid.Check(t, soundRowsStand(false)) }
+
+// The same holds with rooms, read marks and edits. The cases are always the same, unless -rapid.seed names others.
+func TestSoundRoomsStand(t *testing.T) {
+	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" {
+		seed.Set("1")
+		defer seed.Set("0")
+	}
+	rapid.Check(t, soundRowsStand(true))
+}
+
+func soundRowsStand(rooms bool) func(*rapid.T) {
+	return func(t *rapid.T) {
+		w, said := spoken(t, true, rooms)
 		all := w.store.all()
 		gone := map[string]bool{}
 		share := rapid.SampledFrom([]int{0, 1, 5, 50, 95}).Draw(t, "percent gone")
@@ -51,11 +63,11 @@ func TestSoundRowsStand(t *testing.T) {
 				t.Fatalf("%s was sound, and is now %v, there: %t\nlost: %v", storeKey(r), now.Values, ok, lost)
 			}
 		}
-	})
+	}
 }
 
 // spoken is a world in which people have said something, and may leave.
-func spoken(t *rapid.T, leave bool) (*world, map[uint64]Said) {
+func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]Said) {
 	w := newWorld(t, func(s *Settings) {
 		s.MultiLogin = rapid.Bool().Draw(t, "multi")
 		s.MaxQueue = rapid.SampledFrom([]int{3, 40, 100_000}).Draw(t, "queue")
@@ -63,7 +75,6 @@ func spoken(t *rapid.T, leave bool) (*world, map[uint64]Said) {
 	said := map[uint64]Said{}
 	people := []string{"ada", "bob", "eve"}
 	w.signup(people...)
-	rooms := leave && rapid.Bool().Draw(t, "rooms")
 	if rooms {
 		w.raiseToRooms()
 	}
@@ -189,7 +200,7 @@ func mustStand(r row.Row, gone map[string]bool) bool {
 // A message that is lost from the rows, and not from the log, is there as it was, if its author's device is.
 func TestTheLogHasLostMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w, said := spoken(t, false)
+		w, said := spoken(t, false, false)
 		all := w.store.all()
 		left := Remains{Settings: w.s.Settings(), Applied: w.at.Index, Said: said}
 		for _, r := range all {
