@@ -48,6 +48,9 @@ func (o *options) cells() (all []cell) {
 			all = append(all, cell{system, write, n})
 		}
 	}
+	if o.share == 1 {
+		return all
+	}
 	const some = 64
 	for _, c := range []cell{
 		{"parley", watched, some}, {"parley", list, some}, {"parley", history, some}, {"etcd", read, some},
@@ -123,7 +126,7 @@ func (o *options) measureParley(ctx context.Context, c cell) (r result, err erro
 
 // bench has parleybench measure three servers that it starts, and decodes what it says.
 func (o *options) bench(ctx context.Context, into any, args ...string) error {
-	args = append([]string{"--start", "3", "--json", "--size", strconv.Itoa(o.size)}, args...)
+	args = append([]string{"--start", "3", "--json", "--tls", "--share", strconv.Itoa(o.share), "--size", strconv.Itoa(o.size)}, args...)
 	cmd := exec.CommandContext(ctx, filepath.Join(o.bin, "parleybench"), args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it has servers to end
 	cmd.WaitDelay = 10 * time.Second

@@ -20,22 +20,23 @@ func startEtcd(ctx context.Context, o *options, c *cluster) error {
 	clients, members := free[:3], free[3:]
 	var all []string
 	for i, address := range members {
-		all = append(all, fmt.Sprintf("n%d=http://%s", i, address))
+		all = append(all, fmt.Sprintf("n%d=https://%s", i, address))
 	}
 	for i := range clients {
 		err := c.run(filepath.Join(o.bin, "etcd"),
 			"--name", fmt.Sprintf("n%d", i), "--data-dir", filepath.Join(c.dir, fmt.Sprint(i)), "--log-level", "error",
-			"--listen-client-urls", "http://"+clients[i], "--advertise-client-urls", "http://"+clients[i],
-			"--listen-peer-urls", "http://"+members[i], "--initial-advertise-peer-urls", "http://"+members[i],
+			"--listen-client-urls", "https://"+clients[i], "--advertise-client-urls", "https://"+clients[i],
+			"--listen-peer-urls", "https://"+members[i], "--initial-advertise-peer-urls", "https://"+members[i],
+			"--cert-file", c.cert, "--key-file", c.key, "--peer-cert-file", c.cert, "--peer-key-file", c.key, "--peer-trusted-ca-file", c.cert,
 			"--initial-cluster", strings.Join(all, ","), "--initial-cluster-state", "new")
 		if err != nil {
 			return err
 		}
 	}
-	c.connect = func() (*session, error) { return connectEtcd(clients[c.leader]) }
-	c.connectAll = func() (*session, error) { return connectEtcd(clients...) }
+	c.connect = func() (*session, error) { return c.connectEtcd(clients[c.leader]) }
+	c.connectAll = func() (*session, error) { return c.connectEtcd(clients...) }
 	return until(ctx, func(ctx context.Context) (err error) {
-		c.leader, err = etcdLeader(ctx, clients)
+		c.leader, err = c.etcdLeader(ctx, clients)
 		return err
 	})
 }
@@ -43,8 +44,8 @@ func startEtcd(ctx context.Context, o *options, c *cluster) error {
 // quiet keeps etcd's client from logging that a server is not up yet.
 var quiet = zap.NewNop()
 
-func etcdLeader(ctx context.Context, addresses []string) (int, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: addresses, Logger: quiet})
+func (c *cluster) etcdLeader(ctx context.Context, addresses []string) (int, error) {
+	client, err := clientv3.New(clientv3.Config{Endpoints: addresses, Logger: quiet, TLS: c.tls})
 	if err != nil {
 		return 0, err
 	}
@@ -61,8 +62,8 @@ func etcdLeader(ctx context.Context, addresses []string) (int, error) {
 	return 0, errors.New("no leader")
 }
 
-func connectEtcd(addresses ...string) (*session, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: addresses, Logger: quiet})
+func (c *cluster) connectEtcd(addresses ...string) (*session, error) {
+	client, err := clientv3.New(clientv3.Config{Endpoints: addresses, Logger: quiet, TLS: c.tls})
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,5 @@
 // Command compare measures Parley beside etcd and NATS JetStream, in turn, on one machine: three
-// fresh nodes of each on loopback, every write synced on a majority before it is answered, the same
+// fresh nodes of each on loopback, TLS everywhere, every write synced on a majority before it is answered, the same
 // bodies, the same number of connections with one request in flight each, the same instruments. What
 // counts are the ratios within a run; absolute figures are this machine's, today.
 //
@@ -31,6 +31,7 @@ import (
 // options are the flags.
 type options struct {
 	connections []int
+	share       int
 	rounds      int
 	warmup      time.Duration
 	duration    time.Duration
@@ -86,6 +87,9 @@ func run(ctx context.Context) error {
 			return err
 		}
 	}
+	if o.share == 1 {
+		return o.tell("comparison-own", text)
+	}
 	return o.tell("comparison", text)
 }
 
@@ -103,6 +107,7 @@ func parse() (o *options, syncs bool, err error) {
 	var connections, systems string
 	flag.StringVar(&connections, "connections", "1,64,256,1000", "numbers of connections")
 	flag.StringVar(&systems, "systems", "parley,etcd,nats", "who is measured")
+	flag.IntVar(&o.share, "share", 64, "`N` clients share a TCP connection; 1: each has its own")
 	flag.IntVar(&o.rounds, "rounds", 3, "how often; the table has medians")
 	flag.DurationVar(&o.warmup, "warmup", time.Second, "before each measurement")
 	flag.DurationVar(&o.duration, "duration", 4*time.Second, "of each measurement")
@@ -119,8 +124,8 @@ func parse() (o *options, syncs bool, err error) {
 		}
 		o.connections = append(o.connections, n)
 	}
-	if o.systems = strings.Split(systems, ","); o.rounds < 1 || o.duration <= 0 || o.size < 16 {
-		return nil, false, errors.New("-rounds, -duration and -size want more")
+	if o.systems = strings.Split(systems, ","); o.rounds < 1 || o.share < 1 || o.duration <= 0 || o.size < 16 {
+		return nil, false, errors.New("-rounds, -share, -duration and -size want more")
 	}
 	for _, name := range o.systems {
 		if _, ok := peers[name]; !ok && name != "parley" {

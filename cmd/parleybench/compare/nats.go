@@ -18,7 +18,8 @@ import (
 const natsConfig = `server_name: n%d
 listen: %q
 jetstream { store_dir: %q, sync_interval: always, max_file_store: 20GB }
-cluster { name: compare, listen: %q, routes: [%s] }
+cluster { name: compare, listen: %q, routes: [%s], tls { cert_file: %q, key_file: %q, ca_file: %[6]q } }
+tls { cert_file: %[6]q, key_file: %[7]q }
 `
 
 // startNATS starts a stream with three replicas in files. A write publishes a message to it.
@@ -31,7 +32,7 @@ func startNATS(ctx context.Context, o *options, c *cluster) error {
 	routes := "nats://" + strings.Join(members, ", nats://")
 	for i := range clients {
 		file := filepath.Join(c.dir, fmt.Sprintf("%d.conf", i))
-		text := fmt.Sprintf(natsConfig, i, clients[i], filepath.Join(c.dir, fmt.Sprint(i)), members[i], routes)
+		text := fmt.Sprintf(natsConfig, i, clients[i], filepath.Join(c.dir, fmt.Sprint(i)), members[i], routes, c.cert, c.key)
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			return err
 		}
@@ -39,10 +40,10 @@ func startNATS(ctx context.Context, o *options, c *cluster) error {
 			return err
 		}
 	}
-	c.connect = func() (*session, error) { return connectNATS(clients[c.leader]) }
-	c.connectAll = func() (*session, error) { return connectNATS(clients...) }
+	c.connect = func() (*session, error) { return c.connectNATS(clients[c.leader]) }
+	c.connectAll = func() (*session, error) { return c.connectNATS(clients...) }
 	return until(ctx, func(ctx context.Context) (err error) {
-		c.leader, err = natsLeader(ctx, clients)
+		c.leader, err = c.natsLeader(ctx, clients)
 		return err
 	})
 }
@@ -50,8 +51,8 @@ func startNATS(ctx context.Context, o *options, c *cluster) error {
 const subject = "messages"
 
 // natsLeader makes the stream, if it is not there yet, and finds out who leads it.
-func natsLeader(ctx context.Context, addresses []string) (int, error) {
-	conn, err := dialNATS(addresses)
+func (c *cluster) natsLeader(ctx context.Context, addresses []string) (int, error) {
+	conn, err := c.dialNATS(addresses)
 	if err != nil {
 		return 0, err
 	}
@@ -81,12 +82,13 @@ func natsLeader(ctx context.Context, addresses []string) (int, error) {
 }
 
 // dialNATS connects to one of these, and to the next at once when that is gone.
-func dialNATS(addresses []string) (*nats.Conn, error) {
-	return nats.Connect("nats://"+strings.Join(addresses, ",nats://"), nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1))
+func (c *cluster) dialNATS(addresses []string) (*nats.Conn, error) {
+	return nats.Connect("nats://"+strings.Join(addresses, ",nats://"), nats.ReconnectWait(10*time.Millisecond), nats.MaxReconnects(-1),
+		nats.Secure(c.tls))
 }
 
-func connectNATS(addresses ...string) (*session, error) {
-	conn, err := dialNATS(addresses)
+func (c *cluster) connectNATS(addresses ...string) (*session, error) {
+	conn, err := c.dialNATS(addresses)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -29,6 +30,9 @@ type cluster struct {
 	nodes []*exec.Cmd
 	logs  []string
 
+	cert, key string      // files
+	tls       *tls.Config // of clients
+
 	leader int // which of the nodes
 
 	// connect makes one TCP connection to the leader; what it gives may be used by several at a time.
@@ -43,12 +47,12 @@ type session struct {
 	close func()
 }
 
-// sharing is how many share a TCP connection, as parleybench has it.
-const sharing = 64
-
 func startPeer(ctx context.Context, o *options, name, dir string) (*cluster, error) {
 	c := &cluster{dir: dir}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := c.makeCertificate(); err != nil {
 		return nil, err
 	}
 	if err := peers[name](ctx, o, c); err != nil {
@@ -170,14 +174,18 @@ type load struct {
 }
 
 func (l *load) connect(ctx context.Context, c *cluster) error {
-	for range (l.cell.connections + sharing - 1) / sharing {
+	for range (l.cell.connections + l.o.share - 1) / l.o.share {
 		s, err := c.connect()
 		if err != nil {
 			return err
 		}
 		l.sessions = append(l.sessions, s)
+		// No handshake is left for the time that is measured.
+		if err := until(ctx, func(ctx context.Context) error { return s.write(ctx, "first", l.body) }); err != nil {
+			return err
+		}
 	}
-	return until(ctx, func(ctx context.Context) error { return l.sessions[0].write(ctx, "first", l.body) })
+	return nil
 }
 
 func (l *load) close() {
@@ -212,7 +220,7 @@ func (l *load) run(ctx context.Context, c *cluster) (r result, err error) {
 
 // ask is one connection's work: the next request when the one before is answered.
 func (l *load) ask(ctx context.Context, i int) {
-	s := l.sessions[i/sharing]
+	s := l.sessions[i/l.o.share]
 	for n := 0; !l.stopping.Load(); n++ {
 		counts, begin := l.measuring.Load(), time.Now()
 		var err error

@@ -58,8 +58,8 @@ var titles = map[string]string{"parley": "Parley", "etcd": "etcd", "nats": "NATS
 
 func (t *table) markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, %s. Medians of %d runs of %v each, %d-byte bodies.\n\n",
-		machine(), t.began.UTC().Format("2 January 2006"), t.o.rounds, t.o.duration, t.o.size)
+	fmt.Fprintf(&b, "%s. Medians of %d runs of %v each, %d-byte bodies.\n\n",
+		machine(), t.o.rounds, t.o.duration, t.o.size)
 	b.WriteString("Writes a second (p50, p99 in ms), by connections:\n\n| |")
 	for _, n := range t.o.connections {
 		fmt.Fprintf(&b, " %d |", n)
@@ -69,9 +69,13 @@ func (t *table) markdown() string {
 		t.row(&b, system)
 	}
 	t.others(&b)
-	b.WriteString("\nAgainst what we are after, ratios being medians of the rounds' ratios:\n\n" +
+	b.WriteString("\nRatios are medians of the rounds' ratios:\n\n" +
 		"| measure | now | at least | goal | |\n| --- | ---: | ---: | ---: | --- |\n")
-	for _, target := range targets {
+	list := targets
+	if t.o.share == 1 {
+		list = ownTargets
+	}
+	for _, target := range list {
 		b.WriteString(target.row(t))
 	}
 	return b.String()

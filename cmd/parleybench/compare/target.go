@@ -27,6 +27,17 @@ var targets = []target{
 	{"histories/s against the same", share(history, "etcd", read), 1, 1.5, false},
 }
 
+// ownTargets are for clients with a connection each.
+var ownTargets = []target{
+	{"sends/s against etcd, 64 connections", against("etcd", 64, perSecond), 2, 3, false},
+	{"sends/s against etcd, 256 connections", against("etcd", 256, perSecond), 2, 3, false},
+	{"sends/s against etcd, 1,000 connections", against("etcd", 1000, perSecond), 2, 3, false},
+	{"sends/s against NATS JetStream, 64 connections", against("nats", 64, perSecond), 1, 1.2, false},
+	{"sends/s against NATS JetStream, 256 connections", against("nats", 256, perSecond), 1, 1.2, false},
+	{"sends/s against NATS JetStream, 1,000 connections", against("nats", 1000, perSecond), 0.9, 1, false},
+	{"p50 of one connection, against etcd", against("etcd", 1, p50), 0.8, 0.6, true},
+}
+
 // against compares writes with another system's.
 func against(system string, connections int, of func(result) float64) func(*table) float64 {
 	return func(t *table) float64 {
