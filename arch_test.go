@@ -89,13 +89,14 @@ var rooms = []room{
 
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
+	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
 	{name: "realnet/released", tests: "realnet/realnettest"},
 
 	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire",
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
 		tests:   "realnet/realnettest " + goCmp},
-	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/web realnet/wire realnet/sqlite",
-		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
+	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite",
+		modules: "github.com/spf13 golang.org/x/term golang.org/x/text", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/recording"},

@@ -49,6 +49,8 @@ type ServerConfig struct {
 	Advertise string // host:port at which others reach this server from now on; empty: as before
 	Peer      string // host:port of a member to ask for the others, if all have moved; empty: none
 
+	Backups func() *wire.BackupStatus // for the server's status; it must not wait. nil: there are none
+
 	// Web serves browsers until its context ends; nil: nobody does. Package realnet/web has one.
 	Web func(context.Context, *Gateway)
 

@@ -34,6 +34,9 @@ func (l *loop) status() *wire.StatusReply {
 	if reply.Leader != 0 {
 		reply.LeaderForMs = (l.now() - l.leaderSince).Milliseconds()
 	}
+	if l.cfg.Backups != nil {
+		reply.Backups = l.cfg.Backups()
+	}
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

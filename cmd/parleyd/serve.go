@@ -25,6 +25,8 @@ type serveFlags struct {
 	limits                          realnet.Limits
 	password                        int
 	web                             webFlags
+	monitoring                      monitoring
+	backups                         schedule
 }
 
 func newServe(io stdio) *cobra.Command {
@@ -35,9 +37,14 @@ func newServe(io stdio) *cobra.Command {
 		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
 			"answers what it owes, and closes. Logs go to standard error.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.backups.check(cmd); err != nil {
+				return err
+			}
 			return unhurried(io, f.missing, func(io stdio) error { return f.run(cmd.Context(), io) })
 		},
 	}
+	f.monitoring.add(cmd)
+	f.backups.add(cmd)
 	fl := cmd.Flags()
 	fl.StringVar(&f.data, "data", "", "the server's directory")
 	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as init was told, else the advertised address)")
@@ -94,6 +101,11 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 	if err != nil {
 		return err
 	}
+	stop, err := f.monitoring.start(logger)
+	if err != nil {
+		return err
+	}
+	defer stop()
 	if f.attached {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
@@ -120,7 +132,7 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 // live is one life of the server. When a disk does not answer, or something has run out, there is another.
 func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) error {
 	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
-	cfg.Advertise, cfg.Peer = f.advertise, f.peer
+	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.status
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web = f.web.serve
@@ -134,6 +146,9 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	if server == nil {
 		return err
 	}
+	f.monitoring.server.Store(server)
+	defer f.monitoring.server.Store(nil)
+	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, logger) })()
 	fmt.Fprintln(io.out, "Starting server. Listening...")
 	return server.Serve(ctx)
 }

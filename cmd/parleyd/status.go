@@ -161,6 +161,8 @@ type memberView struct {
 	NeverHeard bool   `json:"never_heard,omitempty"` // by any server that answers
 	HeardMs    int64  `json:"heard_ms,omitempty"`    // one that is down: since it was last heard
 
+	Backups *backupView `json:"backups,omitempty"`
+
 	leader uint64
 	digest row.Digest
 	differ bool // it leads, and knows that nobody is known to be right
@@ -296,6 +298,9 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 	if d.Mending = r.GetMending(); d.Mending != "" {
 		d.State = "mending"
 	}
+	if b := r.GetBackups(); b != nil {
+		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError()}
+	}
 	d.Aside = r.GetAside()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
 	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
@@ -400,7 +405,7 @@ func (m *memberView) problems(leads bool) (list []string) {
 	if m.Agrees == "differs" {
 		list = append(list, fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
 	}
-	return list
+	return append(list, m.backupProblems()...)
 }
 
 // margin says how many more servers may fail. Only voters that can store a message count.
@@ -479,6 +484,9 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	}
 	if v.Leader != "" {
 		fmt.Fprintln(w, v.margin())
+	}
+	for _, m := range v.Members {
+		m.printBackup(w)
 	}
 	v.printKeys(w)
 	if len(v.Older) == 0 {

@@ -7231,6 +7231,7 @@ type StatusReply struct {
 	Aside         bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                     // it keeps its database as it was before damage in it was repaired
 	ClearClients  []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`    // other machines that have a session in clear text; 20 at most
 	MembersIndex  uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`   // of the configuration that members are taken from
+	Backups       *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                  // none: it makes none by itself
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7531,6 +7532,13 @@ func (x *StatusReply) GetMembersIndex() uint64 {
 	return 0
 }
 
+func (x *StatusReply) GetBackups() *BackupStatus {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
+}
+
 // MemberStatus is what the replica that answers knows of a member.
 type MemberStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7672,6 +7680,67 @@ func (x *MemberStatus) GetMet() bool {
 	return false
 }
 
+// BackupStatus describes the backups that a server makes by itself.
+type BackupStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EveryMs       int64                  `protobuf:"varint,1,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
+	AgeMs         int64                  `protobuf:"varint,2,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"` // of the last good one; -1: there is none
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`               // of the last attempt
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupStatus) Reset() {
+	*x = BackupStatus{}
+	mi := &file_parley_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupStatus) ProtoMessage() {}
+
+func (x *BackupStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
+func (*BackupStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{88}
+}
+
+func (x *BackupStatus) GetEveryMs() int64 {
+	if x != nil {
+		return x.EveryMs
+	}
+	return 0
+}
+
+func (x *BackupStatus) GetAgeMs() int64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+func (x *BackupStatus) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 type BackupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -7680,7 +7749,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7692,7 +7761,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7705,7 +7774,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 type UpgradeRequest struct {
@@ -7716,7 +7785,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7728,7 +7797,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7741,7 +7810,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 type UpgradeReply struct {
@@ -7753,7 +7822,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7765,7 +7834,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7778,7 +7847,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -7799,7 +7868,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7811,7 +7880,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7824,7 +7893,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -7854,7 +7923,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +7935,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +7948,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -8435,7 +8504,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\"\x0f\n" +
-	"\rStatusRequest\"\xa4\b\n" +
+	"\rStatusRequest\"\xd7\b\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -8478,7 +8547,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06behind\x18\" \x03(\x04R\x06behind\x12\x14\n" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
-	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\"\xd0\x02\n" +
+	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
+	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\"\xd0\x02\n" +
 	"\fMemberStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -8494,7 +8564,11 @@ const file_parley_proto_rawDesc = "" +
 	"instead_of\x18R \x01(\x04R\tinsteadOf\x12\x1d\n" +
 	"\n" +
 	"link_error\x18S \x01(\tR\tlinkError\x12\x10\n" +
-	"\x03met\x18T \x01(\bR\x03met\"\x0f\n" +
+	"\x03met\x18T \x01(\bR\x03met\"V\n" +
+	"\fBackupStatus\x12\x19\n" +
+	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x15\n" +
+	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\x0f\n" +
 	"\rBackupRequest\"\x10\n" +
 	"\x0eUpgradeRequest\"$\n" +
 	"\fUpgradeReply\x12\x14\n" +
@@ -8592,7 +8666,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -8688,11 +8762,12 @@ var file_parley_proto_goTypes = []any{
 	(*StatusRequest)(nil),     // 91: parley.v1.StatusRequest
 	(*StatusReply)(nil),       // 92: parley.v1.StatusReply
 	(*MemberStatus)(nil),      // 93: parley.v1.MemberStatus
-	(*BackupRequest)(nil),     // 94: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 95: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 96: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 97: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 98: parley.v1.BackupHead
+	(*BackupStatus)(nil),      // 94: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 95: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 96: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 97: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 98: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 99: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	7,   // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -8794,33 +8869,34 @@ var file_parley_proto_depIdxs = []int32{
 	5,   // 96: parley.v1.StatusReply.role:type_name -> parley.v1.Role
 	93,  // 97: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	80,  // 98: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	98,  // 99: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	31,  // 100: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	6,   // 101: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	10,  // 102: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	37,  // 103: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	91,  // 104: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	94,  // 105: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	19,  // 106: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	22,  // 107: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	95,  // 108: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	18,  // 109: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	12,  // 110: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	6,   // 111: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	11,  // 112: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	76,  // 113: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	92,  // 114: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	97,  // 115: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	20,  // 116: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	23,  // 117: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	96,  // 118: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	81,  // 119: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	9,   // 120: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	111, // [111:121] is the sub-list for method output_type
-	101, // [101:111] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	101, // [101:101] is the sub-list for extension extendee
-	0,   // [0:101] is the sub-list for field type_name
+	94,  // 99: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	99,  // 100: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	31,  // 101: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	6,   // 102: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	10,  // 103: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	37,  // 104: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	91,  // 105: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	95,  // 106: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	19,  // 107: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	22,  // 108: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	96,  // 109: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	18,  // 110: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	12,  // 111: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	6,   // 112: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	11,  // 113: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	76,  // 114: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	92,  // 115: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	98,  // 116: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	20,  // 117: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	23,  // 118: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	97,  // 119: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	81,  // 120: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	9,   // 121: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	112, // [112:122] is the sub-list for method output_type
+	102, // [102:112] is the sub-list for method input_type
+	102, // [102:102] is the sub-list for extension type_name
+	102, // [102:102] is the sub-list for extension extendee
+	0,   // [0:102] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -8876,7 +8952,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   93,
+			NumMessages:   94,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

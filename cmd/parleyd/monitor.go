@@ -1,0 +1,77 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/realnet"
+	"parley/realnet/monitor"
+	"parley/realnet/wire"
+)
+
+const defaultMetrics = "127.0.0.1:2057"
+
+// monitoring serves metrics and health checks for as long as the process runs, also between two lives of the server.
+type monitoring struct {
+	address  string
+	profiles bool
+	server   atomic.Pointer[realnet.Server] // nil: none is open
+}
+
+func (m *monitoring) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&m.address, "metrics", "", "`host:port` for /metrics, /healthz and /readyz, or off (default "+defaultMetrics+", or a free port)")
+	cmd.Flags().BoolVar(&m.profiles, "profiles", false, "serve /debug/pprof/ there even if that is not loopback")
+}
+
+// start begins to serve. A port that is taken never stops the server.
+func (m *monitoring) start(log *slog.Logger) (stop func(), err error) {
+	if m.address == "off" {
+		return func() {}, nil
+	}
+	address, err := net.ResolveTCPAddr("tcp", cmp.Or(m.address, defaultMetrics))
+	if err != nil {
+		return nil, usage("--metrics wants HOST:PORT or off: %v", err)
+	}
+	l, err := net.Listen("tcp", address.String())
+	if err != nil && m.address == "" {
+		l, err = net.Listen("tcp", "127.0.0.1:0")
+	}
+	if err != nil {
+		log.Error("no metrics and no health checks: choose another address with --metrics", "err", err)
+		return func() {}, nil
+	}
+	log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
+	return background(func(ctx context.Context) {
+		monitor.Serve(ctx, l, monitor.Handler(m.status, m.profiles || address.IP.IsLoopback()))
+	}), nil
+}
+
+func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {
+	if server := m.server.Load(); server != nil {
+		return server.Status(ctx, nil)
+	}
+	return nil, monitor.ErrNotOpen
+}
+
+// background runs work until stop, which waits for its end, but not for a disk that hangs.
+func background(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() { // ends with the process at the latest
+		defer close(ended)
+		work(ctx)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-ended:
+		case <-time.After(5 * openGrace):
+		}
+	}
+}

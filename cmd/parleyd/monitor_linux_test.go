@@ -1,0 +1,135 @@
+package main
+
+import (
+	"encoding/json"
+	"flag"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"parley/realnet/realnettest"
+)
+
+var prometheus = flag.String("prometheus", "", "the `program` for TestAlerts")
+
+func wantNil(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Backups come by themselves, and only this server's oldest go. A failure shows in status.
+func TestBackupSchedule(t *testing.T) {
+	t.Parallel()
+	s, dir := found(t, 1), filepath.Join(t.TempDir(), "backups")
+	wantNil(t, os.WriteFile(dir, nil, 0o600))
+	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "2"))
+	s.logs(0, "the backup has failed")
+	s.leader()
+	says(t, exitNo, "not a directory", "status", "--data", s.dirs[0])
+	wantNil(t, os.Remove(dir))
+	s.logs(0, "backup made")
+	other := filepath.Join(dir, "parley-00000000-n1-20200101T000000Z.backup")
+	wantNil(t, os.WriteFile(other, nil, 0o600))
+	var made [][]string
+	realnettest.Until(t, "three backups", func() bool {
+		made = regexp.MustCompile(`verified" file=(\S+)`).FindAllStringSubmatch(s.running[0].log.String(), -1)
+		return len(made) >= 3
+	})
+	says(t, exitOK, "the last good backup of n1 is", "status", "--data", s.dirs[0])
+	s.signal(0, syscall.SIGTERM)
+	s.wait(0)
+	left, _ := filepath.Glob(filepath.Join(dir, "parley-*"))
+	if len(left) < 3 || left[0] != other || left[1] == made[0][1] {
+		t.Fatalf("made %q, left are %q", made, left)
+	}
+	says(t, exitOK, "", "backup", "verify", left[2])
+}
+
+// startPrometheus runs the files of docs/monitoring with short times. It gives a way to wait until a query has results.
+func startPrometheus(t *testing.T, targets []string) (await func(query string)) {
+	dir, address := t.TempDir(), realnettest.FreeAddresses(t, 1)[0]
+	for _, name := range []string{"prometheus.yml", "alerts.yml"} {
+		text, err := os.ReadFile("../../docs/monitoring/" + name)
+		wantNil(t, err)
+		quick := regexp.MustCompile(`(for|_interval): \w+`).ReplaceAllString(string(text), "$1: 500ms")
+		wantNil(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(quick, defaultMetrics, strings.Join(targets, `","`), 1)), 0o600))
+	}
+	cmd := exec.CommandContext(t.Context(), *prometheus, "--web.listen-address", address, "--log.level", "error",
+		"--config.file", "prometheus.yml", "--storage.tsdb.path", "data")
+	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	wantNil(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() })
+	return func(query string) {
+		t.Helper()
+		realnettest.Until(t, query, func() bool {
+			r, err := http.Get("http://" + address + "/api/v1/query?query=" + url.QueryEscape(query))
+			if err != nil {
+				return false
+			}
+			defer r.Body.Close()
+			var answer struct{ Data struct{ Result []any } }
+			return json.NewDecoder(r.Body).Decode(&answer) == nil && len(answer.Data.Result) > 0
+		})
+	}
+}
+
+// In a real Prometheus each query of the dashboard has data, a sound cluster has no alert, and each alert fires when it is caused.
+func TestAlerts(t *testing.T) {
+	if *prometheus == "" {
+		t.Skip("needs -prometheus PROGRAM")
+	}
+	small, backups := t.TempDir(), filepath.Join(t.TempDir(), "backups")
+	mounted := syscall.Mount("tmpfs", small, "tmpfs", 0, "size=256m")
+	t.Cleanup(func() { _ = syscall.Unmount(small, syscall.MNT_DETACH) })
+	s, metrics := found(t, 3), realnettest.FreeAddresses(t, 3)
+	start := func(i int, flags ...string) {
+		s.launch(i, parleyd(append([]string{"serve", "--data", s.dirs[i], "--metrics", metrics[i]}, flags...)...))
+	}
+	start(0, "--backups", backups, "--backup-every", "2s")
+	start(1)
+	start(2)
+	await := startPrometheus(t, metrics)
+	fires := func(alert string) {
+		t.Helper()
+		await(`ALERTS{alertstate="firing",alertname="Parley` + alert + `"}`)
+		t.Log(alert, "fires")
+	}
+
+	var dashboard struct {
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	text, err := os.ReadFile("../../docs/monitoring/dashboard.json")
+	wantNil(t, err)
+	wantNil(t, json.Unmarshal(text, &dashboard))
+	for _, panel := range dashboard.Panels {
+		await(panel.Targets[0].Expr)
+	}
+	t.Log(len(dashboard.Panels), "panels have data")
+	await(`sum(parley_ready) == 3 and absent(ALERTS)`)
+
+	realnettest.Until(t, "a file in the way", func() bool { return os.RemoveAll(backups) == nil && os.WriteFile(backups, nil, 0o600) == nil })
+	fires("BackupMissing")
+	s.signal(2, syscall.SIGTERM)
+	s.wait(2)
+	fires("ServerDown")
+	s.on(2, "condemn")
+	s.kill(1)
+	fires("NoLeader")
+	s.kill(0)
+	copyTree(t, s.dirs[2], filepath.Join(small, "n3"))
+	s.dirs[2] = filepath.Join(small, "n3")
+	start(2)
+	fires("DataDamaged")
+	if mounted != nil {
+		t.Skip("DiskFillsUp needs a small disk, which root can mount:", mounted)
+	}
+	fires("DiskFillsUp")
+}

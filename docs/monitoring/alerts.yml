@@ -1,0 +1,32 @@
+groups:
+  - name: parley
+    rules:
+      - alert: ParleyServerDown
+        expr: up{job="parley"} == 0 or parley_running == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve. Its log says why."
+      - alert: ParleyNoLeader
+        expr: parley_has_leader == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader. Run parleyd status, and start the servers that are down."
+      - alert: ParleyDiskFillsUp
+        expr: parley_disk_short == 1 or parley_disk_free_bytes < 2^30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has less than 1 GiB free. Make room."
+      - alert: ParleyDataDamaged
+        expr: parley_damaged == 1 or parley_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged or different data. Run parleyd status, and look at that disk."
+      - alert: ParleyBackupMissing
+        expr: parley_backup_failed == 1 or parley_backup_age_seconds > 2 * parley_backup_interval_seconds or absent(parley_backup_age_seconds)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup has failed or is overdue, or no server has --backups. Run parleyd status."

@@ -1,0 +1,68 @@
+package monitor
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// Describe names nothing beforehand: which metrics there are depends on the server's state.
+func (Source) Describe(chan<- *prometheus.Desc) {}
+
+// Collect makes metrics of one status.
+func (s Source) Collect(to chan<- prometheus.Metric) {
+	put := func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels) {
+		if m, err := prometheus.NewConstMetric(prometheus.NewDesc("parley_"+name, help, nil, labels), kind, value); err == nil {
+			to <- m
+		}
+	}
+	gauge := func(name, help string, value float64) { put(prometheus.GaugeValue, name, help, value, nil) }
+	counter := func(name, help string, value uint64) { put(prometheus.CounterValue, name, help, float64(value), nil) }
+
+	r, err := s.ask()
+	gauge("running", "1 if the store is open and the server answers.", one(err == nil))
+	gauge("ready", "1 if /readyz says ok.", one(ready(r, err) == nil))
+	if err != nil {
+		return
+	}
+	put(prometheus.GaugeValue, "info", "Which server this is.", 1,
+		prometheus.Labels{"cluster": r.GetClusterName(), "node": raft.ID(r.GetId()).String(), "version": r.GetVersion()})
+	gauge("has_leader", "1 if this server knows a leader.", one(r.GetLeader() != 0))
+	gauge("is_leader", "1 if this server leads.", one(r.GetRole() == wire.Role_ROLE_LEADER))
+	gauge("term", "The Raft term. It grows with each election.", float64(r.GetTerm()))
+	gauge("commit_index", "The last entry known to be committed.", float64(r.GetCommit()))
+	gauge("applied_index", "The last entry applied.", float64(r.GetApplied()))
+	gauge("feature_level", "The feature level in force.", float64(r.GetLevel()))
+	gauge("accounts", "Accounts in the cluster.", float64(r.GetAccounts()))
+	gauge("sessions", "Streams of clients on this server.", float64(r.GetSessions()))
+	gauge("feeds", "Devices that get their messages from this server.", float64(r.GetFeeds()))
+	counter("saves_total", "Transactions synced to the disk.", r.GetSaves())
+	gauge("save_p99_seconds", "99 % of the last saves took at most so long.", float64(r.GetFsyncP99Us())/1e6)
+	gauge("disk_free_bytes", "Room on the disk, without the ballast.", float64(r.GetFree()))
+	gauge("disk_short", "1 if this server refuses messages for lack of room.", one(r.GetShortOfSpace()))
+	gauge("damaged", "1 if this server fetches damaged data again, or still keeps the damaged copy.",
+		one(r.GetMending() != "" || r.GetAside() || r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining))
+	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
+	if b := r.GetBackups(); b != nil {
+		gauge("backup_interval_seconds", "How often this server makes a backup.", float64(b.GetEveryMs())/1e3)
+		gauge("backup_failed", "1 if the last attempt has failed.", one(b.GetError() != ""))
+		if b.GetAgeMs() >= 0 {
+			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
+		}
+	}
+	for _, m := range r.GetMembers() {
+		if m.GetId() != r.GetId() {
+			put(prometheus.GaugeValue, "peer_linked", "1 if a member has a link to this server.", one(m.GetLinked()),
+				prometheus.Labels{"peer": raft.ID(m.GetId()).String()})
+		}
+	}
+}
+
+func one(yes bool) float64 {
+	if yes {
+		return 1
+	}
+	return 0
+}
