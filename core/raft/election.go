@@ -64,7 +64,8 @@ func (m *Machine) heed(leader ID, out *Output) bool {
 	if m.termLeader == leader {
 		m.noteSilence(m.now - m.election.heard)
 	}
-	m.termLeader, m.preference.last = leader, leader
+	m.termLeader = leader
+	m.preference.heard(leader, m.cfg.ID)
 	m.election.contact, m.election.heard, m.election.hinted, m.election.yielded = true, m.now, 0, false
 	m.election.at = m.now + m.firstRound(leader)
 	return true

@@ -133,6 +133,8 @@ func (c *Members) Check() error {
 		return fmt.Errorf("%d servers and %d tickets, want at most %d and %d", len(c.Servers), len(c.Tickets), MaxServers, MaxTickets)
 	case slices.ContainsFunc(c.Servers, func(s Server) bool { return len(s.Address) > MaxAddress }):
 		return errors.New("an address is too long")
+	case slices.ContainsFunc(c.Tickets, func(t Ticket) bool { return len(t.UsedBy) > int(t.Uses) }):
+		return errors.New("a ticket was used more often than it may be")
 	}
 	for _, ids := range [][]ID{c.IDs(), c.Voters, c.Old} {
 		for i, id := range ids {

@@ -20,6 +20,13 @@ const (
 	justDeposed  = 2 * mostPatience
 )
 
+// heard notes who leads. If that is a lower voter, handing over works.
+func (p *preference) heard(leader, self ID) {
+	if p.last = leader; leader < self {
+		p.again = 0
+	}
+}
+
 // beginPreference is for a candidate that has won. One that was chosen by its predecessor stays.
 func (m *Machine) beginPreference() {
 	p := &m.preference

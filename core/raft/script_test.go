@@ -18,6 +18,10 @@ var rewrite = flag.Bool("rewrite", false, "write testdata/*.txt anew from what h
 // of -rewrite as you would read code.
 //
 //	cluster N              machines n1 … nN, with their disks
+//	cluster N prefer       … with Config.Prefer
+//	join n1                one more machine starts, and n1 is asked to make it a learner
+//	change n1 n2 n3        n1 is asked to make n2 and n3 the voters
+//	quietly …              any command, without what is said and done
 //	tick n1                move the clock to n1's deadline and tell n1
 //	wait 50ms              move the clock
 //	deliver                deliver what is on the wires, oldest first, once
@@ -71,13 +75,16 @@ func firstDifference(want, got string) string {
 
 // stage is a cluster that moves only when told to.
 type stage struct {
-	t      *testing.T
-	now    time.Duration
-	voters []ID
-	actors map[ID]*actor
-	wires  []Message
-	cut    map[[2]ID]bool
-	said   strings.Builder
+	t        *testing.T
+	now      time.Duration
+	voters   []ID // all machines
+	founders int
+	prefer   bool
+	configs  []*Members // that were applied
+	actors   map[ID]*actor
+	wires    []Message
+	cut      map[[2]ID]bool
+	said     strings.Builder
 }
 
 type actor struct {
@@ -138,7 +145,26 @@ func (s *stage) command(words []string) {
 		b = s.actors[s.id(args[1])]
 	}
 	switch words[0] {
+	case "quietly":
+		s.command(args)
+		if said := s.said.String(); !strings.Contains(said, "CHECK") && !strings.Contains(said, "FATAL") {
+			s.said.Reset()
+		}
+	case "join":
+		to := a.m.Members().Clone()
+		s.voters, s.actors[to.Next] = append(s.voters, to.Next), &actor{id: to.Next, store: store{compact: Mark{Chain: testChain}}}
+		s.start(s.actors[to.Next])
+		to.Servers, to.Next = append(to.Servers, Server{ID: to.Next}), to.Next+1
+		s.step(a, Change{to})
+	case "change":
+		to := a.m.Members().Clone()
+		to.Voters = nil
+		for _, word := range args[1:] {
+			to.Voters = append(to.Voters, s.id(word))
+		}
+		s.step(a, Change{to})
 	case "cluster":
+		s.founders, s.prefer = int(s.number(args[0])), slices.Contains(args, "prefer")
 		for i := range s.number(args[0]) {
 			s.voters = append(s.voters, ID(i+1))
 		}
@@ -193,7 +219,7 @@ func (s *stage) command(words []string) {
 		s.step(a, Compact{Index(s.number(args[1]))})
 	case "snapshot":
 		mark, _ := a.store.mark(a.store.applied)
-		s.step(b, SnapshotReceived{From: a.id, Mark: mark})
+		s.step(b, SnapshotReceived{From: a.id, Mark: mark, Members: configAt(s.configs, mark.Index)})
 	case "unfit":
 		s.step(a, Unfit{})
 	case "failed":
@@ -221,7 +247,9 @@ func (s *stage) command(words []string) {
 func (s *stage) start(a *actor) {
 	a.life++
 	rec := Recovered{Hard: a.store.hard, Compact: a.store.compact, Entries: slices.Clone(a.store.entries), Applied: a.store.applied}
-	m, err := New(Config{ID: a.id, Voters: s.voters, Seed: uint64(a.id) + a.life<<8, Chain: testChain}, rec, s.now)
+	rec.Members = configAt(s.configs, rec.Applied)
+	m, err := New(Config{ID: a.id, Voters: s.voters[:s.founders], Joined: int(a.id) > s.founders, Prefer: s.prefer,
+		Seed: uint64(a.id) + a.life<<8, Chain: testChain}, rec, s.now)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -235,6 +263,7 @@ func (s *stage) step(a *actor, in Input) {
 		return
 	}
 	var out Output
+	before := a.m.Members()
 	a.m.Step(s.now, in, &out)
 	if err := a.m.Check(); err != nil {
 		s.sayf("CHECK %v", err)
@@ -242,12 +271,13 @@ func (s *stage) step(a *actor, in Input) {
 	if out.Changed {
 		s.sayf("%v is %v", a.id, out.Role)
 	}
-	if p, ok := in.(Propose); ok {
-		if out.Proposed.Refused != NotRefused {
-			s.sayf("%v refuses: %v", a.id, out.Proposed.Refused)
-		} else {
-			s.sayf("%v takes %d from %d/%d", a.id, len(p.Data), out.Proposed.First, out.Proposed.Term)
-		}
+	if out.Proposed.Refused != NotRefused {
+		s.sayf("%v refuses: %v", a.id, out.Proposed.Refused)
+	} else if p, ok := in.(Propose); ok {
+		s.sayf("%v takes %d from %d/%d", a.id, len(p.Data), out.Proposed.First, out.Proposed.Term)
+	}
+	if c := a.m.Members(); c != before {
+		s.sayf("%v has %v", a.id, c)
 	}
 	for i := range out.Sends {
 		s.sayf("  %v", &out.Sends[i])
@@ -265,6 +295,9 @@ func (s *stage) step(a *actor, in Input) {
 	}
 	for _, e := range out.Committed {
 		a.applied = e.Index
+		if n := len(s.configs); e.Kind == Configuration && (n == 0 || s.configs[n-1].Index < e.Index) {
+			s.configs = append(s.configs, a.m.MembersAt(e.Index))
+		}
 		s.sayf("  %v applies %v", a.id, e)
 	}
 	for _, g := range out.Reads {
@@ -359,6 +392,9 @@ func (s *stage) status() {
 		}
 		st := a.m.Status()
 		s.sayf("%v %v, vote %v, commit %d applied %d saved %d, log %s", id, st.Role, st.Vote, st.Commit, st.Applied, st.Saved, logText(a.m))
+		if c := a.m.Members(); c.Index != 0 {
+			s.sayf("  %v", c)
+		}
 		for _, p := range st.Progress {
 			s.sayf("  %v match %d next %d%s", p.Peer, p.Match, p.Next, map[bool]string{true: " snapshot"}[p.Snapshot])
 		}

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"flag"
+	"slices"
 	"testing"
 	"time"
 )
@@ -37,13 +38,14 @@ func TestStorm(t *testing.T) {
 		sum.cuts += s.cuts
 		sum.transfers += s.transfers
 		sum.crashes += s.crashes
+		sum.changes += s.changes
 		sum.steps += s.steps
 		committed += int(w.committed())
 		granted += w.granted
 		denied += w.denied
 	}
 	t.Logf("%d seeds: %+v committed %d granted %d denied %d", *seedsFlag, sum, committed, granted, denied)
-	if sum.elections == 0 || sum.installs == 0 || sum.cuts == 0 || sum.transfers == 0 || sum.crashes == 0 || granted == 0 || denied == 0 {
+	if sum.elections == 0 || sum.installs == 0 || sum.cuts == 0 || sum.transfers == 0 || sum.crashes == 0 || sum.changes == 0 || granted == 0 || denied == 0 {
 		t.Error("something never happened: the storm is blind to it")
 	}
 }
@@ -84,6 +86,12 @@ func storm(seed uint64, trace bool) *world {
 	w.late = []uint64{0, 20, 100}[w.roll(3)]
 	w.stagger = []time.Duration{0, 1, 5 * time.Millisecond}[w.roll(3)]
 	w.snapshotRound = w.chance(700)
+	w.prefer = w.chance(500)
+	changing := len(w.nodes) > 1 && w.chance(400)
+	if changing { // the others may join
+		w.voters = w.voters[:1+w.roll(uint64(len(w.nodes)))]
+		w.configs[0] = Founders(w.voters)
+	}
 	for _, n := range w.nodes {
 		w.start(n)
 	}
@@ -92,6 +100,9 @@ func storm(seed uint64, trace bool) *world {
 		w.run(w.now + time.Duration(w.roll(uint64(10*time.Millisecond))))
 		w.load()
 		w.trouble(m)
+		if changing && w.chance(50) {
+			w.change()
+		}
 	}
 	w.heal()
 	w.run(w.now + 3*time.Second)
@@ -101,8 +112,8 @@ func storm(seed uint64, trace bool) *world {
 		}
 		w.run(w.now + 100*time.Millisecond)
 	}
-	for _, n := range w.nodes {
-		w.read(n)
+	for _, id := range w.members().IDs() {
+		w.read(w.nodes[id-1])
 	}
 	denied := w.denied
 	w.run(w.now + 2*time.Second)
@@ -140,6 +151,22 @@ func (w *world) load() {
 		if n.up && n.store.applied > 0 {
 			w.deliver(n, Compact{Index(w.roll(uint64(n.store.applied) + 1))})
 		}
+	}
+}
+
+// change asks all who believe that they lead for a new learner, or for any other voters. Those who are removed run on.
+func (w *world) change() {
+	for _, n := range w.nodes {
+		if !n.up || n.m.role != Leader {
+			continue
+		}
+		to := n.m.Members().Clone()
+		if int(to.Next) <= len(w.nodes) && w.chance(500) {
+			to.Servers, to.Next = append(to.Servers, Server{ID: to.Next}), to.Next+1
+		} else {
+			to.Voters = slices.DeleteFunc(to.IDs(), func(ID) bool { return w.chance(150) })
+		}
+		w.deliver(n, Change{to})
 	}
 }
 

@@ -64,19 +64,34 @@ func (w *world) checkCommit(n *node, commit Index) {
 			}
 			continue
 		}
-		disks := 0
-		for _, other := range w.nodes {
-			if have, ok := other.store.mark(i); ok && have == mark || i < other.store.compact.Index {
-				disks++
-			}
+		by := n.m.Members()
+		if i <= n.members.Index {
+			by = n.members // the next one was appended because of this commit
 		}
-		if disks < len(w.nodes)/2+1 {
-			w.errorf("%v commits %v, which is on %d disks of %d", n.id, mark, disks, len(w.nodes))
+		w.checkDisks(n, mark, by.Voters)
+		w.checkDisks(n, mark, by.Old)
+		if e := n.m.log.at(i); e.Kind == Configuration {
+			c, _ := MembersOf(e)
+			w.configs = append(w.configs, c)
+			w.stats.changes++
 		}
 		w.ghost = append(w.ghost, mark)
 		w.ghostTerm = append(w.ghostTerm, n.m.hard.Term)
 	}
-	n.given = max(n.given, commit)
+	n.given, n.members = max(n.given, commit), n.m.Members()
+}
+
+func (w *world) checkDisks(n *node, mark Mark, half []ID) {
+	disks := 0
+	for _, id := range half {
+		s := &w.nodes[id-1].store
+		if have, ok := s.mark(mark.Index); ok && have == mark || mark.Index < s.compact.Index {
+			disks++
+		}
+	}
+	if len(half) > 0 && 2*disks <= len(half) {
+		w.errorf("%v commits %v, which is on %d disks of %v", n.id, mark, disks, half)
+	}
 }
 
 // checkSend: what a message promises or claims is on the sender's disk.
@@ -162,6 +177,12 @@ func (w *world) checkConverged() {
 		w.errorf("%v still hands over to %v", leader.id, id)
 	}
 	for _, n := range w.nodes {
+		if !w.members().Has(n.id) {
+			continue
+		}
+		if c := n.m.Members(); c.Joint() || c.Index != w.members().Index {
+			w.errorf("%v has %v in force, and committed are %v", n.id, c, w.members())
+		}
 		s := n.m.Status()
 		if s.Role.Term != leader.m.hard.Term || s.Role.Leader != leader.id {
 			w.errorf("%v is %v, but %v leads term %d", n.id, s.Role, leader.id, leader.m.hard.Term)

@@ -27,11 +27,13 @@ type world struct {
 	late          uint64        // messages in 1000 that take very long
 	stall         uint64        // fsyncs in 1000 that take very long
 	cut           map[[2]ID]bool
+	prefer        bool
 	calm          bool // the second phase: no more accidents
 	snapshotRound bool // give SnapshotReceived a Term
 
 	ghost     []Mark              // committed, ghost[i] is index i; written once
 	ghostTerm []Term              // in which it was committed
+	configs   []*Members          // the founders, and those that were committed
 	chains    map[[2]uint64]Chain // of every entry ever saved, by index and term
 	leaders   map[Term]ID
 	reads     map[uint64]Index // outstanding: what was committed when it began
@@ -45,7 +47,7 @@ type world struct {
 	stats     stats
 }
 
-type stats struct{ elections, installs, cuts, transfers, crashes, steps int }
+type stats struct{ elections, installs, cuts, transfers, crashes, changes, steps int }
 
 type node struct {
 	id      ID
@@ -62,8 +64,9 @@ type node struct {
 	store   store
 	applied Index
 	saving  *Save
-	savingA Index // applied when it left
-	given   Index // committed, as last seen
+	savingA Index    // applied when it left
+	given   Index    // committed, as last seen
+	members *Members // in force, as last seen
 }
 
 // store is a disk: what a crash leaves behind.
@@ -197,6 +200,7 @@ func newWorld(seed uint64, n int) *world {
 		node.store.compact.Chain = testChain
 		w.nodes = append(w.nodes, node)
 	}
+	w.configs = []*Members{Founders(w.voters)}
 	return w
 }
 
@@ -209,18 +213,19 @@ func (w *world) start(n *node) {
 	n.up, n.saving, n.paused = true, nil, 0
 	n.offset = time.Duration(w.roll(uint64(time.Second)))
 	cfg := Config{ID: n.id, Voters: w.voters, Seed: w.seed ^ mix(uint64(n.id)<<32|n.life), Chain: testChain}
-	cfg.Stagger = w.stagger
+	cfg.Stagger, cfg.Joined, cfg.Prefer = w.stagger, !slices.Contains(w.voters, n.id), w.prefer
 	if w.seed%3 != 0 {
 		cfg.MaxAppendBytes, cfg.MaxInflight, cfg.MaxUncommitted = 300, 1000, 4000
 	}
 	s := &n.store
-	rec := Recovered{Hard: s.hard, Compact: s.compact, Entries: slices.Clone(s.entries), Applied: s.applied}
+	rec := Recovered{Hard: s.hard, Compact: s.compact, Entries: slices.Clone(s.entries), Applied: s.applied, Members: configAt(w.configs, s.applied)}
 	m, err := New(cfg, rec, w.now+n.offset)
 	if err != nil {
 		w.errorf("%v does not start: %w", n.id, err)
 		return
 	}
 	n.m, n.applied, n.given, n.tickAt = m, s.applied, 0, never
+	n.members = m.Members()
 	w.step(n, Tick{})
 }
 
@@ -378,10 +383,10 @@ func (w *world) carry(from, to *node) {
 			}
 			return
 		}
-		w.deliver(to, SnapshotReceived{From: from.id, Mark: mark, Term: term})
+		w.deliver(to, SnapshotReceived{From: from.id, Mark: mark, Term: term, Members: configAt(w.configs, mark.Index)})
 		if w.chance(100) { // and once more, when it is old
 			w.at(time.Duration(w.roll(uint64(time.Second))), event{node: to, life: to.life,
-				in: SnapshotReceived{From: from.id, Mark: mark, Term: term}})
+				in: SnapshotReceived{From: from.id, Mark: mark, Term: term, Members: configAt(w.configs, mark.Index)}})
 		}
 	}})
 }
@@ -412,6 +417,18 @@ func (w *world) run(until time.Duration) {
 }
 
 func (w *world) committed() Index { return Index(len(w.ghost) - 1) }
+
+func (w *world) members() *Members { return w.configs[len(w.configs)-1] }
+
+// configAt is the last of the committed configurations up to an entry, as a store keeps it.
+func configAt(committed []*Members, at Index) (found *Members) {
+	for _, c := range committed {
+		if c.Index <= at {
+			found = c
+		}
+	}
+	return found
+}
 
 func (w *world) leader() *node {
 	var found *node

@@ -11,9 +11,11 @@ import (
 
 // Change is a query that changes the members. Any replica takes it, from its shell and never from a client. It may be repeated:
 //
-//   - Applied: it is in force, with the configuration at Reply.Pos;
+//   - Applied: it is in force, with the configuration at Reply.Pos (Lead has none);
 //   - Rejected: it cannot be done, and Reply.Why says why;
 //   - else it is under way, or Reply.Why says what is in its way: ask again.
+//
+// Without a configuration, Reply.Pos is what the replica has applied.
 type Change struct {
 	Kind   ChangeKind
 	IDs    []raft.ID   // Remove: who goes. Lead: the one who is to lead
@@ -130,7 +132,7 @@ func WithKey(c *raft.Members, key raft.Key) raft.ID {
 }
 
 func planRemove(from *raft.Members, ids []raft.ID) (*raft.Members, string) {
-	if i := slices.IndexFunc(ids, func(id raft.ID) bool { return id >= from.Next }); i >= 0 {
+	if i := slices.IndexFunc(ids, func(id raft.ID) bool { return id == 0 || id >= from.Next }); i >= 0 {
 		return nil, noMember(from, ids[i])
 	}
 	if !slices.ContainsFunc(ids, from.Has) {

@@ -36,6 +36,7 @@ func (m *Machine) stepRaft(now time.Duration, in raft.Input, out *Output) {
 		m.courier.want(r.Snapshots)
 	}
 	m.reads.granted(r.Reads)
+	m.confirmChanges(r.Reads, out)
 	for i := range r.Committed {
 		m.apply(now, &r.Committed[i], out)
 	}

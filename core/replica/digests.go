@@ -37,7 +37,8 @@ type VoterDigest struct {
 // comparing is what was heard lately, oldest index first.
 type comparing struct {
 	list    []Digests     // Invariant: at most maxCompared, indexes grow
-	split   bool          // nobody is known to be right
+	split   bool          // nobody is known to be right …
+	splitAt raft.Index    // … at this index, which stays in the list however old it gets; 0: none
 	copy    bool          // the rows here are a copy, not proven yet
 	mine    raft.Index    // the last one that this replica told of
 	tellAt  time.Duration // … which is told again then …
@@ -70,7 +71,8 @@ func (m *Machine) comparable(e *raft.Entry) bool {
 
 // compared notes what the rows here came to where all compare. It is told at once.
 func (m *Machine) compared(now time.Duration, at raft.Index, digest row.Digest, out *Output) {
-	if m.unfit() || len(m.raft.MembersAt(at).Servers) == 1 {
+	// One that was left alone compares with itself: that ends what it knew of a split, and lets go what it set aside.
+	if members := m.raft.MembersAt(at); m.unfit() || len(members.Servers) == 1 && members.Index == 0 {
 		return
 	}
 	c := &m.comparing
@@ -82,6 +84,9 @@ func (m *Machine) compared(now time.Duration, at raft.Index, digest row.Digest, 
 	c.mine, c.repeats, c.tellAt = at, 0, now+repeatAfter
 	m.tellDigests(d, out)
 	m.compare(now, out)
+	if split := c.at(c.splitAt); split != nil && split.Index < at { // for who has restarted since
+		m.tellDigests(split, out)
+	}
 }
 
 // punctuate has all replicas compare, when there is reason: the leader's chore.
@@ -115,13 +120,15 @@ func (c *comparing) at(i raft.Index) *Digests {
 func (c *comparing) learn(at raft.Index, v VoterDigest, from raft.ID) {
 	i, known := slices.BinarySearchFunc(c.list, at, func(d Digests, at raft.Index) int { return compareUint(uint64(d.Index), uint64(at)) })
 	if !known {
-		if i == 0 && len(c.list) == maxCompared {
-			return // too old
+		list := slices.Clone(c.list)
+		if len(list) == maxCompared {
+			oldest := int(flag(list[0].Index == c.splitAt))
+			if i <= oldest {
+				return // too old
+			}
+			list, i = slices.Delete(list, oldest, oldest+1), i-1
 		}
-		c.list = slices.Insert(slices.Clone(c.list), i, Digests{Index: at})
-		if len(c.list) > maxCompared {
-			c.list, i = c.list[1:], i-1
-		}
+		c.list = slices.Insert(list, i, Digests{Index: at})
 	}
 	d := &c.list[i]
 	k, known := slices.BinarySearchFunc(d.Of, v.Voter, func(a VoterDigest, id raft.ID) int { return compareUint(uint64(a.Voter), uint64(id)) })
@@ -205,10 +212,10 @@ func (d *Digests) originals(digest row.Digest) (n int) {
 	return n
 }
 
-// heard says that all these have told.
-func (d *Digests) heard(all []VoterDigest) bool {
+// heard says that all these have told, but for those that do not vote any more.
+func (d *Digests) heard(all []VoterDigest, members *raft.Members) bool {
 	return !slices.ContainsFunc(all, func(v VoterDigest) bool {
-		return !slices.ContainsFunc(d.Of, func(o VoterDigest) bool { return o.Voter == v.Voter })
+		return members.Votes(v.Voter) && !slices.ContainsFunc(d.Of, func(o VoterDigest) bool { return o.Voter == v.Voter })
 	})
 }
 
@@ -223,7 +230,7 @@ func (m *Machine) compare(now time.Duration, out *Output) {
 			switch {
 			case a.differ && len(d.Of) > n/2:
 				split = d
-			case split != nil && !a.differ && d.heard(split.Of): // all of them agree now; others may be away
+			case split != nil && !a.differ && d.heard(split.Of, m.raft.MembersAt(d.Index)): // all of them agree now; others may be away
 				split = nil
 			}
 			continue
@@ -243,7 +250,9 @@ func (m *Machine) compare(now time.Duration, out *Output) {
 	if split != nil && !c.split {
 		out.Notes = append(out.Notes, Note{Kind: Diverged, Index: c.list[len(c.list)-1].Index})
 	}
-	c.split = split != nil
+	if c.split, c.splitAt = split != nil, 0; c.split && m.modern() {
+		c.splitAt = split.Index
+	}
 }
 
 // forget drops what was said of the rows here, which are others now.

@@ -139,6 +139,11 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.step(replica.Disk{Free: 1})
 			return say(a, ada, "bob", "hi")
 		}},
+		{"E_BAD_CHANGE", false, nil, func(a *alone) replica.Reply {
+			two(a)
+			a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+			return a.call(replica.Call{Query: removal(1)})
+		}},
 		{"E_OLDER_SERVER", false, nil, func(a *alone) replica.Reply {
 			two(a)
 			return a.call(replica.Call{Query: replica.Require{Level: chat.NewestLevel}})

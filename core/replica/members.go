@@ -13,7 +13,8 @@ import (
 )
 
 // Changes of members, from all sides. A replica passes a Change on to the leader, which takes the next step if there is one, and
-// answers at once. Whoever asked repeats it until it is in force, so no leader has to remember it.
+// answers at once. Whoever asked repeats it until it is in force, so no leader has to remember it. "In force" and "rejected"
+// are reads of the configuration, and wait as reads do: a leader that was deposed may have missed a change.
 //
 // In the same way each replica announces its own address and key until the configuration has them, and a learner that it is
 // ready until it votes.
@@ -37,9 +38,23 @@ type ChangeAnswer struct {
 // changes is what a replica remembers of them. Clones share its lists: they are never written to.
 type changes struct {
 	asked      []askedChange // of the leader, oldest first
-	count      uint64        // of all that were
+	count      uint64        // of all that were asked or decided
 	announceAt time.Duration
-	ready      []readyLearner // leader: who has said so lately
+	ready      []readyLearner  // leader: who has said so lately
+	decided    []decidedChange // leader: until a quorum confirms that it leads
+	handed     handedOver      // leader: its last try for an operator
+}
+
+type decidedChange struct {
+	read   uint64 // raft's id
+	to     raft.ID
+	answer ChangeAnswer
+}
+
+type handedOver struct {
+	to   raft.ID
+	term raft.Term
+	at   time.Duration
 }
 
 type askedChange struct {
@@ -151,7 +166,7 @@ func (m *Machine) changeAnswered(a *ChangeAnswer, out *Output) {
 	}
 	to := ch.asked[i].caller
 	ch.asked = slices.Concat(ch.asked[:i], ch.asked[i+1:])
-	m.deliver(Reply{Conn: to.conn, ID: to.id, Class: a.Class, Code: string(a.Code), Why: a.Why, Pos: m.pos(a.Index)}, out)
+	m.deliver(Reply{Conn: to.conn, ID: to.id, Class: a.Class, Code: string(a.Code), Why: a.Why, Pos: m.pos(cmp.Or(a.Index, m.applied))}, out)
 }
 
 // tickChanges gives up what the leader has not answered, and announces this replica.
@@ -205,11 +220,40 @@ func (m *Machine) changeAsked(from raft.ID, r *ChangeRequest, out *Output) {
 	}
 	switch a.Nonce = r.Nonce; {
 	case r.Change.Kind == Announce:
-	case from == m.cfg.Raft.ID:
-		m.changeAnswered(&a, out)
+	case a.Class == session.NotApplied:
+		m.answerChange(from, a, out)
 	default:
-		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Changed: &a})
+		ch := &m.changes
+		ch.count++
+		read := 1<<63 | ch.count // the ids of queries count from 1
+		ch.decided = append(slices.Clip(ch.decided), decidedChange{read, from, a})
+		m.stepRaft(m.now, raft.Read{ID: read}, out)
 	}
+}
+
+// confirmChanges gives the answers that waited for these reads.
+func (m *Machine) confirmChanges(grants []raft.Grant, out *Output) {
+	ch := &m.changes
+	for _, g := range grants {
+		i := slices.IndexFunc(ch.decided, func(d decidedChange) bool { return d.read == g.ID })
+		if i < 0 {
+			continue
+		}
+		d := ch.decided[i]
+		ch.decided = slices.Concat(ch.decided[:i], ch.decided[i+1:])
+		if !g.OK {
+			d.answer = ChangeAnswer{Nonce: d.answer.Nonce, Class: session.NotApplied, Code: Unavailable}
+		}
+		m.answerChange(d.to, d.answer, out)
+	}
+}
+
+func (m *Machine) answerChange(to raft.ID, a ChangeAnswer, out *Output) {
+	if to == m.cfg.Raft.ID {
+		m.changeAnswered(&a, out)
+		return
+	}
+	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, Changed: &a})
 }
 
 func notYet(why string) ChangeAnswer {
@@ -261,8 +305,13 @@ func (m *Machine) proposeMembers(to *raft.Members, leavers []raft.ID, out *Outpu
 	return notYet("")
 }
 
+// handEvery is how many election timeouts lie between two tries to hand over to the same server: writes wait during each.
+const handEvery = 6
+
 func (m *Machine) handTo(id raft.ID, out *Output) ChangeAnswer {
 	switch c := m.raft.Members(); {
+	case c.Index > m.applied:
+		return notYet("")
 	case !c.Has(id):
 		return rejected(noMember(c, id))
 	case !slices.Contains(c.Voters, id):
@@ -270,11 +319,14 @@ func (m *Machine) handTo(id raft.ID, out *Output) ChangeAnswer {
 	case !m.raft.Answers(id):
 		return notYet(fmt.Sprintf("%v is down, behind or out of room: see parleyd status", id))
 	}
-	m.stepRaft(m.now, raft.Transfer{To: id}, out)
+	if h := &m.changes.handed; h.to != id || h.term != m.role.Term || m.now >= h.at+handEvery*m.cfg.Raft.Base {
+		*h = handedOver{id, m.role.Term, m.now}
+		m.stepRaft(m.now, raft.Transfer{To: id}, out)
+	}
 	if id == m.cfg.Raft.ID && m.raft.Transferring() == 0 {
 		return ChangeAnswer{Class: session.Applied}
 	}
-	return notYet("")
+	return notYet(fmt.Sprintf("%v has not taken over: parleyd status shows whether it is under repair", id))
 }
 
 // announced takes what a member says of itself.

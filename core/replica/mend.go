@@ -185,6 +185,9 @@ func (m *Machine) askMissing(now time.Duration, out *Output) {
 		return
 	}
 	voters := m.servers()
+	if d.askAt = now + askMissing; len(voters) == 1 && voters[0] == m.cfg.Raft.ID {
+		return // who has joined stands in the damaged entries, and has not linked yet
+	}
 	if d.vain++; d.vain >= len(voters) && (d.first != 0 || d.other) {
 		// Nobody goes on from here. What was given may be of a log that came to nothing, or what is here was left out
 		// for one: begin again, with whoever is next.
@@ -194,7 +197,6 @@ func (m *Machine) askMissing(now time.Duration, out *Output) {
 	if d.turn = (d.turn + 1) % len(voters); voters[d.turn] == m.cfg.Raft.ID {
 		d.turn = (d.turn + 1) % len(voters)
 	}
-	d.askAt = now + askMissing
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: voters[d.turn], Missing: &Missing{From: d.last().Index + 1}})
 }
 

@@ -19,6 +19,7 @@ type image struct {
 	compact raft.Mark
 	entries []raft.Entry // from compact.Index+1, contiguous
 	applied raft.Index
+	members *raft.Members
 	rows    map[*row.Table][]row.Row // by key
 	digest  row.Digest
 	broken  bool // the rows are condemned
@@ -60,6 +61,9 @@ func (m *image) after(v replica.Save, stage *replica.Held, tables []*row.Table) 
 	}
 	next := m.clone()
 	next.seq, next.broken, next.copy = v.Seq, m.broken || v.Condemn, m.copy && !v.Proven
+	if v.Members != nil {
+		next.members = v.Members
+	}
 	for _, part := range []func() error{
 		func() error { return next.setHard(v.Hard) },
 		func() error { return next.install(v.Install, stage, v.CutFrom, tables) },

@@ -85,7 +85,7 @@ func (s *memoryStore) Recover() (replica.Recovered, error) {
 	}
 	rec := replica.Recovered{
 		Raft: raft.Recovered{
-			Hard: m.hard, Compact: m.compact, Applied: m.applied,
+			Hard: m.hard, Compact: m.compact, Applied: m.applied, Members: m.members,
 			Entries: append([]raft.Entry(nil), m.entries...),
 		},
 		Seq: m.seq, Boot: m.boot, Aside: m.aside,

@@ -48,6 +48,26 @@ var mendingTests = []test{
 		w.save(replica.Save{Proven: true})
 		copied("at last", false)
 	}},
+	{"D2 the configuration stays until another is saved, over compaction, condemned rows and snapshots", func(t testing.TB, f Factory) {
+		snap, log := source(t, f)
+		w := follower(t, f, log)
+		holds := func(when string, want *raft.Members) {
+			t.Helper()
+			if w.crash(); string(w.rec.Raft.Members.Encode()) != string(want.Encode()) {
+				t.Errorf("%s it has %v, want %v", when, w.rec.Raft.Members, want)
+			}
+		}
+		first, second := raft.Founders([]raft.ID{1, 2}), raft.Founders([]raft.ID{1, 2, 3})
+		first.Index, second.Index, second.Old = 1, 3, first.Voters
+		holds("at first", nil)
+		w.save(replica.Save{Hard: hard(8, 1, 3), Applied: 1, Compact: 1, Members: first})
+		w.save(replica.Save{Applied: 2, Compact: 2})
+		holds("after the second compaction", first)
+		w.save(replica.Save{Condemn: true})
+		holds("with condemned rows", first)
+		w.install(snap, replica.Save{Members: second}, raft.Recovered{Hard: *hard(8, 1, 3), Compact: snap.Of.Mark, Applied: 3, Entries: log[3:]})
+		holds("after a snapshot", second)
+	}},
 	{"D6 a copy from before a repair is kept over restarts, until it is released", func(t testing.TB, f Factory) {
 		snap, log := source(t, f)
 		w := follower(t, f, log)
