@@ -37,8 +37,8 @@ func commandOf(req *replica.Request) commandID {
 
 // attempts are those of one command.
 type attempts struct {
-	standing  [maxVoters + 1]int // by server: that came there, and were not said to have left no trace
-	passwords []string           // that came with them
+	standing  [maxMachines + 1]int // by server: that came there, and were not said to have left no trace
+	passwords []string             // that came with them
 }
 
 // calls counts those that stand.

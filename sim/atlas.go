@@ -17,26 +17,41 @@ type atlas struct{ w *world }
 // allows says whether the disk of s may be damaged. A plan that goes beyond may do anything: then
 // right answers and loud halts are all that is asked for.
 func (a atlas) allows(s *server) bool {
-	if a.w.plan.Beyond {
-		return true
+	return s.member() && (a.w.plan.Beyond || !a.undecided() && 2*a.lost(s) < a.fewestVoters(s, nil))
+}
+
+// allowsRemoval says whether those that are left would still have an intact majority.
+func (a atlas) allowsRemoval(ids []raft.ID) bool {
+	return a.w.plan.Beyond || !a.undecided() && 2*a.lost(nil) < a.fewestVoters(nil, ids)
+}
+
+// lost counts the members that nobody can rely on, if also is one of them.
+func (a atlas) lost(also *server) int {
+	return a.w.those(func(s *server) bool { return s == also || a.unreliable(s) }).size()
+}
+
+func (a atlas) unreliable(s *server) bool {
+	d := s.disk.durable() // a power cut may undo a repair
+	return s.member() && (a.damaged(s) || d.useless || len(d.scars) > 0)
+}
+
+// fewestVoters is how few there may come to be while all lost ones stay, if these are removed as well.
+func (a atlas) fewestVoters(lost *server, removed []raft.ID) int {
+	c := a.w.checks.members()
+	n := len(c.Voters)
+	if c.Joint() {
+		n = min(n, len(c.Old))
 	}
-	if a.undecided() {
-		return false
-	}
-	lost := 0
-	for _, o := range a.w.servers {
-		if d := o.disk.durable(); o == s || a.damaged(o) || d.useless || len(d.scars) > 0 { // a power cut may undo a repair
-			lost++
-		}
-	}
-	return lost <= (len(a.w.servers)-1)/2
+	reliable := a.w.those(func(s *server) bool { return c.Has(s.id) && s != lost && !a.unreliable(s) })
+	return max(1, n-(reliable&(groupOf(a.w.operators.removing...)|groupOf(removed...))).size())
 }
 
 // allowsAstray says whether s may get a row that the log does not ask for. Whoever has it may hand it on in a
 // snapshot, to any number of others. Whether anybody can then know who is right depends on who got what from
-// whom (even); nothing else may be astray, and their number must be odd.
+// whom (even); nothing else may be astray, and the voters must be an odd number that stays.
 func (a atlas) allowsAstray(s *server) bool {
-	sound := len(a.w.servers)%2 == 1 && !slices.ContainsFunc(a.w.servers, a.damaged)
+	sound := len(a.w.checks.members().Voters)%2 == 1 && !slices.ContainsFunc(a.w.servers, a.damaged) &&
+		(!a.w.operators.active || len(a.w.operators.open) == 0 && a.w.unfinishedChange() == "")
 	return (sound || a.w.plan.Beyond) && a.allows(s)
 }
 
@@ -44,19 +59,21 @@ func (a atlas) allowsAstray(s *server) bool {
 // that is on its way, or a power cut.
 func (a atlas) undecided() bool {
 	return slices.ContainsFunc(a.w.astray, func(r row.Row) bool {
-		first := a.w.servers[0].disk.holds(r)
-		return slices.ContainsFunc(a.w.servers, func(o *server) bool {
+		first := a.w.members()[0].disk.holds(r)
+		return slices.ContainsFunc(a.w.members(), func(o *server) bool {
 			return o.disk.holds(r) != first || o.disk.unsynced != nil || len(o.spools) > 0 || len(o.disk.stage.Data) > 0
 		})
 	})
 }
 
-// damaged says that a disk does not hold what its replica was told is saved, or holds other rows than the log makes.
-func (a atlas) damaged(s *server) bool { return a.broken(s) || s.disk.useless || a.astray(s) }
+// damaged says that a member's disk does not hold what its replica was told is saved, or holds other rows than the log makes.
+func (a atlas) damaged(s *server) bool {
+	return s.member() && (a.broken(s) || s.disk.useless || a.astray(s))
+}
 
 // broken says that a disk does not hold what its replica was told is saved.
 func (a atlas) broken(s *server) bool {
-	return s.halted != "" || s.disk.wiped || s.disk.foreign != 0 || s.rolledBack || len(s.disk.scars) > 0
+	return s.halted != "" && s.halted != notJoined && s.halted != wasRemoved || s.disk.wiped || s.disk.foreign != 0 || s.rolledBack || len(s.disk.scars) > 0
 }
 
 // excuses says whether a replica has a reason to halt: a broken disk of its own or, in a plan that goes beyond, of
@@ -80,24 +97,26 @@ func (a atlas) holds(s *server, i raft.Index, chain raft.Chain) bool {
 
 // wouldTell says that there are others, and that all have seen s in a life after the boot-th.
 func (a atlas) wouldTell(s *server, boot uint64) bool {
-	return len(a.w.servers) > 1 && !slices.ContainsFunc(a.w.servers, func(o *server) bool { return o != s && o.knows(s.id).Boot <= boot })
+	return len(a.w.servers) > 1 && !slices.ContainsFunc(a.w.servers, func(o *server) bool {
+		return o != s && o.halted != wasRemoved && o.knows(s.id).Boot <= boot
+	})
 }
 
 // excused says that nothing more can be asked of this cluster: it went beyond what is survived, and no
 // majority is left that has not halted, with one among them that could serve; or nobody can know whose rows are
-// right.
+// right. Where members change, a plan that goes beyond is held to safety alone.
 func (a atlas) excused() bool {
 	differ := func(s *server) bool { return s.up && s.status.Diverged }
 	return slices.ContainsFunc(a.w.astray, a.even) ||
-		a.w.plan.Beyond && (!slices.ContainsFunc(a.w.servers, a.couldServe) || slices.ContainsFunc(a.w.servers, differ))
+		a.w.plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.servers, a.couldServe) || slices.ContainsFunc(a.w.servers, differ))
 }
 
 // even says that nobody can know whether a row that went astray is right: neither those that have it nor those that
 // have not are a majority. Who is outside the core may say anything, or nothing.
 func (a atlas) even(r row.Row) bool {
-	core := a.w.core()
+	core := a.w.voting(a.w.core())
 	with, without := voices(core, r)
-	return min(with, without) > 0 && 2*max(with, without) <= with+without+len(a.w.servers)-len(core)
+	return min(with, without) > 0 && 2*max(with, without) <= with+without+len(a.w.voting(a.w.servers))-len(core)
 }
 
 // voices counts those that speak for a row and against it. A replica that has its rows from another has no voice of its

@@ -99,7 +99,7 @@ func sizeOf(p *Plan) string {
 		dice = "dice off, " + count(len(p.Deviations), "accident")
 	}
 	return fmt.Sprintf("seed %d %s: %s, %s, %s, %s, %s", p.Seed, p.Profile, count(len(p.Faults), "fault"), count(len(p.Ops), "op"),
-		dice, count(p.Voters, "node"), count(p.Clients, "client"))
+		dice, count(p.machines(), "node"), count(p.Clients, "client"))
 }
 
 func count(n int, what string) string {
@@ -133,7 +133,7 @@ func demand(f *Failure) string {
 	case "freshness":
 		return "a read knows of everything that anybody had been answered before it was asked"
 	case "configuration":
-		return "everybody who leads counts the votes of the same replicas"
+		return "any two groups that could decide have a server in common; members change one step at a time, as operators are told"
 	case "snapshots":
 		return "a snapshot is the state that it was made of"
 	case "replay":

@@ -25,6 +25,8 @@ type checks struct {
 	book  book                           // all that anybody ever began to save
 	ended map[raft.Index][]chat.DeviceID // leases that an entry ended
 
+	configs []*raft.Members // the founders, and all that were committed since
+
 	order  orderCheck
 	raft   raftCheck
 	digest digestCheck
@@ -44,7 +46,8 @@ type checks struct {
 func newChecks(w *world) checks {
 	return checks{w: w, ended: map[raft.Index][]chat.DeviceID{}, order: newOrderCheck(w), raft: newRaftCheck(), digest: newDigestCheck(),
 		once: newOnceCheck(), feed: newFeedCheck(), owners: map[session.DeviceID]chat.UID{},
-		ledger: newLedger(w.plan.settings()), rooms: newRoomLedger(&w.plan), attempts: map[commandID]attempts{}}
+		ledger: newLedger(w.plan.settings()), rooms: newRoomLedger(&w.plan), attempts: map[commandID]attempts{},
+		configs: []*raft.Members{raft.Founders(w.plan.voters())}}
 }
 
 // stepped looks at a server that has just taken a step, before its output is carried out.
@@ -63,6 +66,7 @@ func (k *checks) stepped(s *server, in replica.Input) {
 		k.replacing(s, save.Install)
 	}
 	k.committed(s, st)
+	k.configured(s, st)
 	if save != nil {
 		k.writing(s, save.Effects)
 	}

@@ -38,7 +38,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.checks.order.seen[0].term += 100
 		}},
 		{"a leader's view of a peer goes back", "order", "matched up to", func(w *world) {
-			w.checks.order.seen[w.leader().id-1].match[0] += 100
+			w.checks.order.seen[w.leader().id-1].match[follower(w).id] += 100
 		}},
 		{"a log loses what it had saved and committed", "order", "its log was saved", func(w *world) {
 			was := &w.checks.order.seen[0]
@@ -60,10 +60,16 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			last := w.leader().status.Raft.Last
 			w.checks.book.add(&raft.Entry{Index: last.Index + 1, Term: last.Term, Chain: raft.Chain{'x'}})
 		}},
-		{"a leader counts other voters", "configuration", "but the voters are", func(w *world) {
-			st := w.leader().machine.Raft().Status()
-			st.Progress = st.Progress[1:]
-			w.checks.configured(w.leader(), &st)
+		{"a leader counts other voters", "configuration", "its log has that of entry 1", func(w *world) {
+			s := w.leader()
+			w.checks.configs = append(w.checks.configs, &raft.Members{Index: 1})
+			w.checks.order.seen[s.id-1].members = nil
+			w.checks.configured(s, &s.status.Raft)
+		}},
+		{"a follower takes itself for the only voter", "configuration", "could both decide", func(w *world) {
+			s := follower(w)
+			s.inForce().Voters, w.operators.active = []raft.ID{s.id}, true
+			w.checks.intersect()
 		}},
 		{"a follower obeys an old leader", "raft", "obeys n2, whose entries are of term", func(w *world) {
 			s := follower(w)
@@ -149,7 +155,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"what was set aside is let go too early", "repair", "only 1 of 3 replicas", func(w *world) {
 			s := follower(w)
 			s.disk.setAside()
-			w.checks.repair.reached = [maxVoters + 1]raft.Index{}
+			w.checks.repair.reached = [maxMachines + 1]raft.Index{}
 			w.checks.repair.reached[s.id] = 1 << 40
 			w.checks.repairing(s, &replica.Save{Release: true})
 		}},

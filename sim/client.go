@@ -22,7 +22,7 @@ type client struct {
 	name Target
 	life int
 	up   bool
-	cut  [maxVoters]int // servers it does not reach, by place: faults that are on
+	cut  [maxMachines]int // servers it does not reach, by place: faults that are on
 	slow int
 
 	// What its files hold: crashes leave it alone.

@@ -17,7 +17,7 @@ func WriteLog(w io.Writer, c *Case) error {
 	out := bufio.NewWriter(w)
 	p := &c.Result.Plan
 	var all []Who
-	for n := range p.Voters {
+	for n := range p.machines() {
 		all = append(all, Who{'n', n + 1})
 	}
 	for n := range p.Clients {

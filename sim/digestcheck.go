@@ -33,6 +33,9 @@ func (k *checks) digestSaved(s *server, saved replica.Saved) {
 		return // what it holds is not what it was told
 	}
 	at := s.disk.applied
+	if at == 0 && s.joined != nil {
+		return // a newcomer has no rows of the cluster's birth
+	}
 	saved.Digest = k.w.straightened(s.disk, saved.Digest)
 	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
 		k.fail(ofDigest, "n%d at %d has digest %v, another replica had %v", s.id, at, saved.Digest, first)

@@ -57,6 +57,7 @@ type image struct {
 	compact raft.Mark
 	log     []raft.Entry // from compact.Index+1
 	applied raft.Index
+	members *raft.Members        // as of applied; nil: the founders
 	rows    map[*row.Table]*rows // looked up only
 	digest  row.Digest
 	scars   []scar // what of it is not as it was written; never changed in place
@@ -140,7 +141,7 @@ func (d *disk) setAside() {
 // chains is for whoever takes it over to see.
 func (d *disk) Recover() (replica.Recovered, error) {
 	rec := replica.Recovered{
-		Raft: raft.Recovered{Hard: d.hard, Compact: d.compact, Entries: d.readable(), Applied: d.applied},
+		Raft: raft.Recovered{Hard: d.hard, Compact: d.compact, Entries: d.readable(), Applied: d.applied, Members: d.members},
 		Seq:  d.seq, Boot: d.boot, End: d.markAt(d.last()), Aside: d.aside != nil,
 	}
 	found := d.look()

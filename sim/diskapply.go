@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,7 +25,7 @@ func (d *disk) apply(s *replica.Save, u *undo) error {
 	if s.Seq != d.seq+1 {
 		return fmt.Errorf("the one before was %d", d.seq)
 	}
-	d.seq = s.Seq
+	d.seq, d.members = s.Seq, cmp.Or(s.Members, d.members)
 	committed := d.hard.Commit
 	d.rewriteHead()
 	d.useless, d.copied = d.useless || s.Condemn, d.copied && !s.Proven

@@ -13,14 +13,16 @@ func (k *checks) first(s *server, i raft.Index, m raft.Mark) {
 		k.fail(ofDurableAck, "n%d commits entry %d, which nobody began to save; %d are committed", s.id, i, len(k.ghost))
 		return
 	}
-	on := 0
-	for _, o := range k.w.servers {
-		if k.w.atlas.holds(o, i, m.Chain) {
-			on++
-		}
+	// A step that appends a configuration may have counted by the one before, and must have for that one's own entry.
+	disks, c := k.w.those(func(o *server) bool { return k.w.atlas.holds(o, i, m.Chain) }), s.inForce()
+	if before := k.order.seen[s.id-1].members; before != nil && (i <= before.Index || i < c.Index && disks.decides(before)) {
+		c = before
 	}
-	if on <= len(k.w.servers)/2 {
-		k.fail(ofDurableAck, "n%d commits entry %d of term %d, on %d of %d disks", s.id, i, m.Term, on, len(k.w.servers))
+	if on, n := disks.short(c); n > 0 {
+		k.fail(ofDurableAck, "n%d commits entry %d of term %d, on %d of %d disks", s.id, i, m.Term, on, n)
+	}
+	if e.Kind == raft.Configuration {
+		k.reconfigured(e)
 	}
 	k.ghost, k.since, k.when = append(k.ghost, *e), append(k.since, s.status.Raft.Role.Term), append(k.when, k.w.now)
 	k.leveled(e)

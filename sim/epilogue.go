@@ -41,7 +41,7 @@ func (w *world) announce(format string, args ...any) {
 
 // canFailOver says that the cluster is whole, could go on without its leader, and has a device to give commands.
 func (w *world) canFailOver() bool {
-	return w.failure == nil && len(w.servers) >= 3 && !slices.ContainsFunc(w.servers, w.atlas.damaged) && len(w.checks.ledger.open(0)) > 0
+	return w.failure == nil && len(w.checks.members().Voters) >= 3 && !slices.ContainsFunc(w.servers, w.atlas.damaged) && len(w.checks.ledger.open(0)) > 0
 }
 
 // succeeded says that another leads, and has committed an entry.
@@ -75,7 +75,7 @@ func (w *world) calm() bool {
 
 func (w *world) agreed() bool {
 	lead := w.leader()
-	return lead != nil && len(lead.calls) == 0 && !slices.ContainsFunc(w.servers, func(s *server) bool {
+	return lead != nil && len(lead.calls) == 0 && !slices.ContainsFunc(w.members(), func(s *server) bool {
 		return s.halted == "" && (!s.up || s.status.Raft.Role.Leader != lead.id || s.status.Applied != lead.status.Raft.Last.Index || s.status.Quarantine != "")
 	})
 }

@@ -102,7 +102,7 @@ func (p *Plan) checkLiveness(l *Liveness) error {
 	for _, e := range l.Exiles {
 		kind, n := e.On.place()
 		switch {
-		case e.On != TheLeader && (kind != 'n' || n < 1 || n > p.Voters):
+		case e.On != TheLeader && (kind != 'n' || n < 1 || n > p.Voters+p.Spares):
 			return fmt.Errorf("exile %q is no replica", e.On)
 		case !slices.Contains(wrongs(), e.How):
 			return fmt.Errorf("nobody is %q; there are %v", e.How, wrongs())
@@ -119,9 +119,9 @@ const farOff = longestPatience*(1_000_000+maxDriftPpm)/1_000_000 + 50*time.Milli
 
 // exiles is what is wrong for good, while it is.
 type exiles struct {
-	how  [maxVoters + 1]Wrong
-	cut  [maxVoters + 1][maxVoters + 1]bool // from, to
-	lags [maxVoters + 1]time.Duration
+	how  [maxMachines + 1]Wrong
+	cut  [maxMachines + 1][maxMachines + 1]bool // from, to
+	lags [maxMachines + 1]time.Duration
 }
 
 // holds says that a replica is outside the core.
@@ -135,7 +135,7 @@ func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], 
 func (w *world) banish(exiles []Exile) {
 	x := &w.exiles
 	var pinned []Exile
-	out := 0
+	out, voters := 0, w.atlas.fewestVoters(nil, nil)
 	for _, s := range w.servers {
 		if w.atlas.damaged(s) {
 			x.how[s.id] = Damaged
@@ -146,7 +146,7 @@ func (w *world) banish(exiles []Exile) {
 	for _, e := range exiles {
 		on, ok := w.resolve(e.On)
 		_, id := on.place()
-		if !ok || x.how[id] != "" || out >= (len(w.servers)-1)/2 {
+		if !ok || x.how[id] != "" || out >= (voters-1)/2 || e.How.pairs() && voters <= 3 || !w.checks.members().Votes(raft.ID(id)) {
 			continue
 		}
 		e.On = on
@@ -172,10 +172,10 @@ func (p *Plan) pinExiles(banished [][]Exile) {
 	}
 }
 
-// core is the replicas that nothing is wrong with.
+// core is the members that nothing is wrong with.
 func (w *world) core() []*server {
 	var core []*server
-	for _, s := range w.servers {
+	for _, s := range w.members() {
 		if !w.exiles.holds(s.id) {
 			core = append(core, s)
 		}

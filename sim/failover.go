@@ -38,6 +38,56 @@ func (w *world) timeFailovers() {
 		s.stalled++
 		w.load(s, func() bool { return s.stalled > 0 })
 	})
+	w.takeOver()
+}
+
+// The marks of takeOver. Without Plan.Prefer they show how often the lowest voter wins by itself.
+const (
+	LowestLeads Mark = "the lowest voter that runs has taken over"
+	HigherLeads Mark = "another than the lowest voter has taken over"
+)
+
+// takeOver starts all servers at about the same time. Then the leader dies while it writes, and one follower is a little behind.
+func (w *world) takeOver() {
+	if !w.calm() {
+		return
+	}
+	r := w.dice.roll(diceLife, hashText("take over"))
+	w.announce("all replicas start within a timeout")
+	w.shutDown()
+	for _, s := range w.members() {
+		w.after(r.between(0, electionBase), "birth", uint64(s.id), s.start)
+	}
+	if w.lowestLeads(); !w.calm() {
+		return
+	}
+	old, voters := w.leader(), w.voting(w.servers)
+	w.announce("n%d dies while it writes", old.id)
+	w.exiles.cut[old.id][voters[r.upTo(len(voters))].id] = true
+	w.load(old, func() bool { return true })
+	w.run(w.now + 2*loadEvery)
+	w.pardon()
+	old.crash()
+	w.lowestLeads()
+	old.start()
+}
+
+// lowestLeads waits for a leader that stays, and demands that no lower voter runs.
+func (w *world) lowestLeads() {
+	w.checks.looked(ofLiveness)
+	if !w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+preferWithin }) {
+		w.fail("liveness", "a minute without faults, and no leader stays")
+		return
+	}
+	lead, lowest := w.leader(), w.best(func(s *server) uint64 { return bit(w.checks.members().Votes(s.id)) })
+	switch {
+	case lead == lowest:
+		w.mark(LowestLeads, lead.name)
+	case w.plan.Prefer:
+		w.fail("liveness", "the lowest voter does not take over: n%d leads, and n%d runs", lead.id, lowest.id)
+	default:
+		w.mark(HigherLeads, lead.name)
+	}
 }
 
 func (w *world) timeFailover(cause string, usual time.Duration, strike func(*server)) {

@@ -41,12 +41,14 @@ type family struct {
 	strike   func(w *world, f Fault)
 	once     bool // a plan has one at most
 	client   bool // it strikes a client, whom a mark names
+	changes  bool // only plans with spares draw it
+	few      bool // a plan has two at most
 }
 
 // families are all faults there are. A seed draws each or not.
 func families() []family {
 	all := slices.Concat(lifeFaults(), ambushes(), clockFaults(), netFaults(), ballotFaults(), diskFaults(), canaries(), deaths(),
-		clientFaults(), loadFaults(), deposeFaults(), rotFaults(), dayFaults(), restoreFaults())
+		clientFaults(), loadFaults(), deposeFaults(), rotFaults(), dayFaults(), restoreFaults(), changeFaults())
 	for i := range all {
 		f := &all[i]
 		f.shortest, f.longest = cmp.Or(f.shortest, 20*time.Millisecond), cmp.Or(f.longest, 1500*time.Millisecond)
@@ -59,6 +61,9 @@ func families() []family {
 func (f *family) often(n int) int {
 	if f.once {
 		return 1
+	}
+	if f.few {
+		return min(n, 2)
 	}
 	return n * max(1, f.times)
 }
@@ -102,7 +107,7 @@ func (w *world) schedule() {
 // strike lets a fault happen to whom it is aimed at, and notes who that was.
 func (w *world) strike(f Fault) {
 	on, ok := w.resolve(f.On)
-	if !ok {
+	if kind, n := on.place(); !ok || kind == 'n' && (n > len(w.servers) || w.servers[n-1].halted == notJoined) {
 		w.say(Who{}, "%v: nobody fits", f)
 		return
 	}
@@ -131,6 +136,9 @@ func (p *Plan) checkFault(f Fault, families []family) error {
 		if f.Nth < 1 {
 			return fmt.Errorf("%s waits for %q for the %dth time", f.Kind, f.When, f.Nth)
 		}
+	}
+	if (f.Kind == AddServer || f.Kind == ReplaceServer) && p.Spares == 0 {
+		return fmt.Errorf("%s needs a machine that may join: give the plan \"spares\"", f.Kind)
 	}
 	for _, fam := range families {
 		if fam.kind == f.Kind {
@@ -186,6 +194,11 @@ func (w *world) heal() {
 			s.start()
 		case s.paused:
 			s.resume()
+		}
+	}
+	for _, s := range w.servers {
+		if w.operators.active {
+			w.greet(s)
 		}
 	}
 	for _, c := range w.clients {

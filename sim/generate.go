@@ -26,6 +26,7 @@ func Generate(seed uint64, profile Profile) Plan {
 	p.Older = drawOlder(d.roll(dicePlan, hashText("older")), p.Voters)
 	p.Beyond = d.roll(dicePlan, hashText("beyond")).ppm(30_000)
 	p.Failovers = profile != Lite || d.roll(dicePlan, hashText("failovers")).ppm(250_000)
+	p.Spares, p.Prefer = drawSpares(d.roll(dicePlan, hashText("spares"))), true
 	p.addFaults(d, 0, size.faults)
 	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == RotExport || f.Kind == RotInstall }) {
 		p.Knobs.Scrub = Span(200 * time.Millisecond) // few lives are long enough to wait for more
@@ -118,7 +119,7 @@ func GenerateLong(seed uint64, operations int) Plan {
 // repeatFaults spreads bouts of faults over a long time, each as long as the chaos of a short plan.
 func (p *Plan) repeatFaults(d Dice, length time.Duration) {
 	every := 2 * time.Minute
-	p.Faults = nil
+	p.Faults, p.Spares = nil, 0
 	for n := uint64(0); n == 0 || time.Duration(n)*every < length; n++ {
 		first := len(p.Faults)
 		p.addFaults(d, n+1, 3)
@@ -133,9 +134,14 @@ func (p *Plan) repeatFaults(d Dice, length time.Duration) {
 func (p *Plan) addFaults(d Dice, bout uint64, most int) { p.drawFaults(families(), d, bout, most) }
 
 func (p *Plan) drawFaults(families []family, d Dice, bout uint64, most int) {
+	// A change takes many commits in a row. Under all faults at once, few would get far before all heals.
+	milder := p.Spares > 0 && d.roll(dicePlan, hashText("milder")).ppm(600_000)
 	for _, f := range families {
 		r := d.roll(dicePlan, bout<<32^hashText(string(f.kind)))
-		if off := r.ppm(1_000_000 - f.chance); off && !(f.damage && p.Beyond) || f.byHand {
+		if off := r.ppm(1_000_000 - f.chance); off && !(f.damage && p.Beyond) || f.byHand || f.changes && p.Spares == 0 {
+			continue
+		}
+		if milder && !f.changes && !f.damage && r.upTo(4) > 0 {
 			continue
 		}
 		for range f.often(r.logUpTo(most)) {

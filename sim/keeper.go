@@ -308,7 +308,7 @@ func (s *server) mendDisk() {
 	}
 }
 
-// standing are the servers that have not halted for good.
+// standing are the members that have not halted for good.
 func (w *world) standing() []*server {
-	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s.halted != "" })
+	return slices.DeleteFunc(slices.Clone(w.members()), func(s *server) bool { return s.halted != "" })
 }

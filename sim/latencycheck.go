@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/replica"
 )
 
 // The checker "latency": while a healthy leader stands, it and its healthy followers answer each call within a limit, whatever
@@ -49,7 +50,8 @@ func (k *checks) punctual() {
 		// Reads wait in line for the memory of answers that somebody has not taken.
 		crowded := w.now < w.greedyUntil || s.untaken >= last || slices.ContainsFunc(s.conns, func(t *stream) bool { return t.untaken > 0 })
 		for _, c := range s.calls {
-			if !healthy[s.id] || crowded && c.Query != nil {
+			// A change is passed on once, and its operator repeats it.
+			if _, change := c.Query.(replica.Change); change || !healthy[s.id] || crowded && c.Query != nil {
 				c.since = w.now
 				continue
 			}
@@ -73,19 +75,18 @@ func (c *openCall) String() string {
 
 // healthy gives the leader, and by id with whom nothing has been wrong since a time: nobody, unless they are a majority with
 // the leader among them.
-func (w *world) healthy(since time.Duration) (lead *server, are [maxVoters + 1]bool) {
+func (w *world) healthy(since time.Duration) (lead *server, are [maxMachines + 1]bool) {
 	if lead = w.leader(); lead == nil || !lead.sound(since) || lead.status.Raft.Transfer != 0 {
 		return lead, are
 	}
-	st, n := &lead.status.Raft, 0
+	st := &lead.status.Raft
 	for _, s := range w.servers {
 		its := &s.status.Raft
-		are[s.id] = s.sound(since) && its.Role.Term == st.Role.Term && its.Role.Leader == lead.id &&
+		are[s.id] = lead.inForce().Has(s.id) && s.sound(since) && its.Role.Term == st.Role.Term && its.Role.Leader == lead.id &&
 			min(its.Saved, s.status.Applied)+backlog >= st.Last.Index && s.status.Applied >= st.Compact.Index &&
 			(s == lead || w.clear(lead.id, s.id, since) && w.clear(s.id, lead.id, since))
-		n += int(bit(are[s.id]))
 	}
-	if !are[lead.id] || 2*n <= len(w.servers) {
+	if !are[lead.id] || !w.those(func(s *server) bool { return are[s.id] }).decides(lead.inForce()) {
 		clear(are[:])
 	}
 	return lead, are

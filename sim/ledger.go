@@ -91,6 +91,9 @@ func (k *checks) decide(e *raft.Entry) {
 	if e.Index > 1 && k.between(e.Index-1, e.Index) < 0 {
 		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.between(e.Index, e.Index-1), e.Index)
 	}
+	if e.Kind == raft.Configuration {
+		k.ledger.chat.ApplyInternal(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: e.Data[0]}, chat.Raise{Level: e.Data[0]}, &k.ledger.outcome)
+	}
 	req, ok := k.request(e.Index)
 	if !ok {
 		return

@@ -62,6 +62,7 @@ type hunt struct {
 // won lets those who hunt have the winner, after a moment: before its first entry is saved, or after
 // it has committed some.
 func (w *world) won(s *server) {
+	s.won = w.now
 	for _, h := range w.hunts {
 		if w.healed || w.now >= h.until {
 			continue

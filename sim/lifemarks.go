@@ -48,7 +48,7 @@ func (w *world) returned(s *server) {
 			further++
 		}
 	}
-	w.markIf(2*further > len(w.servers), CameBackBehind, s.name)
+	w.markIf(2*further > len(w.members()), CameBackBehind, s.name)
 }
 
 // woke marks what a server finds that was paused.

@@ -18,6 +18,9 @@ const (
 	silence          = 700 * time.Millisecond // … and a client believes one that says nothing to be gone
 )
 
+// preferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.
+const preferWithin = 2 * electionBase * (1_000_000 + 2*maxDriftPpm) / 1_000_000
+
 // leftovers is how long what began before all healed may go on: a stream that carries more than a second of
 // it is given up (links.reopen), and a slow disk needed up to 700 ms.
 const leftovers = time.Second
@@ -53,6 +56,9 @@ func (w *world) limits() limits {
 	}
 	// Without one who has yet to catch up there may be no majority for a first entry, or for a call.
 	l.leader = leftovers + tired + base + time.Duration(w.lostRounds(far+save)+1)*round + l.catchUp
+	if w.plan.Prefer {
+		l.leader += 2*preferWithin + round
+	}
 	// An heir has one timeout to become level. Then it wins within a round, or it is another one's turn.
 	l.handOver = time.Duration(len(w.core()))*base + tired + round
 	clients := w.plan.Network.delays()
@@ -93,7 +99,7 @@ func (w *world) farthest(d Delays) time.Duration {
 // so many stand before they have heard of each other that nobody need get a majority of the core's votes; and
 // they stand at any time within one timeout.
 func (w *world) lostRounds(unheard time.Duration) int {
-	votes, least := len(w.core()), len(w.servers)/2 // who has no more than that has lost
+	votes, least := len(w.voting(w.core())), len(w.checks.members().Voters)/2 // who has no more than that has lost
 	if least == 0 {
 		return 0
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // links are the directed links between servers, by the ids of their ends.
-type links [maxVoters + 1][maxVoters + 1]link
+type links [maxMachines + 1][maxMachines + 1]link
 
 // link carries packets one way. Its faults add up: it is open when the last of those that shut it is
 // over.

@@ -29,10 +29,10 @@ type living struct {
 	excused int
 	commit  debt // of the leader's log
 	acts    acts
-	chatter [maxVoters + 1][maxVoters + 1]chatter // from, to
-	applied [maxVoters + 1]debt                   // by replica
-	chunks  [maxVoters + 1]piece                  // the last of a snapshot that each has got …
-	pieces  uint64                                // … and how many there were
+	chatter [maxMachines + 1][maxMachines + 1]chatter // from, to
+	applied [maxMachines + 1]debt                     // by replica
+	chunks  [maxMachines + 1]piece                    // the last of a snapshot that each has got …
+	pieces  uint64                                    // … and how many there were
 }
 
 // debt is something to be reached, and since when nothing has been done about it.
@@ -90,6 +90,7 @@ func (w *world) trial(l *Liveness) {
 		}
 	}
 	w.history.phase("liveness")
+	w.finishChanges()
 	w.living = &living{began: w.now, limits: w.limits()}
 	probe := w.probe(time.Duration(l.For)) // who has nothing to save may lead for ever with a disk that is worn
 	w.await(leaderDebt, w.unsettled)
@@ -197,6 +198,8 @@ func (w *world) unsettled() string {
 		return fmt.Sprintf("n%d leads, from outside the core", lead.id)
 	case lead.status.Quarantine != "": // core/raft/unfit.go
 		return fmt.Sprintf("n%d leads in quarantine, until another has its log", lead.id)
+	case w.plan.Prefer && (w.now < lead.won+preferWithin || lead.status.Raft.Transfer != 0):
+		return fmt.Sprintf("n%d has only just won, and may hand over to a lower voter", lead.id)
 	case lead.firstCommit != lead.status.Raft.Role.Term:
 		return fmt.Sprintf("n%d leads term %d and has committed nothing in it", lead.id, lead.status.Raft.Role.Term)
 	}
@@ -230,7 +233,7 @@ func (w *world) unsettled() string {
 func (k *checks) lively(s *server, in replica.Input) {
 	w := k.w
 	l := w.living
-	if l == nil || w.exiles.holds(s.id) || w.atlas.excused() {
+	if l == nil || w.exiles.holds(s.id) || !s.member() || w.atlas.excused() {
 		return
 	}
 	if l.fed(s, in) {
@@ -264,13 +267,9 @@ func (k *checks) lively(s *server, in replica.Input) {
 
 // abreast says that a majority has all up to an entry and can save more, by the core alone.
 func (w *world) abreast(i raft.Index) bool {
-	n := 0
-	for _, s := range w.core() {
-		if s.up && s.status.Raft.Last.Index >= i && !s.status.Crowded {
-			n++
-		}
-	}
-	return 2*n > len(w.servers)
+	return w.those(func(s *server) bool {
+		return !w.exiles.holds(s.id) && s.up && s.status.Raft.Last.Index >= i && !s.status.Crowded
+	}).decides(w.checks.members())
 }
 
 // catchesUp demands of a replica that it gets on with what is committed.
@@ -335,7 +334,7 @@ func (k *checks) needless(s *server) {
 // handOver has the leader of the core resign, under load: a transfer must come to its end.
 func (w *world) handOver() {
 	l := w.living
-	if w.failure != nil || l.leader == 0 || len(w.core()) < 2 {
+	if w.failure != nil || l.leader == 0 || len(w.voting(w.core())) < 2 {
 		return
 	}
 	old := w.server(l.leader)
@@ -393,7 +392,7 @@ func (w *world) probe(length time.Duration) *client {
 	c := &client{w: w, n: n, name: Target(fmt.Sprintf("c%d", n)), persona: persona{account: n, signup: true}}
 	kinds := []OpKind{DoSend, DoSend, DoList, DoSend, DoHistory}
 	r := w.dice.roll(diceOp, uint64(n)<<32)
-	for i := range int((length + w.living.limits.leader) / (5 * time.Millisecond)) {
+	for i := range int((length + min(w.living.limits.leader, 2*time.Minute)) / (5 * time.Millisecond)) {
 		c.script = append(c.script, Op{ID: uint64(n)<<32 + uint64(i) + 1, Client: n, Kind: kinds[i%len(kinds)], To: r.upTo(n + 1),
 			Rest: Span(r.between(0, 20*time.Millisecond))})
 	}

@@ -27,7 +27,7 @@ func loadFaults() []family {
 			strike: func(w *world, f Fault) {
 				s := w.serverOf(f)
 				s.stall(f)
-				w.load(s, func() bool { return s.stalled > 0 && len(w.servers) > 1 })
+				w.load(s, func() bool { return s.stalled > 0 && !w.checks.members().Alone(s.id) })
 			}},
 	}
 }
@@ -62,7 +62,7 @@ func (k *checks) hanging(s *server) {
 	w, st := k.w, &s.status
 	saved, written := s.machine.Raft().Stored()
 	waits := s.stalled > 0 && s.disk.inFlight != nil && max(written, st.Raft.Commit) > saved
-	if !waits || s.leads() == 0 || len(w.servers) == 1 || st.Full || st.Quarantine != "" {
+	if !waits || s.leads() == 0 || s.inForce().Alone(s.id) || st.Full || st.Quarantine != "" {
 		s.hung = 0
 		return
 	}

@@ -21,7 +21,7 @@ type markInfo struct {
 // marks are all there are.
 func marks() []markInfo {
 	return slices.Concat(raftMarks(), logMarks(), readMarks(), snapshotMarks(), sessionMarks(), feedMarks(), momentMarks(), diskMarks(),
-		netMarks(), lifeMarks(), workMarks(), adminMarks())
+		netMarks(), lifeMarks(), workMarks(), adminMarks(), changeMarks())
 }
 
 // mark notes that something happened to somebody, and wakes the faults that wait for it.

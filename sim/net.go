@@ -211,7 +211,7 @@ func (w *world) arrive(l *link, p *packet) {
 	s := w.server(l.to)
 	cut := w.plan.Network.Streams && p.conn != l.conn || !w.plan.Network.Streams && !w.open(l.from, l.to)
 	w.tape.arrived(p.msg, p.id, p.which, s.up && !cut)
-	if cut || !s.up || !w.linked(w.server(l.from), s, p.from, p.open) {
+	if cut || !s.up || !w.linked(w.server(l.from), s, p.from, p.open) || !s.takes(p) {
 		l.trouble(w.now)
 		return
 	}
@@ -261,7 +261,16 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 	case msg.Chunk != nil:
 		ch := *msg.Chunk
 		ch.Data = slices.Clone(ch.Data)
+		if ch.Members != nil {
+			ch.Members = ch.Members.Clone()
+		}
 		c.Chunk = &ch
+	case msg.Change != nil:
+		r := *msg.Change
+		r.Change.IDs = slices.Clone(r.Change.IDs)
+		c.Change = &r
+	case msg.Changed != nil:
+		c.Changed = new(*msg.Changed)
 	case msg.ChunkAck != nil:
 		a := *msg.ChunkAck
 		c.ChunkAck = &a

@@ -14,7 +14,7 @@ type orderCheck struct {
 }
 
 func newOrderCheck(w *world) orderCheck {
-	return orderCheck{seen: make([]sight, w.plan.Voters), votes: map[ballot]raft.ID{}}
+	return orderCheck{seen: make([]sight, w.plan.machines()), votes: map[ballot]raft.ID{}}
 }
 
 // sight is what was last seen of a server.
@@ -23,8 +23,10 @@ type sight struct {
 	term                            raft.Term
 	led                             raft.Term // it led this term
 	commit, applied, durable, saved raft.Index
-	match                           [maxVoters]raft.Index // of its peers, while it leads
-	looked                          raft.Index            // its log was compared with what is committed up to here, in this life
+	match                           [maxMachines + 1]raft.Index // of its peers by id, while it leads
+	looked                          raft.Index                  // its log was compared with what is committed up to here, in this life
+	last                            raft.Mark
+	members                         *raft.Members // in force
 
 	// What its disk has held, in any life.
 	hard raft.Hard
@@ -56,8 +58,8 @@ func (k *checks) ordered(s *server, st *raft.Status) {
 		return
 	}
 	for i := range st.Progress {
-		if p := &st.Progress[i]; p.Match < was.match[i] {
-			k.fail(ofOrder, "n%d, leading term %d, goes back: n%d matched up to %d, now up to %d", s.id, st.Role.Term, p.Peer, was.match[i], p.Match)
+		if p := &st.Progress[i]; p.Match < was.match[p.Peer] {
+			k.fail(ofOrder, "n%d, leading term %d, goes back: n%d matched up to %d, now up to %d", s.id, st.Role.Term, p.Peer, was.match[p.Peer], p.Match)
 		}
 	}
 }
@@ -67,11 +69,12 @@ func (k *sight) look(s *server) {
 	st := &s.status.Raft
 	k.term, k.commit, k.looked, k.saved = st.Role.Term, st.Commit, st.Commit, st.Saved
 	k.applied, k.durable = s.status.Applied, s.status.Durable
-	k.led = 0
+	k.led, k.last, k.members = 0, st.Last, s.inForce()
 	if st.Role.Kind == raft.Leader {
 		k.led = st.Role.Term
-		for i := range st.Progress {
-			k.match[i] = st.Progress[i].Match
+		clear(k.match[:])
+		for _, p := range st.Progress {
+			k.match[p.Peer] = p.Match
 		}
 	}
 }

@@ -153,7 +153,7 @@ func (c *Case) picture() *picture {
 	for n := range c.Result.Plan.Clients {
 		p.Lanes = append(p.Lanes, person(n).String())
 	}
-	for n := range c.Result.Plan.Voters {
+	for n := range c.Result.Plan.machines() {
 		p.Lanes = append(p.Lanes, node(raft.ID(n+1)).String())
 	}
 	for _, d := range c.Result.Plan.Deviations {
@@ -193,7 +193,7 @@ func (c *Case) sized(p *picture) {
 	row := func(what string, of func(p *Plan) int) { p.Sizes = append(p.Sizes, [3]any{what, of(was), of(now)}) }
 	row("faults", func(p *Plan) int { return len(p.Faults) })
 	row("operations", func(p *Plan) int { return len(p.Ops) })
-	row("replicas", func(p *Plan) int { return p.Voters })
+	row("replicas", func(p *Plan) int { return p.machines() })
 	row("clients", func(p *Plan) int { return p.Clients })
 }
 

@@ -30,6 +30,10 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *Plan) { p.Again = nil })
 	}
 	s.reset(func(p *Plan) { p.Failovers = false })
+	s.reset(func(p *Plan) { p.Prefer = false })
+	for n := 0; n < s.plan().Spares; n++ {
+		s.reset(func(p *Plan) { p.Spares = n })
+	}
 	all := *s.plan()
 	all.Knobs, all.Network, all.Multi, all.Password, all.Search = plainKnobs(), plainNetwork(), false, false, false
 	if all.Still || s.adopt([]Plan{all}) < 0 {

@@ -40,6 +40,9 @@ type Plan struct {
 	Deviations []Deviation `json:"deviations,omitempty"`
 
 	Failovers bool `json:"failovers,omitempty"` // at its end the world times some failovers: Stats.Failovers
+
+	Spares int  `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
+	Prefer bool `json:"prefer,omitempty"` // the winner of an election hands over to a lower voter, as in production
 }
 
 // planFormat is raised when an older plan would mean something else.
@@ -172,7 +175,7 @@ func (p *Plan) number() {
 func (p *Plan) Encode() []byte {
 	head := *p
 	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
-	head.Failovers = false
+	head.Failovers, head.Spares, head.Prefer = false, 0, false
 	text, err := json.MarshalIndent(head, "", " ")
 	if err != nil {
 		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
@@ -180,6 +183,12 @@ func (p *Plan) Encode() []byte {
 	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\"faults\": [],\n \"ops\": []\n}")))
 	if p.Failovers {
 		out.WriteString("\"failovers\": true,\n ")
+	}
+	if p.Spares != 0 {
+		fmt.Fprintf(out, "\"spares\": %d,\n ", p.Spares)
+	}
+	if p.Prefer {
+		out.WriteString("\"prefer\": true,\n ")
 	}
 	list(out, "faults", p.Faults)
 	out.WriteString(",\n ")
@@ -210,6 +219,7 @@ func list[T any](out *bytes.Buffer, name string, items []T) {
 // The largest worlds that make sense.
 const (
 	maxVoters   = 7
+	maxMachines = 12 // voters and spares
 	maxClients  = 64
 	maxChaos    = Span(10_000 * time.Hour)
 	maxLiveness = Span(10 * time.Minute) // somebody is busy all that time
@@ -224,6 +234,8 @@ func (o Options) check(p *Plan) error {
 		return fmt.Errorf("its format is %d, this simulator reads %d", p.Format, planFormat)
 	case p.Voters < 1 || p.Voters > maxVoters:
 		return fmt.Errorf("%d voters, want 1 to %d", p.Voters, maxVoters)
+	case p.Spares < 0 || p.Spares > maxMachines-p.Voters:
+		return fmt.Errorf("%d spares, want 0 to %d", p.Spares, maxMachines-p.Voters)
 	case p.Clients < 0 || p.Clients > maxClients:
 		return fmt.Errorf("%d clients, want 0 to %d", p.Clients, maxClients)
 	case p.Chaos > maxChaos:

@@ -43,7 +43,7 @@ func (d *disk) holds(r row.Row) bool {
 // heads: a wrong row may have been handed on to most, and then the few who have the right ones refill them.
 func (a atlas) astray(s *server) bool {
 	return slices.ContainsFunc(a.w.astray, func(r row.Row) bool {
-		same, other := voices(a.w.servers, r)
+		same, other := voices(a.w.voting(a.w.servers), r)
 		if !s.disk.holds(r) {
 			same, other = other, same
 		}
@@ -80,13 +80,13 @@ func (w *world) lost() string {
 // outnumbered says that a majority is damaged. That happens where a wrong row was handed on in snapshots: those who
 // have it from others have no voice, and the fewer who made their rows themselves refill them.
 func (w *world) outnumbered() bool {
-	n := 0
-	for _, s := range w.servers {
+	n, voters := 0, w.voting(w.servers)
+	for _, s := range voters {
 		if w.atlas.damaged(s) {
 			n++
 		}
 	}
-	return 2*n > len(w.servers) && !w.atlas.excused()
+	return 2*n > len(voters) && !w.atlas.excused()
 }
 
 // condemned says whose rows are wrong and not replaced yet.

@@ -2,8 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math/bits"
-	"slices"
 
 	"parley/core/raft"
 	"parley/core/replica"
@@ -11,12 +9,11 @@ import (
 
 // The checkers of the log: "raft" (one leader a term, elected, and nobody stands whom a majority would not
 // have; logs that have an entry of one term at one index are equal up to there; what is committed is written
-// once), "completeness" (a leader has all that is committed), and "configuration", which while membership is
-// fixed only demands that everyone who leads counts the votes of the same servers.
+// once) and "completeness" (a leader has all that is committed).
 
 type raftCheck struct {
 	leaders map[raft.Term]raft.ID
-	willing map[candidacy]uint64 // who would vote for it, by place: a bit each
+	willing map[candidacy]group // who would vote for it
 }
 
 type candidacy struct {
@@ -25,7 +22,7 @@ type candidacy struct {
 }
 
 func newRaftCheck() raftCheck {
-	return raftCheck{leaders: map[raft.Term]raft.ID{}, willing: map[candidacy]uint64{}}
+	return raftCheck{leaders: map[raft.Term]raft.ID{}, willing: map[candidacy]group{}}
 }
 
 // book is all entries that anybody ever began to save, by index. At one index there are few.
@@ -157,8 +154,7 @@ func (k *checks) asked(s *server, m *raft.Message) {
 		k.raft.willing[candidacy{m.To, m.Term}] |= 1 << s.id
 	case m.Kind == raft.Vote && !m.Transfer:
 		k.looked(ofRaft)
-		willing, n := 1+bits.OnesCount64(k.raft.willing[candidacy{s.id, m.Term}]), len(k.w.servers)
-		if willing <= n/2 {
+		if willing, n := (k.raft.willing[candidacy{s.id, m.Term}] | groupOf(s.id)).short(s.inForce()); n > 0 {
 			k.fail(ofRaft, "n%d stands for election in term %d, though only %d of %d would vote for it", s.id, m.Term, willing, n)
 		}
 	}
@@ -181,19 +177,15 @@ func (k *checks) leadership(s *server, st *raft.Status) {
 	k.w.stats.Elections++
 	k.elected(s, st)
 	k.complete(s, st)
-	k.configured(s, st)
 }
 
 // elected: a majority has voted for it.
 func (k *checks) elected(s *server, st *raft.Status) {
 	k.looked(ofRaft)
-	votes := 0
-	for _, o := range k.w.servers {
-		if k.order.votes[ballot{o.id, st.Role.Term}] == s.id {
-			votes++
-		}
-	}
-	if n := len(k.w.servers); n > 1 && votes <= n/2 {
+	voted := k.w.those(func(o *server) bool {
+		return k.order.votes[ballot{o.id, st.Role.Term}] == s.id || o == s && s.inForce().Alone(s.id)
+	})
+	if votes, n := voted.short(s.inForce()); n > 0 {
 		k.fail(ofRaft, "n%d leads term %d by %d votes of %d", s.id, st.Role.Term, votes, n)
 	}
 }
@@ -225,19 +217,6 @@ func (k *checks) overlooked(s *server, st *raft.Status) string {
 		}
 	}
 	return text
-}
-
-// configured: all count the same votes, so any two majorities have a server in common.
-func (k *checks) configured(s *server, st *raft.Status) {
-	k.looked(ofConfiguration)
-	voters := []raft.ID{s.id}
-	for _, p := range st.Progress {
-		voters = append(voters, p.Peer)
-	}
-	slices.Sort(voters)
-	if !slices.Equal(voters, k.w.plan.voters()) {
-		k.fail(ofConfiguration, "n%d leads term %d and counts %v, but the voters are %v", s.id, st.Role.Term, voters, k.w.plan.voters())
-	}
 }
 
 // committed: what is committed is written once, everywhere the same, and is on the disks of a

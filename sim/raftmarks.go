@@ -54,7 +54,7 @@ func (w *world) watchElection(s *server, in replica.Input, was *raft.Status) {
 	switch {
 	case was.Transfer == 0 && now.Transfer != 0:
 		w.mark(TransferOpened, s.name)
-		if !s.status.Resigning && !s.status.Full {
+		if !s.status.Resigning && !s.status.Full && s.disk.inFlight != nil && w.now-s.saveAt > heartbeat {
 			w.mark(DiskHungHandOver, s.name)
 		}
 	case was.Transfer != 0 && now.Transfer == 0 && later:
@@ -116,7 +116,7 @@ func (w *world) watchRole(s *server, was *raft.Status) {
 		w.mark(TermLearned, s.name)
 	}
 	switch {
-	case to.Kind == raft.Leader && len(w.servers) == 1:
+	case to.Kind == raft.Leader && s.inForce().Alone(s.id):
 		w.mark(LeaderAlone, s.name)
 	case to.Kind == raft.Follower && to.Leader != 0 && from.Leader == 0:
 		w.mark(LeaderFound, s.name)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"parley/core/raft"
 	"parley/core/replica"
@@ -17,8 +18,8 @@ import (
 //   - The store is told to condemn its rows when they are found wrong, and only then.
 //   - An orderly end leaves what a crash would.
 type repairCheck struct {
-	rowless [maxVoters + 1]bool       // by replica: its rows were condemned when its life began
-	reached [maxVoters + 1]raft.Index // … and up to where it ever had rows durably
+	rowless [maxMachines + 1]bool       // by replica: its rows were condemned when its life began
+	reached [maxMachines + 1]raft.Index // … and up to where it ever had rows durably
 }
 
 // opened looks at what a store says of itself.
@@ -45,9 +46,9 @@ func (k *checks) repairing(s *server, save *replica.Save) {
 	if aside := s.disk.aside; save.Release && aside != nil {
 		k.looked(ofRepair)
 		k.w.mark(AsideReleased, s.name)
-		if top, on := k.committedIn(aside), k.having(aside); 2*on <= len(k.w.servers) {
+		if top, on := k.committedIn(aside), k.having(aside); !k.mostOfSome(on, top) {
 			k.fail(ofRepair, "n%d removes the copy from before its repair, which holds what is committed up to entry %d: only %d of %d replicas "+
-				"have had that as rows", s.id, top, on, len(k.w.servers))
+				"have had that as rows", s.id, top, on.size(), len(k.w.members()))
 		}
 	}
 	rowless := s.status.Quarantine != "" || s.status.Mending != "" && k.repair.rowless[s.id]
@@ -60,7 +61,7 @@ func (k *checks) repairing(s *server, save *replica.Save) {
 	switch condemned := s.disk.spoilt() != ""; {
 	case save.Condemn && !condemned && len(k.w.astray) == 0 && !k.w.plan.Beyond:
 		k.fail(ofRepair, "n%d has its store condemn rows that are as they were saved", s.id)
-	case s.status.Quarantine != "" && !save.Condemn && !condemned && save.Install == nil:
+	case s.status.Quarantine != "" && !s.joining() && !save.Condemn && !condemned && save.Install == nil:
 		k.fail(ofRepair, "n%d is in quarantine and does not tell its store: after a restart it would serve these rows", s.id)
 	}
 }
@@ -75,15 +76,18 @@ func (k *checks) committedIn(d *image) raft.Index {
 	return d.compact.Index
 }
 
-// having counts who has had all that is committed in what was set aside.
-func (k *checks) having(d *image) (n int) {
+// having are those who have had all that is committed in what was set aside.
+func (k *checks) having(d *image) group {
 	top := k.committedIn(d)
-	for _, s := range k.w.servers {
-		if k.repair.reached[s.id] >= top {
-			n++
-		}
-	}
-	return n
+	return k.w.those(func(s *server) bool { return k.repair.reached[s.id] >= top })
+}
+
+// mostOfSome says that a group was most of the voters at an entry, or at a later one.
+func (k *checks) mostOfSome(g group, since raft.Index) bool {
+	return slices.ContainsFunc(k.configs[slices.Index(k.configs, k.membersAt(since)):], func(c *raft.Members) bool {
+		voters := groupOf(c.Voters...) | groupOf(c.Old...)
+		return 2*(g&voters).size() > voters.size()
+	})
 }
 
 // missed gives an entry up to an index for which nobody else has rows instead; 0: there is none. A log may begin behind its

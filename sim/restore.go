@@ -34,6 +34,7 @@ func restoreFaults() []family {
 // restore makes the new cluster, and lets it live: one founder comes late, and a leader dies.
 func (w *world) restore() {
 	w.shutDown()
+	w.keepFounders()
 	w.announce("a new cluster begins with the backup of entry %d", w.backup.Of.Mark.Index)
 	chain := w.chain
 	chain[len(chain)-1]++

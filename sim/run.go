@@ -82,8 +82,9 @@ func newWorld(p Plan, o Options) *world {
 	w.watch(o.Checks)
 	w.stats.Faults, w.stats.Marks = faultCounts{}, map[Mark]int{}
 	w.streams.count = map[[2]int]uint64{}
-	for _, a := range p.voters() {
-		for _, b := range p.voters() {
+	w.operators.active = p.changes()
+	for a := range raft.ID(p.machines() + 1) {
+		for b := range raft.ID(p.machines() + 1) {
 			*w.link(a, b) = link{from: a, to: b}
 		}
 	}
@@ -130,13 +131,19 @@ func (w *world) result() Result {
 // birth makes everybody and lets them begin.
 func (w *world) birth() {
 	genesis := replica.Genesis(w.plan.settings())
-	for _, id := range w.plan.voters() {
-		w.servers = append(w.servers, &server{w: w, id: id, name: Target(fmt.Sprintf("n%d", id)), disk: newDisk(w.chain, genesis), older: slices.Contains(w.plan.Older, int(id))})
+	for n := 1; n <= w.plan.machines(); n++ {
+		s := &server{w: w, id: raft.ID(n), name: Target(fmt.Sprintf("n%d", n)), older: slices.Contains(w.plan.Older, n)}
+		if n <= w.plan.Voters {
+			s.disk, s.self, s.view = newDisk(w.chain, genesis), machineNumber(n), w.checks.members()
+		} else {
+			s.disk, s.halted = newDisk(w.chain, nil), notJoined
+		}
+		w.servers = append(w.servers, s)
 	}
 	for n := range w.plan.Clients {
 		w.clients = append(w.clients, &client{w: w, n: n, name: Target(fmt.Sprintf("c%d", n)), script: w.plan.script(n), persona: persona{account: n, signup: true}})
 	}
-	for _, s := range w.servers {
+	for _, s := range w.servers[:w.plan.Voters] {
 		r := w.dice.roll(diceLife, uint64(s.id))
 		w.after(r.between(0, 300*time.Millisecond), "birth", uint64(s.id), s.start)
 	}
@@ -158,6 +165,7 @@ func (w *world) recover() {
 		return
 	}
 	w.heal()
+	w.finishChanges()
 	w.checks.looked(ofLiveness)
 	for had := uint64(0); !w.runUntil(120*time.Second, w.finished); had = w.done() {
 		if w.failure != nil || w.done() == had {
@@ -315,7 +323,9 @@ func (w *world) fail(checker, format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		w.failure = &Failure{Checker: checker, Rule: ruleOf(checker, text), Role: w.roleIn(checker, text), Text: text, At: w.now, Event: w.stats.Events}
 		for _, s := range w.servers {
-			w.failure.State = append(w.failure.State, s.line())
+			if s.up || s.member() {
+				w.failure.State = append(w.failure.State, s.line())
+			}
 		}
 		w.tape.tell(Fact{Kind: FactBroken, On: firstNamed(text), Text: text})
 	}

@@ -17,6 +17,7 @@ type server struct {
 	id   raft.ID
 	name Target
 	disk *disk
+	membership
 
 	life        int
 	up          bool
@@ -32,6 +33,7 @@ type server struct {
 	tickAt      time.Duration // local time of the deadline event that counts
 	ticks       uint64        // its generation
 	steps       uint64        // in all its lives
+	won         time.Duration // when it last came to lead
 	born        time.Duration
 	led         raft.Term // the term that it led when it was paused
 	untold      bool      // a save is durable, and the machine does not know
@@ -52,11 +54,11 @@ type server struct {
 	leaving     bool          // asked to resign …
 	away        time.Duration // … and to stay away so long
 	saves       uint64
-	sent        [maxVoters + 1]raft.Mark // the end of the last entries sent to each peer
-	offered     [maxVoters + 1]raft.Mark // the last snapshot
-	saveAt      time.Duration            // when it began
-	saving      nthSaying                // the save in flight
-	shell       uint64                   // draws for what the shell does
+	sent        [maxMachines + 1]raft.Mark // the end of the last entries sent to each peer
+	offered     [maxMachines + 1]raft.Mark // the last snapshot
+	saveAt      time.Duration              // when it began
+	saving      nthSaying                  // the save in flight
+	shell       uint64                     // draws for what the shell does
 	conns       []*stream
 	passwords   map[call]passwords
 	spools      map[uint64]*replica.Held // snapshots that it made in this life
@@ -130,8 +132,10 @@ func (w *world) config(s *server) replica.Config {
 		Raft: raft.Config{
 			ID: s.id, Voters: w.plan.voters(), Chain: w.chain, MaxAppendBytes: w.plan.Knobs.MaxAppend,
 			MaxInflight: w.plan.Knobs.MaxInflight, MaxUncommitted: w.plan.Knobs.MaxUncommitted,
-			Seed: w.dice.draw(diceLife, uint64(s.id), uint64(s.life)),
+			Seed:   w.dice.draw(diceLife, uint64(s.id), uint64(s.life)),
+			Joined: s.joined != nil, Prefer: w.plan.Prefer && !s.older,
 		},
+		Self: s.self, Moved: s.moved && s.joined == nil,
 		Epoch: w.epoch, KeepEntries: w.plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.plan.Knobs.Effects),
 		Chunk: w.plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(),
@@ -207,6 +211,10 @@ func (s *server) take(in replica.Input) {
 	if s.status.Raft.Role != was.Role {
 		s.trouble(0)
 	}
+	if w.operators.active {
+		s.learn(s.machine.Members())
+		w.answerOperators(s)
+	}
 	w.checks.exchanged(s, in)
 	w.checks.punctual()
 	died := s.midway != nil && s.dieMidway()
@@ -263,9 +271,9 @@ func (s *server) drained(a, b replica.Input) int {
 func connection(in replica.Input) uint64 {
 	switch in := in.(type) {
 	case replica.Peer:
-		return uint64(in.Message.From)
+		return ofPeer(in.Message.From)
 	case replica.PeerDown:
-		return uint64(in.Peer)
+		return ofPeer(in.Peer)
 	case replica.Calls:
 		return 8 + uint64(in.List[0].Conn)
 	case replica.Attach:
@@ -281,6 +289,9 @@ func connection(in replica.Input) uint64 {
 	}
 	return 0
 }
+
+// ofPeer is below 8 or above all clients.
+func ofPeer(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 
 // noTick is no deadline: a machine may well say 0, which is long past and means at once.
 const noTick = time.Duration(-1)

@@ -83,7 +83,11 @@ func (k *checks) revived(s *server, d *disk) (*replica.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return replica.New(k.w.config(s), rec, 0)
+	cfg := k.w.config(s)
+	if k.w.operators.active { // as a founder of today's version, which can apply the log from its beginning
+		cfg.Raft.ID, cfg.Raft.Joined, cfg.Older = 1, false, 0
+	}
+	return replica.New(cfg, rec, 0)
 }
 
 // replayed: the log from its beginning comes to the state that the replicas have.

@@ -42,8 +42,8 @@ func (p *Plan) checkDeviation(d Deviation) error {
 	switch {
 	case !slices.Contains(known, d.Do):
 		return fmt.Errorf("there is no accident %q; there are %v", d.Do, known)
-	case d.From < 1 || int(d.From) > p.Voters || !save && (d.To < 1 || int(d.To) > p.Voters):
-		return fmt.Errorf("%v: want replicas 1 to %d", d.Saying, p.Voters)
+	case d.From < 1 || int(d.From) > p.Voters+p.Spares || !save && (d.To < 1 || int(d.To) > p.Voters+p.Spares):
+		return fmt.Errorf("%v: want replicas 1 to %d", d.Saying, p.Voters+p.Spares)
 	case d.Nth < 1:
 		return fmt.Errorf("%v for the %dth time", d.Saying, d.Nth)
 	case save && d.Do != Slow && d.Do != Keep || !save && d.Do == Keep:

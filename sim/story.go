@@ -225,6 +225,10 @@ func (f *Fact) score(m matters, inCone bool) int {
 		return 1000
 	case FactFault:
 		return 110
+	case FactMembers:
+		if score = 45; m.entry(f.N, f.N) {
+			score = 95
+		}
 	case FactGone:
 		score = 50
 	case FactDied:

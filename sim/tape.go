@@ -78,6 +78,7 @@ const (
 	FactMark                    // a mark was made: Text
 	FactHealed                  // the first half of the run is over
 	FactBroken                  // the violation: Text
+	FactMembers                 // a leader appended a configuration; N: its index, Text: who is in it
 )
 
 // Fact is something that a step came to.
@@ -126,6 +127,10 @@ func sayingOf(m *replica.PeerMessage) Saying {
 		s.Kind, s.Index = "refill", m.Refill.At
 	case m.Operator != nil:
 		s.Kind = "operator"
+	case m.Change != nil:
+		s.Kind = "change"
+	case m.Changed != nil:
+		s.Kind, s.Index = "changed", m.Changed.Index
 	case m.Missing != nil:
 		s.Kind, s.Index = "missing", m.Missing.From
 	case m.Entries != nil:

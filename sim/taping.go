@@ -299,6 +299,8 @@ func queryText(q replica.Query) string {
 		return "know how far the log is"
 	case replica.Operate:
 		return "an operator: " + commandText(q.Command)
+	case replica.Change:
+		return "an operator: " + changeText(&q)
 	case replica.Require:
 		return fmt.Sprintf("have feature level %d in force", q.Level)
 	}

@@ -26,7 +26,9 @@ func found() []Target {
 	return []Target{TheLeader, TheNext, TheLongest, TheSaver, TheSole, TheLaggard}
 }
 
-func aServer(r *roll, p *Plan, f *Fault) { f.On = Target(fmt.Sprintf("n%d", 1+r.upTo(p.Voters))) }
+func aServer(r *roll, p *Plan, f *Fault) {
+	f.On = Target(fmt.Sprintf("n%d", 1+r.upTo(p.Voters+p.Spares/2)))
+}
 func aClient(r *roll, p *Plan, f *Fault) {
 	f.On = Target(fmt.Sprintf("c%d", r.upTo(max(1, p.Clients))))
 }
@@ -170,7 +172,7 @@ func (t Target) check(p *Plan, drawn Target, waits bool) error {
 			return nil
 		}
 	}
-	if kind != 'n' || n < 1 || n > p.Voters {
+	if kind != 'n' || n < 1 || n > p.Voters+p.Spares {
 		return fmt.Errorf("strikes %q, want a replica", t)
 	}
 	return nil

@@ -85,6 +85,12 @@ func (t *trace) message(p *replica.PeerMessage) {
 	if o := p.Operator; o != nil {
 		t.add(o.Seq)
 	}
+	if r := p.Change; r != nil {
+		t.add(r.Nonce, uint64(r.Change.Kind), bit(r.Change.Ready))
+	}
+	if a := p.Changed; a != nil {
+		t.add(a.Nonce, uint64(a.Class), uint64(a.Index))
+	}
 	if r := p.Refill; r != nil {
 		t.add(uint64(r.At), bit(r.Done))
 	}

@@ -42,6 +42,9 @@ func (s *server) installs() {
 }
 
 func (s *server) levelsBehind() uint8 {
+	if s.older && s.w.operators.active {
+		return beforeMembers
+	}
 	if s.older {
 		return 1
 	}
@@ -56,7 +59,7 @@ type said struct{ listener, other int }
 // hearsLevel has a link tell what the replica on its other end knows, once for each life on either side.
 func (s *server) hearsLevel(from *server, life int) {
 	k, now := s.knows(from.id), said{s.life, life}
-	if !s.w.upgrades() || s.older || from.life != life || k.said == now {
+	if !s.w.upgrades() && k.Level != 0 || s.older || from.life != life || k.said == now {
 		return
 	}
 	k.said = now
@@ -74,7 +77,7 @@ func (s *server) recallLevels() {
 	}
 	s.knows(s.id).Level = s.knowsLevel()
 	for _, o := range s.w.servers {
-		if !s.w.upgrades() {
+		if !s.w.upgrades() && int(o.id) <= s.w.plan.Voters {
 			s.knows(o.id).Level = s.knowsLevel()
 		}
 		if level := s.knows(o.id).Level; level != 0 && s.up {
@@ -106,7 +109,7 @@ func (w *world) outdated() string {
 	if !w.upgrades() || w.atlas.excused() {
 		return ""
 	}
-	for _, s := range w.servers {
+	for _, s := range w.members() {
 		if s.halted != "" && (s.older || slices.ContainsFunc(w.standing(), func(o *server) bool { return o.knows(s.id).Level < chat.NewestLevel })) {
 			return "" // it will never say that it knows it
 		}
@@ -144,7 +147,11 @@ func (l levelCheck) at(i raft.Index) uint8 {
 
 // leveled looks at an entry that was just committed.
 func (k *checks) leveled(e *raft.Entry) {
-	if e.Kind != raft.Command || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
+	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
+		return
+	}
+	if e.Kind == raft.Configuration && e.Data[0] == chat.Members {
+		k.levels = append(k.levels, raised{e.Index, chat.Members})
 		return
 	}
 	req, err := replica.DecodeRequest(e.Data)
@@ -171,8 +178,8 @@ func (k *checks) inForce(s *server, was raft.Index) {
 // demanded looks at the answer to who asked for the newest level.
 func (k *checks) demanded(s *server, r *replica.Reply) {
 	k.looked(ofLevels)
-	behind := slices.ContainsFunc(k.w.servers, func(o *server) bool { return s.knows(o.id).Level < chat.NewestLevel })
-	if r.Code == string(replica.OlderServer) && !behind {
+	behind := func(id raft.ID) bool { return s.knows(id).Level < chat.NewestLevel }
+	if r.Code == string(replica.OlderServer) && s.up && !slices.ContainsFunc(s.inForce().IDs(), behind) {
 		k.fail(ofLevels, "n%d refuses the newest level, though all have said that they know it: %s", s.id, r.Why)
 	}
 	if r.Code == "" && s.status.Level < chat.NewestLevel {

@@ -18,9 +18,11 @@ type known map[raft.ID]*sighting
 // sighting is what was seen of a peer.
 type sighting struct {
 	replica.Seen
-	life    int   // the newest that came
-	refused []int // lives
-	said    said  // see versions.go
+	life    int    // the newest that came
+	refused []int  // lives
+	said    said   // see versions.go
+	linked  said   // in which lives they last told each other their members …
+	address string // … and where the peer was then
 }
 
 // opening is how a life of a store names itself.
@@ -98,5 +100,5 @@ func (w *world) greet(s *server) {
 
 // linked says whether both ends let a packet through.
 func (w *world) linked(from, to *server, life int, o opening) bool {
-	return to.meets(from, life, o) && from.meets(to, to.life, to.opening())
+	return w.admitted(from, to) && to.meets(from, life, o) && from.meets(to, to.life, to.opening())
 }

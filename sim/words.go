@@ -45,6 +45,8 @@ func (f *Fact) words() string {
 		return fmt.Sprintf("save %d, in flight, survives", f.N)
 	case FactGone:
 		return fmt.Sprintf("save %d, in flight, is lost", f.N)
+	case FactMembers:
+		return fmt.Sprintf("appends entry %d: %s", f.N, f.Text)
 	case FactCommit:
 		return fmt.Sprintf("commits up to %d", f.N)
 	case FactApplied:

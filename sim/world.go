@@ -22,6 +22,8 @@ type world struct {
 	links   links
 	streams streams
 
+	operators operators
+
 	history recorder
 	checks  checks
 	atlas   atlas

@@ -2,9 +2,11 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"parley/core/raft"
 	"parley/sim/explore"
 )
 
@@ -48,11 +50,24 @@ func newExplore(io stdio) *cobra.Command {
 		{&s.Reads, "reads", 0, "so many reads"},
 		{&s.Hints, "hints", 0, "so often a node hears that its leader is gone"},
 		{&s.Transfers, "transfers", 0, "so many leaders hand over"},
+		{&s.Learners, "learners", 0, "so many of the nodes begin without a vote"},
 		{&s.Depth, "depth", 0, "so many steps at most; 0: no bound"},
 		{&s.States, "states", 0, "give up after so many states; 0: 20 million"},
 	} {
 		f.IntVar(bound.n, bound.name, bound.usual, bound.what)
 	}
+	f.Func("change", "a leader is asked to make these the `VOTERS`, such as n2,n3; may be repeated", func(list string) error {
+		var voters []raft.ID
+		for name := range strings.SplitSeq(list, ",") {
+			id, err := raft.ParseID(name)
+			if err != nil {
+				return err
+			}
+			voters = append(voters, id)
+		}
+		s.Changes = append(s.Changes, voters)
+		return nil
+	})
 	f.BoolVar(&s.Instant, "instant", false, "disks finish at once")
 	f.BoolVar(&s.Streams, "streams", true, "messages arrive in the order of their link")
 	return cmd

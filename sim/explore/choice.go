@@ -24,6 +24,7 @@ const (
 	read       // arg: which
 	hint       // arg: who is said to be down
 	transfer
+	reconfigure // arg: which change
 )
 
 const (
@@ -50,6 +51,8 @@ func (x *explorer) text(c choice) string {
 		return fmt.Sprintf("%v hears, not for the last time, %s", id, x.messages[c.arg()].text)
 	case lose:
 		return fmt.Sprintf(lostLine+"%s", x.messages[c.arg()].text)
+	case reconfigure:
+		return fmt.Sprintf("%v change to %v", id, x.scope.Changes[c.arg()])
 	case hint:
 		return fmt.Sprintf("%v told %v is down", id, raft.ID(c.arg()))
 	}
@@ -88,6 +91,9 @@ func (x *explorer) choices(s state, list []choice) []choice {
 		}
 		if l := n.status.Role.Leader; s.left(hintsLeft) > 0 && l != 0 && !leads {
 			list = append(list, makeChoice(hint, i, uint32(l)))
+		}
+		if left := s.left(changesLeft); left > 0 && leads {
+			list = append(list, makeChoice(reconfigure, i, uint32(len(x.scope.Changes)-left)))
 		}
 		if s.left(transfersLeft) > 0 && leads {
 			list = append(list, makeChoice(transfer, i, 0))
@@ -137,6 +143,8 @@ func (c choice) costs() int {
 		return hintsLeft
 	case transfer:
 		return transfersLeft
+	case reconfigure:
+		return changesLeft
 	}
 	return budgets
 }

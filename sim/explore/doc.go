@@ -18,7 +18,8 @@
 // server's patience ends (Timeouts), a heartbeat's time passes (Beats). It crashes, the save in flight
 // done or not, and starts again from its disk (Crashes). Whoever leads is given a command or told to hand
 // over, anybody is asked to read, a follower hears, truly or not, that its leader's process is gone
-// (Hints). Everything in capitals is bounded by the Scope. A message that is never delivered is a lost one,
+// (Hints). A leader is asked for other voters (Changes).
+// Everything in capitals is bounded by the Scope. A message that is never delivered is a lost one,
 // so without Streams loss needs no choice, and a server that is down for long is one that hears nothing.
 //
 // # Time
@@ -32,7 +33,8 @@
 //
 // # What must hold
 //
-// In every state: one leader a term, elected by the durable votes of a quorum, with every entry committed
+// In every state: any two groups that could decide have a server in common, and each server counts by the
+// last configuration in its log; one leader a term, elected by the durable votes of a quorum, with every entry committed
 // before its term; entries of one index and term are the same in every memory and on every disk; what is
 // committed is on the disks of a quorum when it first becomes so, and is never another; what is handed
 // out was committed; no vote and no acknowledgement leaves before it is on disk; a read sees all that was

@@ -2,6 +2,7 @@ package explore
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/core/raft"
@@ -46,8 +47,9 @@ func (r *Result) String() string {
 
 // explorer knows all that was met, by number. Nothing in it is ever forgotten or changed.
 type explorer struct {
-	scope  Scope
-	voters []raft.ID
+	scope    Scope
+	voters   []raft.ID // all nodes
+	founders *raft.Members
 
 	nodes      []*node
 	nodeIDs    map[key]uint32
@@ -74,6 +76,8 @@ func newExplorer(s Scope) *explorer {
 	for i := range s.Nodes {
 		x.voters = append(x.voters, raft.ID(i+1))
 	}
+	x.founders = raft.Founders(x.voters)
+	x.founders.Voters = x.voters[:s.Nodes-s.Learners]
 	return x
 }
 
@@ -119,6 +123,27 @@ const (
 	lostLine = "lost "
 )
 
+// allHeard has messages arrive and saves end, until nothing is on its way.
+const allHeard = "all heard"
+
+func (x *explorer) hearAll(s state) (state, *Failure) {
+	for {
+		list := x.choices(s, nil)
+		i := slices.IndexFunc(list, func(c choice) bool { return c.kind() == hear || c.kind() == saved })
+		if i < 0 {
+			return s, nil
+		}
+		next, f := x.take(s, list[i], nil)
+		switch {
+		case f != nil:
+			return next, f
+		case next == nil: // heard to no effect
+			next = x.remove(s, list[i].arg())
+		}
+		s = next
+	}
+}
+
 // walk takes choices by their text.
 func (x *explorer) walk(s state, path []string) (state, []string, *Failure, error) {
 	var story []string
@@ -126,6 +151,13 @@ func (x *explorer) walk(s state, path []string) (state, []string, *Failure, erro
 		if line == allLost {
 			s = s[:nodesAt+len(x.voters)]
 			story = append(story, line)
+			continue
+		}
+		if line == allHeard {
+			next, f := x.hearAll(s)
+			if s, story = next, append(story, line); f != nil {
+				return s, story, f, nil
+			}
 			continue
 		}
 		if id, ok := x.onItsWay(s, line); ok {

@@ -17,8 +17,9 @@ type node struct {
 	life    uint64     // counted only where lives can be told apart
 
 	// What the rules look at, taken once.
-	status raft.Status
-	log    []raft.Mark // in memory: log[i] is entry i+1
+	status  raft.Status
+	log     []raft.Mark   // in memory: log[i] is entry i+1
+	members *raft.Members // the last configuration in it
 }
 
 // disk is what survives a crash. There is no compaction: it holds the log from its first entry.
@@ -79,7 +80,7 @@ func (x *explorer) config(id raft.ID, life uint64) raft.Config {
 
 // born is a server that starts from its disk.
 func (x *explorer) born(id raft.ID, d disk, life uint64) (*node, *outcome) {
-	rec := raft.Recovered{Hard: d.hard, Entries: slices.Clone(d.entries)}
+	rec := raft.Recovered{Hard: d.hard, Entries: slices.Clone(d.entries), Members: x.founders}
 	m, err := raft.New(x.config(id, life), rec, raft.Noon)
 	o := &outcome{}
 	if err != nil {
@@ -169,6 +170,10 @@ func (x *explorer) input(n *node, c choice, o *outcome) (raft.Input, time.Durati
 		return raft.Read{ID: uint64(c.arg()) + 1}, 0
 	case hint:
 		return raft.PeerDown{Peer: raft.ID(c.arg())}, 0
+	case reconfigure:
+		to := n.machine.Members().Clone()
+		to.Voters = x.scope.Changes[c.arg()]
+		return raft.Change{To: to}, 0
 	case transfer:
 		return raft.Transfer{}, 0
 	}
@@ -225,10 +230,16 @@ func (x *explorer) run(n *node, in raft.Input, after time.Duration, o *outcome) 
 		n.saving.Seq = 1
 	}
 	n.status = n.machine.Status()
-	n.log = nil
+	n.log, n.members = nil, x.founders
 	for i := raft.Index(1); i <= n.status.Last.Index; i++ {
 		mark, _ := n.machine.Mark(i)
 		n.log = append(n.log, mark)
+		if list, _ := n.machine.Entries(i, 0); list[0].Kind == raft.Configuration {
+			n.members, _ = raft.MembersOf(&list[0])
+		}
+	}
+	if has := n.machine.Members(); has.String() != n.members.String() {
+		o.broke("configuration", "%v counts by %v, and its log has %v", id, has, n.members)
 	}
 }
 

@@ -39,6 +39,9 @@ func (k *look) judge() {
 	if k.o.logged {
 		k.matching()
 	}
+	if len(k.x.scope.Changes) > 0 && k.o.logged {
+		k.intersect()
+	}
 	k.applies()
 	k.grants()
 }
@@ -63,14 +66,11 @@ func (k *look) leadership() {
 	}
 	g := k.change()
 	g.leaders = append(g.leaders, leader{term, id})
-	votes := 0
-	for _, n := range k.all { // a voter that has gone on to another term may have voted for anybody
-		if hard := k.x.nodes[n].disk.hard; hard.Term > term || hard.Term == term && hard.Vote == id {
-			votes++
-		}
-	}
-	if 2*votes <= len(k.all) {
-		k.broke("votes", "%v leads term %d by at most %d votes of %d", id, term, votes, len(k.all))
+	voted := k.those(func(n *node) bool { // a voter that has gone on to another term may have voted for anybody
+		return n.disk.hard.Term > term || n.disk.hard.Term == term && n.disk.hard.Vote == id
+	})
+	if votes, of := voted.short(k.now.members); of > 0 {
+		k.broke("votes", "%v leads term %d by at most %d votes of %d", id, term, votes, of)
 	}
 	for _, c := range k.ghost.committed {
 		k.complete(k.now, c)
@@ -112,14 +112,16 @@ func (k *look) commits() {
 }
 
 func (k *look) first(c committed) {
-	on := 0
-	for _, n := range k.all {
-		if held, ok := k.x.nodes[n].disk.mark(c.mark.Index); ok && held == c.mark {
-			on++
-		}
+	disks := k.those(func(n *node) bool {
+		held, ok := n.disk.mark(c.mark.Index)
+		return ok && held == c.mark
+	})
+	by := k.now.members
+	if before := k.was.members; c.mark.Index <= before.Index {
+		by = before // the next one was appended because of this commit
 	}
-	if 2*on <= len(k.all) {
-		k.broke("durable-ack", "%v commits entry %v on %d of %d disks", k.now.status.ID, c.mark, on, len(k.all))
+	if on, of := disks.short(by); of > 0 {
+		k.broke("durable-ack", "%v commits entry %v on %d of %d disks", k.now.status.ID, c.mark, on, of)
 	}
 	g := k.change()
 	g.committed = append(g.committed, c)

@@ -30,11 +30,16 @@ type Scope struct {
 
 	// Begin is how it begins: lines like those of a counterexample, each of which may be cut short
 	// behind a word. All that happens in them counts against the bounds above, but for what is lost:
-	// "lost n1→n3 vote" loses one message, "all lost" all that are on their way.
+	// "lost n1→n3 vote" loses one message, "all lost" all that are on their way. "all heard" delivers and saves
+	// until nothing is.
 	Begin []string
 
 	Depth  int // steps from the beginning, 0: no bound
 	States int // an exploration that has met so many different states gives up; 0: 20 million
+
+	Learners int // so many of the nodes, the last ones, begin without a vote
+	// Changes are the voters that leaders are asked to go over to, one after the other. Who loses its vote is removed, and runs on.
+	Changes [][]raft.ID
 }
 
 // defaultStates takes about 2 GB.
@@ -60,7 +65,14 @@ func (s *Scope) Check() error {
 			return fmt.Errorf("impatient %v is none of %d nodes", id, s.Nodes)
 		}
 	}
+	for _, voters := range s.Changes {
+		if c := raft.Founders(voters); c.Check() != nil || c.Next > raft.ID(s.Nodes+1) {
+			return fmt.Errorf("a change to %v, want some of the %d nodes, in order", voters, s.Nodes)
+		}
+	}
 	switch {
+	case s.Learners < 0 || s.Learners > s.Nodes-2:
+		return fmt.Errorf("%d learners, want 0 to %d", s.Learners, s.Nodes-2)
 	case s.Commands > 26:
 		return errors.New("more than 26 commands, and they are called a to z")
 	case s.Lost > 0 && !s.Streams:
@@ -74,7 +86,7 @@ func (s *Scope) Check() error {
 }
 
 func (s *Scope) counts() [budgets]int {
-	return [budgets]int{s.Timeouts, s.Beats, s.Crashes, s.Again, s.Lost, s.Commands, s.Reads, s.Hints, s.Transfers}
+	return [budgets]int{s.Timeouts, s.Beats, s.Crashes, s.Again, s.Lost, s.Commands, s.Reads, s.Hints, s.Transfers, len(s.Changes)}
 }
 
 // What is counted down in a state.
@@ -88,6 +100,7 @@ const (
 	readsLeft
 	hintsLeft
 	transfersLeft
+	changesLeft
 	budgets
 )
 
@@ -112,7 +125,7 @@ func (s *Scope) Elect(id, voter raft.ID) []string {
 		}
 	}
 	lose := func(kind raft.MessageKind) {
-		for other := raft.ID(1); int(other) <= s.Nodes; other++ {
+		for other := raft.ID(1); int(other) <= s.Nodes-s.Learners; other++ {
 			if other != id && other != voter {
 				add("%s%v→%v %v", lostLine, id, other, kind)
 			}

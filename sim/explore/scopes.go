@@ -20,6 +20,7 @@ func quickScopes() []Scope {
 		elected(Scope{Name: "a rival and a crash", Nodes: 3, Timeouts: 2, Impatient: []raft.ID{1, 3}, Crashes: 1}),
 		overtaken(Scope{Name: "the old leader was overtaken", Nodes: 3, Timeouts: 7, Hints: 1, Impatient: []raft.ID{1, 3}, Instant: true}),
 		{Name: "a pair", Nodes: 2, Timeouts: 2, Commands: 1, Crashes: 1},
+		settled(Scope{Name: "the leader is replaced", Nodes: 3, Learners: 1, Changes: [][]raft.ID{{2, 3}}, Timeouts: 2, Crashes: 1, Instant: true, Streams: true}),
 	}
 }
 
@@ -32,6 +33,10 @@ func everyDayScopes() []Scope {
 		elected(Scope{Name: "streams", Nodes: 3, Timeouts: 2, Commands: 1, Beats: 1, Lost: 1, Streams: true, Instant: true}),
 		{Name: "a pair in three campaigns", Nodes: 2, Timeouts: 3, Commands: 1, Crashes: 1},
 		returned(Scope{Name: "the old leader returns", Nodes: 3, Timeouts: 6, Impatient: []raft.ID{1, 3}, Instant: true, Append: 1}),
+		settled(Scope{Name: "a pair becomes one", Nodes: 2, Changes: [][]raft.ID{{2}}, Timeouts: 2, Crashes: 1}),
+		settled(Scope{Name: "a change and a rival", Nodes: 3, Changes: [][]raft.ID{{1}, {2, 3}}, Timeouts: 3, Hints: 1, Instant: true, Streams: true}),
+		settled(Scope{Name: "two changes", Nodes: 3, Learners: 1, Changes: [][]raft.ID{{1, 2, 3}, {3}}, Timeouts: 2, Instant: true, Streams: true}),
+		settled(Scope{Name: "one of three is replaced", Nodes: 4, Learners: 1, Changes: [][]raft.ID{{1, 2, 4}}, Timeouts: 2, Instant: true, Streams: true}),
 	}
 }
 
@@ -47,6 +52,12 @@ func patientScopes() []Scope {
 // elected begins with n1 elected by n2.
 func elected(s Scope) Scope {
 	s.Begin = s.Elect(1, 2)
+	return s
+}
+
+// settled goes on from there until all have the first entry, and know that it is committed.
+func settled(s Scope) Scope {
+	s.Begin = append(s.Elect(1, 2), allHeard)
 	return s
 }
 
