@@ -163,7 +163,7 @@ func (r *room) isFull(s *state) bool {
 
 func (r *room) admit(acct int32) {
 	last := r.last.count()
-	r.put(member{account: acct, joined: last, mark: last, marked: last})
+	r.put(member{account: acct, joined: last, mark: last})
 }
 
 func (sp *spec) joinGeneral(s *state, acct int32) {
@@ -223,23 +223,30 @@ func (x *roomStep) mark() {
 	if x.seq = max(was, to); x.st.verb == RoomMarkUnread {
 		x.seq = min(was, to)
 	}
-	x.me.mark, x.me.marked = x.seq, x.room.last.count()
+	x.me.mark, x.me.marked = x.seq, 0
+	if own := x.own(); len(own) > keptOwn {
+		x.me.marked = own[0]
+	}
 	x.room.put(x.me)
 }
 
 // readMark returns the caller's mark and counts the unread. Each own message moves the mark to the own one keptOwn before it.
 func (x *roomStep) readMark() (mark, unread uint64) {
-	var own []uint64 // newest first
-	mark = x.me.mark
-	for m := x.room.last; m.count() > max(mark, x.me.joined) && len(own) <= keptOwn; m = m.prev {
-		if m.author == x.me.account {
-			own = append(own, m.count())
-		}
-	}
+	mark, own := x.me.mark, x.own()
 	if len(own) > keptOwn && own[0] > x.me.marked {
 		mark = own[keptOwn]
 	}
 	return mark, x.room.last.count() - mark - uint64(min(len(own), keptOwn))
+}
+
+// own lists the caller's messages behind the mark, newest first, up to one more than keptOwn.
+func (x *roomStep) own() (list []uint64) {
+	for m := x.room.last; m.count() > max(x.me.mark, x.me.joined) && len(list) <= keptOwn; m = m.prev {
+		if m.author == x.me.account {
+			list = append(list, m.count())
+		}
+	}
+	return list
 }
 
 // fits compares the outcome with the recorded answer.

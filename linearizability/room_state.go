@@ -25,8 +25,8 @@ type member struct {
 	owner   bool
 	blocks  bool   // the partner, in a direct conversation
 	joined  uint64 // the room's last number at that time
-	mark    uint64 // as it was set last, when
-	marked  uint64 // this was the room's last number
+	mark    uint64 // as it was set last
+	marked  uint64 // the last own message then, if more than keptOwn were behind the mark
 }
 
 // An edit hangs on the one before it.

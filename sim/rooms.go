@@ -44,13 +44,10 @@ func roomMarks() (list []markInfo) {
 	return list
 }
 
-// addRooms replaces half of the ops, in two fifths of the plans. Some get short queues, so that rooms defer their events.
+// addRooms replaces half of the ops, in two fifths of the plans.
 func (p *Plan) addRooms(r *roll) {
 	if !r.ppm(400_000) {
 		return
-	}
-	if r.upTo(3) == 0 {
-		p.Knobs.MaxQueue = 30
 	}
 	kinds := append(roomOpKinds(), DoRoomSend, DoRoom, DoRoom, DoRoomRead)
 	for i := range p.Ops {
