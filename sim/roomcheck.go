@@ -26,10 +26,6 @@ func (k *checks) allowedInRoom(at raft.Index, by chat.UID, cmd chat.Command) {
 		k.editedInTime(at, k.named(by, c.In), c.Seq)
 	case chat.Unsend:
 		k.editedInTime(at, k.named(by, c.In), c.Seq)
-	case chat.MarkRead:
-		if k.ledger.outcome.Result.Code == chat.OK && k.named(by, c.In).member(by) == nil {
-			k.fail(ofAccounts, "entry %d moves a read mark of account %d, which is no member", at, by)
-		}
 	}
 }
 

@@ -179,11 +179,10 @@ func (k *checks) roomCommand(at raft.Index, by chat.UID, cmd chat.Command) {
 	case chat.Unsend:
 		b.edit(at, v, c.Seq, "")
 	case chat.MarkRead:
-		m := v.member(by)
-		if to := min(max(c.Seq, m.hidden), v.last()); to < m.mark == c.Back {
-			m.mark = to
+		if m := v.member(by); m != nil && c.Back == (c.Seq < m.mark) {
+			m.mark = min(max(c.Seq, m.hidden), v.last())
+			v.count(at, m)
 		}
-		v.count(at, m)
 	}
 }
 

@@ -117,11 +117,13 @@ func (c *client) changeRoom(r *roll, op Op) {
 		chat.SetMemberRole, chat.SetTopic, chat.ArchiveRoom}
 	v := c.someConversation(r, false)
 	cmd := chat.ChangeRoom{Op: ops[r.upTo(len(ops))], Room: c.where(r, v)}
-	switch grow := r.upTo(2) == 0; { // short worlds need rooms with several members soon
-	case grow && v.name == chat.General:
+	switch guided := r.upTo(3) > 0; { // even a short world is to see members come and go
+	case guided && v.name == chat.General:
 		cmd.Op = chat.CreateRoom
-	case grow && len(v.present()) == 1:
+	case guided && len(v.present()) == 1:
 		cmd.Op, op.To = chat.InviteMember, r.upTo(c.w.plan.Clients)
+	case guided && v.member(c.uid()) != nil && v.member(c.uid()).owner:
+		cmd.Op = chat.RemoveMember
 	}
 	switch cmd.Op {
 	case chat.CreateRoom:
@@ -133,10 +135,13 @@ func (c *client) changeRoom(r *roll, op Op) {
 	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
 		cmd.User, cmd.Owner = name(op.To), cmd.Op == chat.SetMemberRole && r.upTo(3) > 0
 		if cmd.Op != chat.InviteMember && len(v.members) > 0 {
-			cmd.User = v.members[r.upTo(len(v.members))].name
+			cmd.User = v.members[len(v.members)-r.logUpTo(len(v.members))].name
 		}
 	}
 	c.submit(cmd, false, c.answeredOp)
+	if cmd.User != "" && c.w.plan.Knobs.Window > 1 { // right behind the change
+		c.submit(chat.Send{To: v.name, Body: fmt.Sprintf("m%d.%d.0", c.n, op.ID)}, false, c.answeredOp)
+	}
 }
 
 // edit changes one message once or twice: mostly the person's last one before some number.
