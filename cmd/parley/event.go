@@ -60,6 +60,14 @@ func membersOf(members [2]chat.UID, id chat.ConversationID) [2]uint64 {
 
 func (e *event) inRoom() bool { return chat.IsRoom(e.Names[0]) }
 
+// isIn reports whether the event belongs to the conversation of that name.
+func (e *event) isIn(name string) bool {
+	if id := where(name).ID; id != 0 {
+		return e.Conversation == id
+	}
+	return sameName(e.peer(), name)
+}
+
 func (e *event) unsent() bool { return e.Edited && e.Body == "" }
 
 // peer is the name of whom the conversation is with: one's own, of a note to oneself.

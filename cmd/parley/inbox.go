@@ -91,8 +91,9 @@ func (in *inbox) apply(l inboxLine) {
 		if !l.Event.More {
 			in.cursor = max(in.cursor, l.Event.N)
 		}
-	case l.Shown != nil:
+	case l.Shown != nil && l.Shown.First > 0:
 		in.unread = in.unread[min(l.Shown.First, len(in.unread)):]
+	case l.Shown != nil:
 		in.unread = slices.DeleteFunc(in.unread, func(e event) bool {
 			return e.N == l.Shown.N && e.Seq == l.Shown.Seq && (l.Shown.Epoch == 0 || e.Epoch == l.Shown.Epoch)
 		})

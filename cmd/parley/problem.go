@@ -135,7 +135,7 @@ var sentences = map[string]sentence{
 	"E_TOO_LATE":       {exitRefused, "a message can be changed or taken back only for a day", "send a correction as a reply"},
 	"E_UNSENT":         {exitRefused, "that message was taken back", "it cannot be changed any more; send a new one"},
 	"E_BAD_SEARCH":     {exitData, "cannot search for that: {why}", `give a few words; "two words" is a phrase, dep* the beginning of a word`},
-	"E_NO_SEARCH":      {exitNotApplied, "the server cannot search now: {why}", "try again later, or with rarer words"},
+	"E_NO_SEARCH":      {exitNotApplied, "the server cannot search now: {why}", "if it stays so, ask whoever runs the servers"},
 
 	"E_BAD_SETTING": {exitData, "there is no such setting, or it cannot have that value", "parleyd set --help lists them"},
 	"E_BAD_CHANGE":  {exitRefused, "the servers cannot be changed in that way", "parleyd status shows them"},

@@ -98,7 +98,7 @@ func (r *reader) unread(o reading) []event {
 	var list []event
 	n := 0
 	for _, e := range r.inbox.unread {
-		if o.with != "" && !sameName(e.peer(), o.with) {
+		if o.with != "" && !e.isIn(o.with) {
 			continue
 		}
 		if !e.mine() {

@@ -207,7 +207,7 @@ func aboutRoom(c chat.Summary) string {
 		}
 	}
 	if c.Topic != "" {
-		text += ": " + noticeText(c.Topic, chat.MaxTopic)
+		text += "; topic: " + noticeText(c.Topic, chat.MaxTopic)
 	}
 	return text
 }

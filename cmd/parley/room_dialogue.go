@@ -62,7 +62,7 @@ func (d *dialogue) roomFound(in roomFound) []act {
 		if text != "" {
 			return d.plain(text)
 		}
-		return append(d.hint("%s has %s", safe(d.to), aboutRoom(in.room)), d.recall(in.past)...)
+		return append(d.hint("%s: %s", safe(d.to), aboutRoom(in.room)), d.recall(in.past)...)
 	case in.err != nil && !hasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"): // who should get it is not known
 		d.to, d.toUID = "", 0
 		return append(d.failure(in.err, ""), d.unsaid(room, text)...)

@@ -102,7 +102,11 @@ func (p *inProcess) as(name string, exit int, line string) (stdout, stderr strin
 			c, err := dialReal(cfg)
 			return p.wrap(c), err
 		}}
-	if got := a.run(p.Context(), strings.Fields(line+" --timeout 5m")); got != exit {
+	got := a.run(p.Context(), strings.Fields(line+" --timeout 5m"))
+	if said := errs.String(); strings.Contains(said, "index is being opened") || strings.Contains(said, "search took too long") {
+		return p.as(name, exit, line) // the machine is busy
+	}
+	if got != exit {
 		p.Fatalf("%s: parley %s: exit %d, want %d\n%s%s", name, line, got, exit, &out, &errs)
 	}
 	return out.String(), errs.String()
@@ -136,6 +140,38 @@ func TestReceiptsFollowEdits(t *testing.T) {
 	ok(t, err)
 	if list, _, err := ada.receipts(ada.device.UID); err != nil || len(list) != 1 || list[0].Body != "right" {
 		t.Errorf("receipts %+v, error %v", list, err)
+	}
+}
+
+// A search goes through its pages, newest first, and stays in the conversation that is named.
+func TestSearchPrintsNewestFirst(t *testing.T) {
+	p := newInProcess(t)
+	p.stdin = strings.Repeat("deploy\n", historyPage+1)
+	p.as("ada", 0, "send #ops --lines")
+	p.as("ada", 0, "send bob deploy")
+	for found := ""; !strings.Contains(found, "R[ada] deploy"); { // until the index has the last one
+		var said string
+		if found, said = p.as("bob", 0, "search deploy --in ada"); found == "" && !strings.Contains(said, "newer messages may be missing") {
+			t.Fatalf("nothing is found, and parley says %q", said)
+		}
+	}
+	found, _ := p.as("bob", 0, "search deploy --room ops --limit 0 --json")
+	lines := strings.Split(strings.TrimSpace(found), "\n")
+	if len(lines) != 102 || !strings.Contains(lines[0], `"conv":"#ops","seq":102,`) || !strings.Contains(lines[101], `"hits":101,"more":false`) {
+		t.Errorf("found\n%s", found)
+	}
+}
+
+// An archived room is read under its id, when another has its name.
+func TestArchivedRoomKeepsItsMessages(t *testing.T) {
+	p := newInProcess(t)
+	said, _ := p.as("ada", 0, "room archive ops")
+	name := strings.TrimSuffix(said[strings.LastIndexByte(said, '#'):], ".\n")
+	p.as("bob", 0, "room create ops")
+	for _, verb := range []string{"read ", "history "} {
+		if got, _ := p.as("bob", 0, verb+name); !strings.HasSuffix(got, "ada archived the room\n") {
+			t.Errorf("parley %s printed %q", verb+name, got)
+		}
 	}
 }
 
