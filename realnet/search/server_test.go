@@ -60,7 +60,7 @@ func shown(r replica.Reply) string {
 
 // Clients search, page by page. A server that has missed messages and edits, and gets them in a snapshot, gives the same answer.
 func TestSearchThroughServers(t *testing.T) {
-	c := realnettest.Start(t, realnettest.Options{Tuning: replica.Config{KeepEntries: 2, EffectDelay: time.Millisecond}})
+	c := realnettest.Start(t, realnettest.Options{Tuning: replica.Config{KeepLog: 4096, EffectDelay: time.Millisecond}})
 	c.Until("rooms", func() bool { return c.Status(c.Leader()).GetLevel() >= uint32(chat.Rooms) })
 	u1, u2, with2 := signUp(t, c, 1), signUp(t, c, 2), chat.Where{Name: "u2"}
 	finds := func(q replica.Search, want string) *replica.Found {
@@ -90,7 +90,7 @@ func TestSearchThroughServers(t *testing.T) {
 	done(t, u1.Submit(chat.Edit{In: with2, Seq: 2, Body: "lunch at one"}))
 	done(t, u2.Submit(chat.Send{To: chat.General, Body: "Lunch!"}))
 	c.Until("a log without what was missed", func() bool {
-		done(t, u1.Submit(chat.Send{To: "u1", Body: "secret lunch"}))
+		done(t, u1.Submit(chat.Send{To: "u1", Body: strings.Repeat("secret lunch ", 500)}))
 		return c.Status(c.Leader()).GetCompact() > last+5
 	})
 	next := finds(replica.Search{Words: "lunch", Limit: 1}, "#general u2: Lunch!").Next
