@@ -69,14 +69,15 @@ var rooms = []room{
 	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/encoding/unicode", tests: goCmp + " " + rapid},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
+	{name: "realnet/progress", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests: goCmp},
 	// It stands between SQLite and its files, as do the disks of its tests. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row", modules: "modernc.org/sqlite modernc.org/libc",
+	{name: "realnet/sqlite", ours: "core/raft core/replica core/row realnet/progress", modules: "modernc.org/sqlite modernc.org/libc",
 		tests: "core/replica/storagetest " + rapid},
 	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
-	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire",
+	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc google.golang.org/protobuf/proto golang.org/x/crypto/argon2",
 		tests:   "core/replica/storagetest realnet/realnettest " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
@@ -92,12 +93,12 @@ var rooms = []room{
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
 	{name: "realnet/released", tests: "realnet/realnettest"},
 
-	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire",
+	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire realnet/progress",
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
 		tests:   "realnet/realnettest " + goCmp},
-	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite",
+	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term golang.org/x/text", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
-	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore",
+	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/recording"},
 	// It measures others, too, and knows nothing of ours.

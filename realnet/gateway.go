@@ -157,7 +157,7 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 }
 
 func gatewayHello(cluster []byte) *wire.ClientHello {
-	return &wire.ClientHello{Protocol: wire.Protocol, Agent: "page/" + Version, Cluster: cluster}
+	return &wire.ClientHello{Protocol: wire.Protocol, Agent: "page/" + BuildVersion(), Cluster: cluster}
 }
 
 // connTo keeps one connection for all pages, and replaces it when the leader, its address or its key changes.

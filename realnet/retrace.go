@@ -11,6 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/realnet/progress"
 	"parley/realnet/sqlite"
 )
 
@@ -113,6 +114,8 @@ func follow(ctx context.Context, h *Home, s replica.Store, rec replica.Recovered
 	if err != nil {
 		return row.Digest{}, err
 	}
+	line := progress.From(ctx)
+	defer line.Start("applying the log", int64(rec.Raft.Hard.Commit-rec.Raft.Applied), progress.Items)()
 	var out replica.Output
 	for now := time.Duration(0); m.Status().Durable < rec.Raft.Hard.Commit; now = max(now, m.Deadline()) {
 		if err := ctx.Err(); err != nil {
@@ -126,6 +129,7 @@ func follow(ctx context.Context, h *Home, s replica.Store, rec replica.Recovered
 			}
 			out.Reset()
 			m.Step(now, replica.Stored{Saved: saved}, &out)
+			line.Set(int64(m.Status().Durable - rec.Raft.Applied))
 		}
 		if out.Fatal != "" {
 			return row.Digest{}, errors.New(out.Fatal)

@@ -25,7 +25,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// Version is what this build calls itself.
+// Version is that of the first release. BuildVersion tells builds apart.
 const Version = "0.1.0"
 
 // ServerConfig is fixed for the life of a Server.
@@ -269,7 +269,8 @@ func (s *Server) Serve(ctx context.Context) error {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}
 	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "key", s.keys.of(s.home.ID), "boot", s.boot,
-		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", listMembers(serversOf(s.roster.now())), "max-connections", s.guests.limits.Connections)
+		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", listMembers(serversOf(s.roster.now())), "max-connections", s.guests.limits.Connections,
+		"version", BuildVersion())
 
 	l := newLoop(s)
 	err := l.run(ctx)

@@ -16,7 +16,7 @@ import (
 func (l *loop) status() *wire.StatusReply {
 	st, h := l.machine.Status(), l.home
 	reply := &wire.StatusReply{
-		ClusterName: h.Name, Cluster: h.Cluster[:], Id: uint64(h.ID), Address: l.roster.address(h.ID), Version: Version,
+		ClusterName: h.Name, Cluster: h.Cluster[:], Id: uint64(h.ID), Address: l.roster.address(h.ID), Version: BuildVersion(),
 		Boot: l.boot, UptimeMs: l.now().Milliseconds(),
 		Role: wire.Role(st.Raft.Role.Kind), Term: uint64(st.Raft.Role.Term), Leader: uint64(st.Raft.Role.Leader),
 		Epoch: h.Epoch, Applied: uint64(st.Applied), Durable: uint64(st.Durable), Commit: uint64(st.Raft.Commit),

@@ -54,7 +54,12 @@ type TakeSnapshot func(replica.Snapshot, io.Reader) error
 
 // Recover gives what a server that does not run will find when it starts: rows that may be behind its log, and that log.
 func Recover(dir string) (h *Home, rec replica.Recovered, err error) {
-	err = LookInto(dir, func(home *Home, _ *sqlite.Store, found replica.Recovered) error {
+	return RecoverWithProgress(context.Background(), dir)
+}
+
+// RecoverWithProgress is Recover, shown on the context's progress line.
+func RecoverWithProgress(ctx context.Context, dir string) (h *Home, rec replica.Recovered, err error) {
+	err = lookInto(ctx, dir, func(home *Home, _ *sqlite.Store, found replica.Recovered) error {
 		h, rec = home, found
 		return nil
 	})
@@ -64,11 +69,15 @@ func Recover(dir string) (h *Home, rec replica.Recovered, err error) {
 // LookInto opens the store of a server that does not run, as the server would, has it looked at, and
 // closes it. Its rows may be behind its log: ReadWhole applies that.
 func LookInto(dir string, look func(*Home, *sqlite.Store, replica.Recovered) error) error {
+	return lookInto(context.Background(), dir, look)
+}
+
+func lookInto(ctx context.Context, dir string, look func(*Home, *sqlite.Store, replica.Recovered) error) error {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return err
 	}
-	s, err := sqlite.Open(homeStore(dir), h.identity(), replica.Catalogue())
+	s, err := sqlite.OpenWithProgress(ctx, homeStore(dir), h.identity(), replica.Catalogue())
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error
 	if err := sqlite.Copy(ctx, homeStore(dir), path); err != nil {
 		return err
 	}
-	s, err := sqlite.Open(path, h.identity(), replica.Catalogue())
+	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), replica.Catalogue())
 	if err != nil { // it names the copy, which nobody knows
 		return fmt.Errorf("open a copy of store %q: %w", homeStore(dir), errors.Unwrap(err))
 	}

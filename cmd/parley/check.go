@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	lin "parley/linearizability"
+	"parley/realnet/progress"
 )
 
 // A checker is `parley check`: it needs no server, no profile and no other part of Parley than the
@@ -144,7 +144,9 @@ func (c *checker) check(file string) (lin.Report, error) {
 	defer spare(size)()
 	h.Meta.LeaseMs = cmp.Or(uint64(c.lease.Milliseconds()), h.Meta.LeaseMs)
 	h.Meta.MaxDevices = cmp.Or(c.devices, h.Meta.MaxDevices)
+	end := c.progress().Start(fmt.Sprintf("judging %d events", h.Len()), 0, progress.Items) // a search has no known length
 	r := lin.Check(h, c.options)
+	end()
 	if r.Verdict > lin.Unknown {
 		c.doubtClocks(h)
 	}
@@ -183,9 +185,10 @@ func (c *checker) read(name string, in io.Reader, size int64) (*lin.History, err
 	if name == "-" {
 		name = "standard input"
 	}
-	progress, erase := c.progress(name, size)
-	h, err := lin.ReadWith(in, lin.ReadOptions{Progress: progress})
-	erase()
+	line := c.progress()
+	end := line.Start("reading the history", size, progress.Bytes)
+	h, err := lin.Read(line.Reader(in))
+	end()
 	var format *lin.FormatError
 	switch {
 	case errors.As(err, &format):
@@ -230,20 +233,11 @@ func (c *checker) open(name string) (io.ReadCloser, int64, error) {
 	return f, 0, nil
 }
 
-// progress shows, on a terminal only, how far into a long file the reading is.
-func (c *checker) progress(name string, size int64) (show func(lines int, bytes int64), erase func()) {
-	err, ok := c.stderr.(*os.File)
-	if !ok || !term.IsTerminal(int(err.Fd())) || c.settings.quiet {
-		return nil, func() {}
+func (c *checker) progress() *progress.Line {
+	if c.settings.quiet {
+		return nil
 	}
-	show = func(lines int, bytes int64) {
-		share := ""
-		if size > 0 {
-			share = fmt.Sprintf(", %d %%", 100*bytes/size)
-		}
-		fmt.Fprintf(err, "\r\x1b[Kparley: %s: %d lines%s", safe(name), lines, share)
-	}
-	return show, func() { fmt.Fprint(err, "\r\x1b[K") }
+	return progress.New(c.stderr)
 }
 
 // jsonReport is the judgement on one file.

@@ -106,13 +106,7 @@ func versionCommand(a *app) *cobra.Command {
 	}
 }
 
-// version is that of the module, as the build recorded it.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
-	}
-	return "devel"
-}
+func version() string { return realnet.BuildVersion() }
 
 func goVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok {

@@ -17,6 +17,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/progress"
 )
 
 func newBackup(io stdio) *cobra.Command {
@@ -117,7 +118,7 @@ func (c *creation) create(ctx context.Context, io stdio, home *realnet.Home, own
 		return err
 	}
 	defer done()
-	if err := b.Verify(scratch); err != nil {
+	if err := trialRestore(ctx, b, scratch); err != nil {
 		return scratchError(err, scratch, 3*int64(b.Head.Size))
 	}
 	if err := deliver(draft, b); err != nil {
@@ -145,16 +146,23 @@ func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch 
 		return "", err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	take := func(s replica.Snapshot, from io.Reader) error { return backup.Write(f, home, s, from, time.Now()) }
+	take := func(s replica.Snapshot, from io.Reader) error {
+		line := progress.From(ctx)
+		defer line.Start("writing the backup", int64(s.Size), progress.Bytes)()
+		return backup.Write(f, home, s, line.Reader(from), time.Now())
+	}
 	if c.damaged {
 		return "", errors.Join(c.salvage(ctx, scratch, take), f.Sync())
 	}
 	limited, cancel := context.WithTimeout(ctx, backupLimit)
 	defer cancel()
+	exported := showExport(ctx, c.data, filepath.Join(c.data, "store"))
 	err = realnet.TakeBackup(limited, c.data, take)
+	exported()
 	if errors.Is(err, realnet.ErrNotRunning) {
 		err = realnet.ReadWhole(ctx, c.data, scratch, func(w *realnet.Whole) error {
 			end = describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "in the backup") + whoHasMore(w.Home)
+			defer showExport(ctx, c.data, scratch)()
 			return w.Export(take)
 		})
 		if !realnet.DiskFull(err) {
@@ -223,6 +231,7 @@ func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(),
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
+	defer progress.From(ctx).Start("checking the backup", 2*info.Size(), progress.Share)() // its sum, then its rows
 	b, err := backup.Read(interruptible{ctx, f}, info.Size())
 	if err != nil {
 		return nil, nil, errors.Join(&exitError{exitNo, fmt.Errorf("%s: %w", name, err), "nothing was changed"}, f.Close())
@@ -303,7 +312,7 @@ func verifyBackup(ctx context.Context, io stdio, file, scratch string) error {
 	}
 	return withBackup(ctx, io, file, scratch, func(b *backup.Backup) error {
 		return inScratch(ctx, elsewhere, places, func(own string) error {
-			if err := b.Verify(own); err != nil {
+			if err := trialRestore(ctx, b, own); err != nil {
 				return scratchError(err, filepath.Dir(own), 3*int64(b.Head.Size))
 			}
 			describeBackup(io.out, file, b)
@@ -348,7 +357,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 				return birth, nil
 			},
 			create: func(dir string, h realnet.Home) error {
-				if err := b.Restore(dir, h); err != nil {
+				if err := showRestore(cmd.Context(), "restoring", b, func() error { return b.Restore(dir, h) }); err != nil {
 					return notMade(dir, err, "restore never touches existing data; nothing was changed")
 				}
 				fmt.Fprintf(io.err, "restored index %d of %s\n", b.Head.Index, file)

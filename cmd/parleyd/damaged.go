@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/realnet"
+	"parley/realnet/progress"
 )
 
 // missingFile lists what is not in a backup of a damaged server.
@@ -21,6 +22,7 @@ func (c *creation) mustNotExist(file string) error {
 
 // salvage gives take what is sound in a damaged server that does not run, and keeps the list of what is not.
 func (c *creation) salvage(ctx context.Context, scratch string, take realnet.TakeSnapshot) error {
+	defer progress.From(ctx).Start("reading what is sound", 0, progress.Share)()
 	return realnet.ReadDamaged(ctx, c.data, scratch, func(w *realnet.Whole, missing []string) error {
 		c.missing = missing
 		return w.Export(take)

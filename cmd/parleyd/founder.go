@@ -70,7 +70,7 @@ func (f *founder) found(cmd *cobra.Command, io stdio, how founding) error {
 			return err
 		}
 	}
-	fmt.Fprintf(io.err, "run it with:  parleyd serve --data %s\n", dir)
+	fmt.Fprintf(io.err, "run it with:  %s\n", startCommand(dir))
 	return nil
 }
 

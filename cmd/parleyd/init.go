@@ -106,7 +106,7 @@ func (f *founder) foundAlone(io stdio, advertise string, policy *policyFlags) er
 		fmt.Fprintln(io.err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
 		where = "this machine, twice,"
 	}
-	fmt.Fprintf(io.err, "run it with:  parleyd serve --data %s\n", dir)
+	fmt.Fprintf(io.err, "run it with:  %s\n", startCommand(dir))
 	tellToken(io, where, token)
 	return tellFirstInvite(io, dir, &birth)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/realnet"
+	"parley/realnet/progress"
 )
 
 func main() {
@@ -67,7 +68,7 @@ func run(args []string, io stdio) int {
 	defer stop()
 	root := newRoot(io)
 	root.SetArgs(args)
-	return report(root.ExecuteContext(ctx), io.err)
+	return report(root.ExecuteContext(progress.With(ctx, progress.New(io.err))), io.err)
 }
 
 // report prints an error and picks the exit code.
@@ -116,6 +117,8 @@ func newRoot(io stdio) *cobra.Command {
 		Args:          cobra.NoArgs,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	root.Version = realnet.BuildVersion()
+	root.SetVersionTemplate("parleyd {{.Version}}\n")
 	root.SetIn(io.in)
 	root.SetOut(io.out)
 	root.SetErr(io.err)
@@ -142,6 +145,6 @@ func noArgs(cmd *cobra.Command, args []string) error {
 func newVersion(io stdio) *cobra.Command {
 	return &cobra.Command{
 		Use: "version", Short: "Print the version",
-		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.out, "parleyd", realnet.Version) },
+		Run: func(*cobra.Command, []string) { fmt.Fprintln(io.out, "parleyd", realnet.BuildVersion()) },
 	}
 }

@@ -81,6 +81,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 			return err
 		}
 		r.describe(w)
+		defer showExport(ctx, r.data, scratch)()
 		return w.Export(func(s replica.Snapshot, from io.Reader) error {
 			f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
@@ -102,7 +103,8 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err != nil {
 		return usage("--advertise: %v", err)
 	}
-	if err := b.Restore(next, realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}); err != nil {
+	home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
+	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
 		return err
 	}
 	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)

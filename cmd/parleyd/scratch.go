@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/realnet"
+	"parley/realnet/progress"
 )
 
 // Some commands need room for data that is of no use once they end: another store, say. It lies in a directory of its
@@ -72,7 +73,7 @@ func besideOf(file string) (string, error) {
 	return dir, nil
 }
 
-// interruptible ends reading when ctx ends.
+// interruptible ends reading when ctx ends, and counts what is read as its progress.
 type interruptible struct {
 	ctx context.Context
 	io.ReaderAt
@@ -82,6 +83,7 @@ func (r interruptible) ReadAt(b []byte, at int64) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
+	progress.From(r.ctx).Add(int64(len(b)))
 	return r.ReaderAt.ReadAt(b, at)
 }
 

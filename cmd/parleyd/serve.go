@@ -14,6 +14,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/diary"
+	"parley/realnet/progress"
 )
 
 type serveFlags struct {
@@ -23,6 +24,7 @@ type serveFlags struct {
 	ballast, answers, buffers       size
 	requests, share, feeds, guesses int
 	limits                          realnet.Limits
+	progress                        *progress.Line
 	password                        int
 	web                             webFlags
 	monitoring                      monitoring
@@ -40,7 +42,10 @@ func newServe(io stdio) *cobra.Command {
 			if err := f.backups.check(cmd); err != nil {
 				return err
 			}
-			return unhurried(io, f.missing, func(io stdio) error { return f.run(cmd.Context(), io) })
+			f.progress = progress.From(cmd.Context())
+			ctx := progress.With(cmd.Context(), nil) // work in the background shows none
+			io := stdio{io.in, f.progress.Above(io.out), f.progress.Above(io.err)}
+			return unhurried(io, f.missing, func(io stdio) error { return f.run(ctx, io) })
 		},
 	}
 	f.monitoring.add(cmd)
@@ -150,6 +155,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	defer f.monitoring.server.Store(nil)
 	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, logger) })()
 	fmt.Fprintln(io.out, "Starting server. Listening...")
+	defer announce(ctx, server, f.progress, logger)()
 	return server.Serve(ctx)
 }
 

@@ -12,6 +12,7 @@ import (
 	"parley/core/row"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/progress"
 	"parley/realnet/sqlite"
 )
 
@@ -47,7 +48,7 @@ func (v *verification) run(ctx context.Context, io stdio) error {
 	if v.deep || v.since != "" {
 		return v.inDepth(ctx, io)
 	}
-	home, rec, err := realnet.Recover(v.data)
+	home, rec, err := realnet.RecoverWithProgress(ctx, v.data)
 	if err == nil {
 		err = describeStore(io, home, rec)
 	}
@@ -79,7 +80,7 @@ func (v *verification) inDepth(ctx context.Context, io stdio) error {
 			if err := describeStore(io, w.Home, w.Found); err != nil {
 				return err
 			}
-			if err := verifyRows(io, w.Store); err != nil {
+			if err := v.rows(ctx, io, w.Store, own); err != nil {
 				return err
 			}
 			fmt.Fprint(io.err, describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here"))
@@ -89,14 +90,23 @@ func (v *verification) inDepth(ctx context.Context, io stdio) error {
 	})
 }
 
-// verifyRows reads each row.
-func verifyRows(io stdio, s *sqlite.Store) error {
+// rows reads each row.
+func (v *verification) rows(ctx context.Context, io stdio, s *sqlite.Store, scratch string) error {
+	end := showExport(ctx, v.data, scratch)
 	spool, err := s.Export()
+	end()
 	if err != nil {
 		return err
 	}
 	snap, rows := spool.Snapshot(), 0
-	err = replica.ReadSnapshot(snap, spool.Load, replica.Catalogue(), func(row.Row) error { rows++; return nil })
+	line := progress.From(ctx)
+	load := func(offset uint64, n int) ([]byte, error) {
+		line.Set(int64(offset))
+		return spool.Load(offset, n)
+	}
+	end = line.Start("checking the rows", int64(snap.Size), progress.Bytes)
+	err = replica.ReadSnapshot(snap, load, replica.Catalogue(), func(row.Row) error { rows++; return nil })
+	end()
 	if err := errors.Join(err, spool.Close()); err != nil {
 		return err
 	}
@@ -128,7 +138,9 @@ func (v *verification) history(ctx context.Context, io stdio, w *realnet.Whole, 
 }
 
 func followsFrom(ctx context.Context, io stdio, w *realnet.Whole, from realnet.Origin, origin string) error {
+	end := progress.From(ctx).Start("starting from "+origin, int64(from.Snapshot.Size), progress.Bytes)
 	digest, err := w.Retrace(ctx, from)
+	end()
 	switch {
 	case err != nil:
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parley/realnet/progress"
 	"parley/sim"
 )
 
@@ -100,13 +101,17 @@ func (c *fleet) run(ctx context.Context) error {
 		}
 	}
 	t := newTally(&c.conditions)
+	line := progress.New(c.stdio.err)
+	c.stdio.out = line.Above(c.stdio.out)
 	voice := c.voice(t)
 	if !c.blind {
 		t.Canary = c.canary()
 	}
 	var failed error
 	start := time.Now()
+	end := line.Start("running worlds", int64(c.seeds.count()), progress.Items)
 	for o := range c.outcomes(ctx) {
+		line.Add(1)
 		isNew := t.add(&o)
 		if isNew && failed == nil {
 			failed = c.keep(t, &o)
@@ -116,9 +121,12 @@ func (c *fleet) run(ctx context.Context) error {
 			break
 		}
 	}
+	end()
 	t.close(time.Since(start), ctx.Err() != nil)
 	if failed == nil && !c.large {
+		end = line.Start("shrinking failures", 0, progress.Items)
 		failed = c.shrinkAll(ctx, t, voice)
+		end()
 	}
 	voice.summary()
 	switch {

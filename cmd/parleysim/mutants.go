@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/realnet/progress"
 	"parley/sim"
 )
 
@@ -39,6 +40,8 @@ type mutantsCommand struct {
 	small     bool
 	ablate    bool
 	table     bool
+
+	progress *progress.Line
 
 	lab   *lab
 	suite []string          // all ids that there are
@@ -132,6 +135,10 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 	if c.table {
 		c.survivors = true
 	}
+	c.progress = progress.New(c.err)
+	c.out = c.progress.Above(c.out)
+	built := c.progress.Start("building the programs", 0, progress.Items)
+	defer built()
 	lab, err := newLab(ctx, c.jobs, c.keep)
 	if err != nil {
 		return err
@@ -147,6 +154,7 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 	if err != nil {
 		return err
 	}
+	built()
 	return c.report(all, c.tryAll(ctx, all))
 }
 
@@ -188,6 +196,7 @@ func (c *mutantsCommand) chosen(ctx context.Context, ids []string) ([]mutant, er
 
 // tryAll tries mutants, some at a time, and prints a line for each as soon as it is known.
 func (c *mutantsCommand) tryAll(ctx context.Context, all []mutant) []trial {
+	defer c.progress.Start("trying planted bugs", int64(len(all)), progress.Items)()
 	trials := make([]trial, len(all))
 	next := make(chan int)
 	var workers sync.WaitGroup
@@ -201,6 +210,7 @@ func (c *mutantsCommand) tryAll(ctx context.Context, all []mutant) []trial {
 				t.m = &all[i]
 				t.err = c.lab.made(ctx, t.m, func(tree string) error { return c.try(ctx, tree, t) })
 				t.took = time.Since(start)
+				c.progress.Add(1)
 				print.Lock()
 				fmt.Fprintln(c.out, t.line())
 				if t.err == nil && (c.table || c.ablate) {

@@ -15,21 +15,20 @@ import (
 	"parley/sim"
 )
 
-// voice is how a fleet tells what it sees: in text with its progress on a terminal, or as JSON lines.
+// voice is how a fleet tells what it sees: in text, or as JSON lines.
 type voice struct {
-	out, err io.Writer
-	json     bool
-	each     bool
-	terminal bool
-	of       uint64 // seeds
-	tally    *tally
-	start    time.Time
-	last     time.Time // of the progress
+	out   io.Writer
+	json  bool
+	each  bool
+	of    uint64 // seeds
+	tally *tally
+	start time.Time
+	last  time.Time // of the progress
 }
 
 func (c *fleet) voice(t *tally) *voice {
 	now := time.Now()
-	return &voice{out: c.stdio.out, err: c.stdio.err, json: c.json, each: c.each, terminal: isTerminal(c.stdio.err), of: c.seeds.count(),
+	return &voice{out: c.stdio.out, json: c.json, each: c.each, of: c.seeds.count(),
 		tally: t, start: now, last: now}
 }
 
@@ -87,12 +86,10 @@ func (v *voice) outcome(o *outcome, isNew bool) {
 				*failure
 			}{1, "failure", f})
 		} else {
-			v.erase()
 			fmt.Fprint(v.out, f.card())
 		}
 	}
 	if v.each && !v.json {
-		v.erase()
 		fmt.Fprintf(v.out, "seed %d %s: %d events, %d of %d answered, trace %016x%s\n", o.seed, o.profile, o.stats.Events, o.stats.Acknowledged,
 			o.asked, o.trace, found(o.failure))
 	}
@@ -124,7 +121,6 @@ func (v *voice) shrunk(f *failure, s *sim.Shrunk) {
 		}{1, "shrunk", f})
 		return
 	}
-	v.erase()
 	repro := f.Again
 	if f.SmallPlan != "" {
 		repro = self() + " run --plan=" + f.SmallPlan
@@ -134,24 +130,11 @@ func (v *voice) shrunk(f *failure, s *sim.Shrunk) {
 	fmt.Fprint(v.out, sim.Card(&told))
 }
 
-// progress tells how far the fleet is: ten times a second on a terminal, every half minute in JSON.
+// progress tells in JSON how far the fleet is, every half minute.
 func (v *voice) progress() {
-	now := time.Now()
-	switch since := now.Sub(v.last); {
-	case v.json && since >= 30*time.Second:
+	if now := time.Now(); v.json && now.Sub(v.last) >= 30*time.Second {
 		v.line(map[string]any{"v": 1, "t": "progress", "seeds": v.tally.Seeds, "of": v.of, "failures": len(v.tally.Failures), "s": int(now.Sub(v.start).Seconds())})
-	case !v.json && v.terminal && since >= 100*time.Millisecond:
-		left := time.Duration(float64(now.Sub(v.start)) / float64(v.tally.Seeds) * float64(v.of-v.tally.Seeds))
-		fmt.Fprintf(v.err, "\r\x1b[K%d of %d worlds, %d kinds of failures, %v to go", v.tally.Seeds, v.of, len(v.tally.Failures), left.Round(time.Second))
-	default:
-		return
-	}
-	v.last = now
-}
-
-func (v *voice) erase() {
-	if v.terminal && !v.json {
-		fmt.Fprint(v.err, "\r\x1b[K")
+		v.last = now
 	}
 }
 
@@ -160,7 +143,6 @@ func (v *voice) summary() {
 		v.line(v.tally)
 		return
 	}
-	v.erase()
 	io.WriteString(v.out, v.tally.String())
 }
 

@@ -18,6 +18,17 @@ type arriving struct {
 	at      time.Duration // when something new of it last came
 }
 
+// Arriving says how many bytes of a snapshot from another replica are staged, and its size. Both are 0 if none is on its way.
+func (m *Machine) Arriving() (staged, size uint64) {
+	switch c := &m.courier; {
+	case c.complete != nil:
+		return c.complete.Size, c.complete.Size
+	case c.arriving != nil:
+		return c.arriving.next, c.arriving.snap.Size
+	}
+	return 0, 0
+}
+
 // chunk takes a piece of a snapshot.
 func (m *Machine) chunk(now time.Duration, from raft.ID, ch *Chunk, out *Output) {
 	c := &m.courier

@@ -65,7 +65,7 @@ const (
 func headOf(h *realnet.Home, s replica.Snapshot, taken time.Time) Head {
 	return Head{
 		Cluster: hex.EncodeToString(h.Cluster[:]), Name: h.Name, Epoch: h.Epoch, Node: realnet.NodeName(h.ID),
-		Taken: taken.UTC().Truncate(time.Second), Version: realnet.Version, Settings: h.Settings,
+		Taken: taken.UTC().Truncate(time.Second), Version: realnet.BuildVersion(), Settings: h.Settings,
 		Index: uint64(s.Mark.Index), Term: uint64(s.Mark.Term), Chain: hex.EncodeToString(s.Mark.Chain[:]),
 		Time: int64(s.Mark.Time), Digest: s.Digest, Size: s.Size, Whole: hex.EncodeToString(s.Whole[:]),
 	}

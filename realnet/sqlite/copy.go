@@ -8,11 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"parley/realnet/progress"
 )
 
 // Copy copies the store in dir into the new directory to, for who wants to look at it and go on from it. Nothing
 // in dir is changed, and no right to change it is needed. A store that is in use is refused.
 func Copy(ctx context.Context, dir, to string) error {
+	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 { return DatabaseSize(to) })()
 	if err := copyStore(ctx, dir, to); err != nil {
 		return fmt.Errorf("copy store %q: %w", dir, err)
 	}

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -14,11 +15,7 @@ import (
 // zero must be those of the store. It opens nothing halfway: after an error all is as before, but
 // for what SQLite does to recover its WAL.
 func Open(dir string, want Identity, tables []*row.Table) (*Store, error) {
-	s, err := open(system{}, dir, want, tables, false)
-	if err != nil {
-		return nil, fmt.Errorf("open store %q: %w", dir, err)
-	}
-	return s, nil
+	return OpenWithProgress(context.Background(), dir, want, tables)
 }
 
 func open(d disk, dir string, want Identity, tables []*row.Table, mend bool) (s *Store, err error) {

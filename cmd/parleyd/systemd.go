@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"parley/realnet"
+	"parley/realnet/progress"
+)
+
+// announce tells systemd and the terminal how an open server is, until end is called.
+//
+// Ready means that the store is checked and the ports are open. It does not wait for a majority:
+// the first server to start would then fail for lack of the others.
+func announce(ctx context.Context, server *realnet.Server, line *progress.Line, log *slog.Logger) (end func()) {
+	if err := notifySystemd("READY=1"); err != nil {
+		log.Warn("cannot tell systemd that the server is ready", "err", err)
+	}
+	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // only for people
+	serving, cancel := context.WithCancel(ctx)
+	var telling sync.WaitGroup
+	telling.Go(func() {
+		showJoin(serving, line, server.JoinProgress, status)
+		status(realnet.NodeName(server.ID()) + " listens on " + server.Addr())
+		<-serving.Done()
+		if ctx.Err() != nil {
+			_ = notifySystemd("STOPPING=1") // it sees the process end anyway
+		}
+		status("")
+	})
+	return func() {
+		cancel()
+		telling.Wait()
+	}
+}
+
+// notifySystemd is sd_notify(3). It does nothing unless systemd has started this process.
+func notifySystemd(state string) error {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return nil
+	}
+	conn, err := net.Dial("unixgram", socket)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.SetWriteDeadline(time.Now().Add(5 * time.Second)); err != nil {
+		return err
+	}
+	_, err = conn.Write([]byte(state))
+	return err
+}
+
+// startCommand is what an operator types to start the server in dir.
+func startCommand(dir string) string {
+	for _, units := range []string{"/usr/lib", "/usr/local/lib", "/etc"} {
+		if _, err := os.Stat(units + "/systemd/system/parleyd.service"); err == nil && filepath.Clean(dir) == serviceData {
+			return "sudo systemctl enable --now parleyd"
+		}
+	}
+	return "parleyd serve --data " + dir
+}

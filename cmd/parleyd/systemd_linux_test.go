@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parley/realnet"
+)
+
+// A server tells systemd that it is ready when it answers, also without a majority, and that it stops.
+// One that cannot start says nothing.
+func TestSystemdReadiness(t *testing.T) {
+	socket, err := net.ListenPacket("unixgram", "@parley-test-"+rand.Text())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	socket.SetDeadline(time.Now().Add(2 * time.Minute))
+	expect := func(want string) {
+		t.Helper()
+		b := make([]byte, 256)
+		if n, _, err := socket.ReadFrom(b); err != nil || string(b[:n]) != want {
+			t.Fatalf("got %q, %v; want %q", b[:n], err, want)
+		}
+	}
+	s := found(t, 2)
+	serve := func(dir string) {
+		cmd := parleyd("serve", "--ballast", "0", "--data", dir)
+		cmd.Env = append(cmd.Env, "NOTIFY_SOCKET="+socket.LocalAddr().String())
+		s.launch(0, cmd)
+	}
+	serve(t.TempDir())
+	if code := s.wait(0); code != exitConfig {
+		t.Fatalf("an empty directory: exit code %d", code)
+	}
+	serve(s.dirs[0])
+	expect("READY=1")
+	if r, err := realnet.AskStatus(patient(t), s.addresses[0]); err != nil || r.GetVersion() != realnet.BuildVersion() {
+		t.Fatalf("status: %v, %v", r, err)
+	}
+	expect("STATUS=n1 listens on " + s.addresses[0])
+	s.signal(0, syscall.SIGTERM)
+	expect("STOPPING=1")
+	if code, log := s.wait(0), s.running[0].log.String(); code != exitOK || !strings.Contains(log, "version="+realnet.BuildVersion()) {
+		t.Errorf("exit code %d, log:\n%s", code, log)
+	}
+}
+
+// The status of a new member follows its snapshot.
+func TestSystemdStatusWhileJoining(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		states := []realnet.JoinProgress{{Joining: true}, {Joining: true, Received: 2, Size: 8}, {Joining: true, Received: 8, Size: 8}, {}}
+		var got []string
+		showJoin(t.Context(), nil, func(context.Context) realnet.JoinProgress { return states[len(got)] }, func(s string) { got = append(got, s) })
+		if want := []string{"waiting for a snapshot", "fetching the data: 25%", "storing the data"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
