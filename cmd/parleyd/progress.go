@@ -13,7 +13,7 @@ import (
 )
 
 // showExport shows how the snapshot of the server in data grows, somewhere under dir.
-// Its final size is not known yet; that of the database is near.
+// Its final size is not known yet; that of the database, which also holds the log, is too high an estimate.
 func showExport(ctx context.Context, data, dir string) (end func()) {
 	before, total := storeSize(dir), sqlite.DatabaseSize(filepath.Join(data, "store"))
 	return progress.From(ctx).Poll("taking a snapshot", total, progress.Share, func() int64 { return storeSize(dir) - before })

@@ -43,9 +43,8 @@ func newServe(io stdio) *cobra.Command {
 				return err
 			}
 			f.progress = progress.From(cmd.Context())
-			ctx := progress.With(cmd.Context(), nil) // work in the background shows none
 			io := stdio{io.in, f.progress.Above(io.out), f.progress.Above(io.err)}
-			return unhurried(io, f.missing, func(io stdio) error { return f.run(ctx, io) })
+			return unhurried(io, f.missing, func(io stdio) error { return f.run(cmd.Context(), io) })
 		},
 	}
 	f.monitoring.add(cmd)

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"parley/realnet"
@@ -22,9 +21,9 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		log.Warn("cannot tell systemd that the server is ready", "err", err)
 	}
 	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // only for people
-	serving, cancel := context.WithCancel(ctx)
-	var telling sync.WaitGroup
-	telling.Go(func() {
+	return background(func(open context.Context) {
+		serving, cancel := context.WithCancel(ctx)
+		context.AfterFunc(open, cancel)
 		showJoin(serving, line, server.JoinProgress, status)
 		status(realnet.NodeName(server.ID()) + " listens on " + server.Addr())
 		<-serving.Done()
@@ -33,10 +32,6 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		}
 		status("")
 	})
-	return func() {
-		cancel()
-		telling.Wait()
-	}
 }
 
 // notifySystemd is sd_notify(3). It does nothing unless systemd has started this process.
