@@ -158,16 +158,3 @@ func appendMoves(moves []fileMove, from, to string) ([]fileMove, error) {
 	}
 	return moves, err
 }
-
-// OwnAddress is where the others reached the stopped server in dir last.
-func OwnAddress(dir string, h *Home) string {
-	all, _ := ReadKeys(dir) // without them, the first address is the best guess
-	if k, err := readKeys(dir, h); err == nil {
-		for address, key := range all.Servers {
-			if key.known() && key == k.of(h.ID) {
-				return address
-			}
-		}
-	}
-	return h.Address(h.ID)
-}

@@ -83,7 +83,7 @@ func (c *client) comeBack(r *roll) {
 		c.script = append(c.script, op)
 	}
 	c.box.Lines = nil
-	if c.follows() && c.member && r.upTo(2) == 0 {
+	if c.follows() && c.member && r.upTo(4) > 0 {
 		c.unsettle()
 	}
 	c.persona = persona{account: c.n, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}

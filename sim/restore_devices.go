@@ -62,6 +62,11 @@ func (c *client) crossOutbox(s *session.Save) {
 	if d := k.ledger.devices[c.dev.id]; d.decided(first) != nil || first > 1 && d.decided(first-1) == nil {
 		k.fail(ofRestore, "c%d goes on with number %d, which is not the first free one of device %s", c.n, first, device(c.dev.id))
 	}
+	for _, l := range c.box.Lines {
+		if l.DSeq >= first && !slices.Contains(s.Settle, l.DSeq) {
+			k.fail(ofRestore, "c%d keeps a line under number %d of the old epoch: a crash would have it sent twice", c.n, l.DSeq)
+		}
+	}
 	for _, e := range c.ops {
 		if slices.Contains(s.Settle, e.dseq) {
 			e.dseq = 0

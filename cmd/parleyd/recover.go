@@ -98,7 +98,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 		return err
 	}
 	defer done()
-	address := cmp.Or(r.advertise, realnet.OwnAddress(r.data, old))
+	address := cmp.Or(r.advertise, old.Address(old.ID))
 	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
 	if err != nil {
 		return usage("--advertise: %v", err)
