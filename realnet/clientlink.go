@@ -194,7 +194,12 @@ func (c *Client) dropLink(l *clientLink, err error) {
 	s.link, s.lost, s.trouble = nil, true, err
 	c.replace(l.server)
 	c.redialLater()
+	c.spareFailed()
+	if s.address != l.trunk.key.address {
+		c.left = l.trunk.key.address
+	}
 	c.step(down)
+	c.left = ""
 	for i := len(c.feeds) - 1; i >= 0; i-- {
 		if f := c.feeds[i]; f.server == l.server && f.sub != 0 {
 			f.sub, f.granted = 0, false

@@ -35,6 +35,8 @@ type clientState struct {
 	former     []string          // addresses that members had, and have no more
 	redialAt   time.Duration     // 0: never
 	redials    int               // since the last hello
+	left       string            // the address that has just lost its place, while the machine is told
+	untried    int               // spare servers that have to fail before NoMajority is told
 	renumbered map[uint64]uint64 // by the Save that is about to be made
 
 	current *replica.Reply    // the reply that is being stepped
@@ -509,12 +511,19 @@ func (c *Client) observeDone(o *op, out *Outcome) {
 
 // note is the machine's news in words for people.
 func (c *Client) note(n *session.ClientNote) {
-	switch n.Kind { // they count once they are saved
-	case session.Renumbered:
+	switch n.Kind {
+	case session.Renumbered: // it counts once it is saved
 		c.renumbered[n.DSeq] = n.To
 		return
 	case session.Restored:
 		return
+	case session.ServerFound:
+		c.untried = 0
+	case session.NoMajority:
+		if c.left != "" {
+			c.untried = max(len(c.spare), 1)
+			return
+		}
 	}
 	kinds := map[session.ClientNoteKind]NoteKind{
 		session.ServerLost: ServerLost, session.ServerFound: ServerBack, session.NoMajority: NoMajority,
@@ -530,6 +539,9 @@ func (c *Client) note(n *session.ClientNote) {
 	}
 	for _, i := range n.Trying {
 		told.Trying = append(told.Trying, c.servers[i].address)
+	}
+	if n.Kind == session.ServerLost && c.left != "" {
+		told.Server, told.Trying = c.left, append(told.Trying, told.Server)
 	}
 	c.tell(told)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/session"
 	"parley/realnet/wire"
 )
 
@@ -90,6 +91,14 @@ func (c *Client) replace(place int) {
 	} else {
 		c.keepSpare(old)
 	}
+}
+
+// spareFailed tells of an outage once the spare servers have failed, too. The machine knows only of places.
+func (c *Client) spareFailed() {
+	if c.untried == 1 {
+		c.note(&session.ClientNote{Kind: session.NoMajority, Kept: len(c.machine.Outbox())})
+	}
+	c.untried = max(c.untried-1, 0)
 }
 
 // redial connects a client that has lost its last connection and has nothing to ask.

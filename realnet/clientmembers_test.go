@@ -64,3 +64,21 @@ func TestKeyringFollowsMembers(t *testing.T) {
 		t.Errorf("after a recovery: %v", k)
 	}
 }
+
+// A client that was given one address names the server that it lost, and tells of an outage only when all are gone.
+func TestClientTriesSpareServers(t *testing.T) {
+	cluster := newFakeCluster(t, 3)
+	c := newTestClient(t, ClientConfig{Servers: cluster.addresses()[:1]})
+	mustDo(t, c, send("before"))
+	cluster.setLeader(1)
+	cluster.servers[0].kill()
+	mustDo(t, c, send("after"))
+	if lost, back := <-c.Events(), <-c.Events(); lost.Kind != ServerLost || lost.Server != cluster.servers[0].address || back.Kind != ServerBack {
+		t.Errorf("told %+v, then %+v", lost, back)
+	}
+	cluster.servers[2].kill()
+	cluster.servers[1].kill()
+	if lost, out := <-c.Events(), <-c.Events(); lost.Kind != ServerLost || out.Kind != NoMajority {
+		t.Errorf("told %+v, then %+v", lost, out)
+	}
+}

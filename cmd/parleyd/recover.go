@@ -56,6 +56,9 @@ func (r *recovery) run(ctx context.Context, std stdio) error {
 	if r.data == "" {
 		return usage("recover needs --data DIR")
 	}
+	if err := realnet.CheckAdvertised(r.advertise); r.advertise != "" && err != nil {
+		return usage("--advertise: %v", err)
+	}
 	kept, err := realnet.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
 		return r.create(ctx, next, scratch, hold)
 	})
@@ -101,7 +104,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	address := cmp.Or(r.advertise, old.Address(old.ID))
 	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
 	if err != nil {
-		return usage("--advertise: %v", err)
+		return err
 	}
 	home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
 	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
