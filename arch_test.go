@@ -95,7 +95,7 @@ var rooms = []room{
 
 	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire realnet/progress",
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
-		tests:   "realnet/realnettest " + goCmp},
+		tests:   "realnet/backup realnet/realnettest " + goCmp},
 	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term golang.org/x/text", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",

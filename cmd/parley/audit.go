@@ -78,7 +78,9 @@ func (s *seat) resend(ctx context.Context, r receipt) error {
 	}
 	o := sending{to: r.To}
 	cmd := chat.Send{To: r.To, ToUID: chat.UID(r.Members[0]), Body: r.Body}
-	if r.Members[0] == r.From {
+	if r.inRoom() {
+		cmd.ToUID = chat.UID(r.Conversation)
+	} else if r.Members[0] == r.From {
 		cmd.ToUID = chat.UID(r.Members[1])
 	}
 	key := fmt.Sprintf("parley audit %d %d", r.Epoch, r.Pos)

@@ -64,6 +64,8 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 	}
 	run("ada send bob kept", 0)
 	run("ada send cat kept", 0)
+	run("ada room create den", 0)
+	run("ada send #den kept", 0)
 	restore := backUp(t, s)
 
 	watch := parley(t, dir+"/home", s.addresses(), "--profile", "cat", "watch", "--text")
@@ -84,6 +86,7 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 	run("ada send cat lost", 0)
 	run("ada send bob lost", 0)
 	run("bob read", 0, "kept", "lost")
+	run("ada send #den lost", 0)
 	run("dan signup dan", 0)
 	run("ada send dan nobody", 0)
 	watched("kept")
@@ -91,16 +94,16 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 	s.stop()
 	restore()
 
-	run("ada send bob new", 0, "3 missing", "to bob: lost", "--resend")
+	run("ada send bob new", 0, "4 missing", "to bob: lost", "--resend")
 	if out := run("ada send cat new", 0); strings.Contains(out, "restored") {
 		t.Errorf("it is said again: %s", out)
 	}
 	watched("new")
-	run("ada audit --json", exitNo, `"state":"taken back"`, "4 there")
+	run("ada audit --json", exitNo, `"state":"taken back"`, "5 there")
 	run("ada audit --resend", exitNoSuch, "S[bob] lost", "not sent again")
 	watched("lost")
 	run("ada audit --dismiss", 0, "1 missing")
-	run("ada audit", 0, "6 there, 0 missing")
+	run("ada audit", 0, "8 there, 0 missing")
 	run("bob whoami", 0) // the outbox follows before the inbox does
 	if out := run("bob read", 0); out != "R[ada] new\nR[ada] lost\n" {
 		t.Errorf("bob reads\n%s", out)
