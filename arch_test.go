@@ -75,7 +75,7 @@ var rooms = []room{
 	// It stands between SQLite and its files, as do the disks of its tests. That takes SQLite's own interface, and
 	// thus its C types.
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row realnet/progress", modules: "modernc.org/sqlite modernc.org/libc",
-		tests: "core/replica/storagetest " + rapid},
+		tests: "core/chat core/replica/storagetest " + rapid},
 	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
 	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc google.golang.org/protobuf/proto golang.org/x/crypto/argon2",
@@ -91,7 +91,7 @@ var rooms = []room{
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
-	{name: "realnet/released", tests: "realnet/realnettest"},
+	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/realnettest"},
 
 	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire realnet/progress",
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",

@@ -284,7 +284,9 @@ func describeBackup(w io.Writer, file string, b *backup.Backup) {
 	fmt.Fprintf(w, "index %d, digest %v, backup %.12s\n", h.Index, h.Digest, b.Sum)
 	var parts []string
 	for i, t := range replica.Catalogue() {
-		parts = append(parts, fmt.Sprintf("%s %d", t.Name, b.Rows[i]))
+		if !t.Later || b.Rows[i] > 0 {
+			parts = append(parts, fmt.Sprintf("%s %d", t.Name, b.Rows[i]))
+		}
 	}
 	fmt.Fprintf(w, "rows: %s\n", strings.Join(parts, ", "))
 	fmt.Fprintln(w, "verified: restored into a scratch directory, with the same digest")

@@ -160,7 +160,6 @@ func TestListsOfConversations(t *testing.T) {
 		page, more = w.s.ListRooms(bob, page[0].Name, 1)
 	}
 	equal(t, "conversations, then rooms", names, "#general ada #bobs #bobs #general #Zoo ")
-	equal(t, "readable", len(w.s.Readable(bob)), 4)
 	equal(t, "a conversation of others", w.summary("bob", Where{ID: others}), Summary{})
 }
 

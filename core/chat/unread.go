@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"iter"
 	"math/bits"
 	"slices"
 	"strings"
@@ -118,7 +117,7 @@ func (s *State) markRead(a *account, c MarkRead, out *Outcome) {
 }
 
 // mentioned gives the names behind '@' in a body. A name may end in a full stop, and so may a sentence: both are given.
-func mentioned(body string) iter.Seq[string] {
+func mentioned(body string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		for at := range len(body) {
 			if body[at] != '@' || at > 0 && alphanumeric(body[at-1]) {

@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 )
@@ -127,22 +126,8 @@ func (s *State) Find(uid UID, w Where) (Summary, Code) {
 	return v.summary(), OK
 }
 
-// Readable lists all that an account may read, by id. Here and below, the account must exist.
-func (s *State) Readable(uid UID) (list []Span) {
-	a := s.byUID[uid]
-	for _, c := range a.conversations {
-		list = append(list, Span{c.id, 1})
-	}
-	for _, r := range s.rooms.all {
-		if r.readableBy(a) {
-			list = append(list, Span{r.thread.id, r.view(a).first()})
-		}
-	}
-	slices.SortFunc(list, func(a, b Span) int { return cmp.Compare(a.Conversation, b.Conversation) })
-	return list
-}
-
 // Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks are left out.
+// Here and below, the account must exist.
 func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
 	a := s.byUID[uid]
 	direct, rooms := following(a.conversations, after, compareConversation), following(a.rooms, after, compareJoined)
