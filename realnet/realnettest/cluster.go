@@ -115,13 +115,13 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// FreeAddresses finds ports that nobody listens on, and that nobody takes until the test ends: they lie below those of pages and those that the system
+// FreeAddresses finds ports that nobody listens on, and that nobody takes until the test ends: they lie between those of pages and those that the system
 // hands out, and other tests see that the UDP port of that number is held.
 func FreeAddresses(t testing.TB, n int) []string {
 	t.Helper()
 	var addresses []string
 	for tries := 0; len(addresses) < n; tries++ {
-		address := fmt.Sprint("127.0.0.1:", 11000+rand.IntN(8000))
+		address := fmt.Sprint("127.0.0.1:", 27000+rand.IntN(5000))
 		if err := hold(t, address); err == nil {
 			addresses = append(addresses, address)
 		} else if tries > 1000 {
