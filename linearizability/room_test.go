@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -169,4 +170,32 @@ func TestRoomsOfOthersAreNotJudged(t *testing.T) {
 	} {
 		judgeBothWays(t, text, Unknown, RulePart)
 	}
+}
+
+// Whichever byte of a file with rooms is changed, the judge refuses it or comes to a verdict, and its engines agree.
+func FuzzRoomHistory(f *testing.F) {
+	text := annAndBob + "sub 1 d2 0;" + bothInRoom + `push 1 1 @15 joined 13#2; push 1 2 @16 room-message 13#3 11:m2
+		a: d1 room edit 13#3 body=x; a info; d2 room messages room=13 limit=9 = room=13 3:11:x* last=3 @17
+		push 1 3 @17 room-edit 13#3 11:x*; d2 room mark-read 13#3 = 13#3 @18; d2 room members #ops = room=13 names=@ann,Bob @18
+		d2 room leave #ops = 13#3 uid=12 @19; push 1 4 @19 left 13#3; phase drained`
+	var file bytes.Buffer
+	if err := script(f, never0, strings.ReplaceAll(text, ";", "\n")).Write(&file); err != nil {
+		f.Fatal(err)
+	}
+	for at, c := range file.Bytes() {
+		if '0' <= c && c <= '9' {
+			f.Add(uint(at), byte('0'))
+			f.Add(uint(at), c+1)
+		}
+	}
+	f.Fuzz(func(t *testing.T, at uint, c byte) {
+		changed := bytes.Clone(file.Bytes())
+		changed[at%uint(len(changed))] = c
+		if h, err := Read(bytes.NewReader(changed)); err == nil {
+			r := Check(h, Options{Certificate: true, Search: true})
+			if strings.Contains(r.String(), "a bug in the judge") || bytes.Equal(changed, file.Bytes()) && r.Verdict != Pass {
+				t.Errorf("%v%s", r, changed)
+			}
+		}
+	})
 }
