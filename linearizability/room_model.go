@@ -89,8 +89,8 @@ func (x *roomStep) find() string {
 	if st.manages() || st.verb == RoomMembers {
 		x.manager = x.me.owner || x.admin && !slices.ContainsFunc(r.living(x.s), func(m member) bool { return m.owner })
 	}
-	worksInArchive := st.reads() || st.marks() || st.is(RoomLeave, RoomUnsend)
-	if !found || r.isDirect() && !st.worksInDirect() || r.private && !x.isMember && !x.manager || !worksInArchive && !r.isLive(x.s) {
+	findsArchived := st.reads() || st.marks() || st.edits() || st.verb == RoomLeave
+	if !found || r.isDirect() && !st.worksInDirect() || r.private && !x.isMember && !x.manager || !findsArchived && !r.isLive(x.s) {
 		return codeNoSuchRoom
 	}
 	return ""
@@ -204,6 +204,9 @@ func (x *roomStep) changeMember(acct int32) string {
 
 func (x *roomStep) edit() string {
 	r := &x.room
+	if r.archived && x.st.verb == RoomEdit {
+		return codeNoSuchRoom
+	}
 	if x.seq = x.st.seq; x.seq <= r.hidden(x.me) || x.seq > r.last.count() {
 		return codeNoSuchMessage
 	}

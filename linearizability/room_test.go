@@ -88,6 +88,7 @@ func TestRoomAnswers(t *testing.T) {
 
 		{bothInRoom + "d2 room edit 13#3 body=x", "! E_NOT_ALLOWED", "= 13#3"},
 		{bothInRoom + "d2 room edit 13#2 body=x", "! E_NO_SUCH_MESSAGE", "! E_NOT_ALLOWED"},
+		{publicRoom + "d1 room archive #ops = 13#3 @15; d2 room edit 13#2 body=x ! E_NOT_MEMBER @16; d1 room edit 13#2 body=x", "! E_NO_SUCH_ROOM", "= 13#2"},
 		{bothInRoom + "d1 room unsend 13#1", "! E_NOT_ALLOWED", "= 13#1"},
 		{bothInRoom + "d1 room unsend 13#3 = 13#3 @17; d1 room edit 13#3 body=x", "! E_UNSENT", "= 13#3"},
 		{bothInRoom + "d1 room unsend 13#3 = 13#3 @17; d2 room messages #ops limit=9", "= room=13 3:11:* last=3", "= room=13 3:11:m2 last=3"},

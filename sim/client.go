@@ -89,14 +89,19 @@ func (c *client) roll(what string, nth uint64) *roll {
 	return c.w.dice.roll(diceOp, hashText(what)^uint64(c.n)<<48^nth)
 }
 
-// newDevice draws another identity; nothing of the old one is of use.
-func (c *client) newDevice() {
+// abandon records that the commands without an answer will get none.
+func (c *client) abandon(why string) {
 	for _, e := range c.ops {
 		if e.op != nil {
-			c.w.history.unknown(e.op, "device given up")
+			c.w.history.unknown(e.op, why)
 			c.w.history.abandoned = append(c.w.history.abandoned, abandoned{e, c.dev.id})
 		}
 	}
+}
+
+// newDevice draws another identity; nothing of the old one is of use.
+func (c *client) newDevice() {
+	c.abandon("device given up")
 	c.endFeed("device given up")
 	c.dev.count++
 	for i := range 4 {

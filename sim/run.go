@@ -283,6 +283,9 @@ func (w *world) close() {
 		return
 	}
 	w.history.closed = true
+	for _, c := range w.clients {
+		c.abandon("the world ended")
+	}
 	w.history.refusals(&w.checks.ledger)
 	w.history.entries(&w.checks)
 	w.history.end()

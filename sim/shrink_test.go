@@ -30,7 +30,7 @@ func planted(t *testing.T) Plan {
 	t.Helper()
 	for seed := range uint64(200) {
 		p := Generate(seed, Lite)
-		p.Prefer = false // its elections would crowd the story
+		p.Prefer = false                                            // its elections would crowd the story
 		p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { // the only disk in trouble is the lying one
 			return slices.ContainsFunc(diskFaults(), func(d family) bool { return d.kind == f.Kind })
 		})
