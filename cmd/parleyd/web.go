@@ -46,24 +46,31 @@ func (f *webFlags) check() error {
 	return nil
 }
 
-// pageOf asks a server for the URL of its page. It is empty if there is none, or no answer.
-func pageOf(ctx context.Context, keys realnet.ClusterKeys, address string) string {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+// anyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty if none does in time.
+func anyPage(ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration) string {
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	status, _ := keys.AskStatus(ctx, address)
-	return status.GetPage()
-}
-
-// inviteText is an invitation in the form to pass on: a link, if the first server that answers has a page for other machines.
-func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
-	if in.Code != nil {
-		for _, address := range in.Servers[:len(in.Keys)] {
-			if page := pageOf(ctx, keys, address); page != "" {
-				return in.Text(page)
-			}
+	pages := make(chan string, len(servers))
+	for _, address := range servers {
+		go func() { // ends with ctx
+			status, _ := keys.AskStatus(ctx, address)
+			pages <- status.GetPage()
+		}()
+	}
+	for range servers {
+		if page := <-pages; strings.HasPrefix(page, scheme) {
+			return page
 		}
 	}
-	return in.String()
+	return ""
+}
+
+// inviteText is an invitation in the form to pass on: a link, if a server with a known key has a page for other machines.
+func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
+	if in.Code == nil {
+		return in.String()
+	}
+	return in.Text(anyPage(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second))
 }
 
 // serveDevPage puts the pages of dev's servers behind one address, as a proxy does for a real cluster. So any server may be killed.
@@ -93,12 +100,9 @@ func serveDevPage(members []realnet.Member, code []byte) (line string, _ io.Clos
 }
 
 func dialAnyPage(ctx context.Context, servers []string) (net.Conn, error) {
-	for _, server := range servers {
-		if address, ok := strings.CutPrefix(pageOf(ctx, realnet.ClusterKeys{}, server), "http://"); ok {
-			if conn, err := new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {
-				return conn, nil
-			}
-		}
+	address, ok := strings.CutPrefix(anyPage(ctx, realnet.ClusterKeys{}, servers, "http://", time.Minute), "http://")
+	if !ok {
+		return nil, errors.New("no server answers")
 	}
-	return nil, errors.New("no server answers")
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }

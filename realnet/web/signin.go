@@ -26,7 +26,7 @@ func (d *device) secret() []byte { return d[wire.IDLen:] }
 const (
 	cookieLife   = 90 * 24 * time.Hour // as long as an idle device lasts; each visit renews it
 	maxSignIn    = 16 << 10            // bytes of a request
-	decideWithin = 20 * time.Second
+	decideWithin = 30 * time.Second
 )
 
 // cookieName names the cluster, as all ports of a host share their cookies. A restored cluster keeps the name, and so its browsers.
@@ -125,6 +125,7 @@ func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
 	defer cancel()
 	s := h.gateway.Open(ctx, connOf(r), h.clientAddr(r))
 	defer s.Close()
+	unknown := &wire.Reply{Code: string(replica.Unavailable)}
 	for {
 		call.Id++
 		var replies []*wire.Reply
@@ -134,12 +135,13 @@ func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
 		}
 		switch {
 		case ctx.Err() != nil:
-			return &wire.Reply{Code: string(replica.Unavailable)}
+			return unknown
 		case err != nil:
 			return &wire.Reply{Code: string(replica.Unavailable), Why: err.Error()}
 		case statusOf(replies[0]) != http.StatusServiceUnavailable:
 			return replies[0]
 		}
+		unknown.Code, unknown.Why = replies[0].GetCode(), replies[0].GetWhy()
 		pause(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
 	}
 }
@@ -148,9 +150,9 @@ func statusOf(r *wire.Reply) int {
 	switch replica.Code(r.GetCode()) {
 	case "":
 		return http.StatusOK
-	case replica.NotLeader, replica.Unavailable, replica.Busy:
+	case replica.NotLeader, replica.Unavailable, replica.Busy, replica.Rate:
 		return http.StatusServiceUnavailable
-	case replica.Rate, replica.Guesses:
+	case replica.Guesses:
 		return http.StatusTooManyRequests
 	}
 	return http.StatusForbidden

@@ -42,8 +42,9 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	ctx, end := context.WithCancelCause(r.Context())
 	p := &relay{ws, connOf(r), h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), d}
 	defer p.session.Close()
-	// The last frame gets a moment. Closing the connection ends all reads and writes.
-	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(time.Second)) })
+	// Reads and writes end with the connection: at once if the server stops, else after the frame that says why.
+	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
+	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(requestWithin)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
 	running.Go(func() {

@@ -61,6 +61,9 @@ func New(cfg Config) (*Site, error) {
 	if (cfg.Cert == "") != (cfg.Key == "") {
 		return nil, errors.New("--web-cert and --web-key need each other")
 	}
+	if cfg.URL != "" && cfg.Cert == "" && len(s.proxies) == 0 {
+		return nil, errors.New("--web-url needs --web-cert, or --web-proxy with the address of the proxy that ends TLS")
+	}
 	if cfg.Cert != "" {
 		s.cert = &certificate{certFile: cfg.Cert, keyFile: cfg.Key}
 		if _, err := s.cert.load(); err != nil {
@@ -93,7 +96,7 @@ func (s *Site) checkListen() error {
 
 const (
 	requestWithin = 10 * time.Second // until a request has arrived whole
-	answerWithin  = time.Minute
+	answerWithin  = 3 * decideWithin
 	idleWithin    = 30 * time.Second
 	maxHeaders    = 32 << 10
 )

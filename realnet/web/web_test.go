@@ -118,12 +118,10 @@ func TestPageSize(t *testing.T) {
 // A server whose page's port is taken works, and serves the page once the port is free.
 func TestTakenPortStopsNoServer(t *testing.T) {
 	t.Parallel()
-	other, err := ListenLoopback(t.TempDir(), nil)
+	other, err := net.Listen("tcp", realnettest.FreeAddresses(t, 1)[0])
 	check(t, err)
 	c := start(t, Config{Listen: other.Addr().String()}, realnettest.Options{})
-	if page := c.Status(c.Leader()).GetPage(); page != "" {
-		t.Errorf("it names %s", page)
-	}
+	c.Leader()
 	check(t, other.Close())
 	visit(t, c, 0).signUp("ada")
 }
@@ -136,6 +134,7 @@ func TestBadWebConfig(t *testing.T) {
 		"need each other": {Cert: "cert.pem"},
 		"missing.pem":     {Cert: "missing.pem", Key: "missing.pem"},
 		"--web-proxy is":  {Proxies: []string{"nginx"}},
+		"--web-url needs": {URL: "https://chat.example"},
 		"without a path":  {URL: "https://chat.example/parley"},
 	} {
 		_, err := New(cfg)

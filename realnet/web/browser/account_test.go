@@ -26,7 +26,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	home := t.TempDir()
 	parley, file := program(t, "parley"), filepath.Join(home, "password")
 	check(t, os.WriteFile(file, []byte(password), 0o600))
-	t.Setenv("PARLEY_HOME", home)
+	t.Setenv("PARLEY_HOME", filepath.Join(home, "parley"))
 	run(t, parley, "join", link, "--name", "carl", "--password-file", file, "--timeout", "1m")
 	late := open(t, link)
 	late.submit("name", "dora", "password", password)
@@ -52,7 +52,7 @@ func TestInviteIsALink(t *testing.T) {
 	onlyWithAll(t)
 	c := startCluster(t, 1)
 	c.stop()
-	startProcess(t, "serve", "--data", c.dir(1), "--ballast", "0", "--web-url", "https://chat.example/").says("(in a browser)")
+	c.restart(1, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example/")
 	if said := run(t, program(t, "parleyd"), "invite", "--data", c.dir(1)); !strings.HasPrefix(said, "https://chat.example/join#") {
 		t.Errorf("got %s", said)
 	}

@@ -123,7 +123,7 @@ func converse(c *cluster) person {
 	for _, name := range []string{"#release", "#design", "#lunch"} {
 		bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: name}, User: "ada"})
 	}
-	carla.say("#release", "> about 4 min\nThat fits into the coffee break ☕")
+	carla.say("#release", "> about 4 min\nThat fits into the coffee break.")
 	bob.say("#release", "@ada could you look at the changelog before we tag it?")
 	carla.say("#design", "@ada the new icons are up")
 	carla.fill("#design", 2)

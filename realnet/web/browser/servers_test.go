@@ -91,7 +91,6 @@ type cluster struct {
 
 func startCluster(t testing.TB, size int, flags ...string) *cluster {
 	needBrowser(t)
-	program(t, "parleyd") // before ports are chosen, so that nobody takes them meanwhile
 	c := &cluster{data: t.TempDir(), addresses: realnettest.FreeAddresses(t, size)}
 	var peers []string
 	for i, address := range c.addresses {
@@ -125,8 +124,19 @@ func (c *cluster) kill(node int) {
 	c.says(fmt.Sprintf(`(n%d)  has ended`, node))
 }
 
-func (c *cluster) restart(node int) *process {
-	return startProcess(c.t, "serve", "--data", c.dir(node), "--ballast", "0")
+func (c *cluster) restart(node int, flags ...string) *process {
+	p := startProcess(c.t, append([]string{"serve", "--data", c.dir(node), "--ballast", "0"}, flags...)...)
+	p.says("(in a browser)")
+	return p
+}
+
+// serveAlone replaces dev, which ends with its last server, by n1 alone. It returns what starts n1 again at the same URL.
+func (c *cluster) serveAlone() (again func()) {
+	c.stop()
+	address := realnettest.FreeAddresses(c.t, 1)[0]
+	c.url, again = "http://"+address, func() { c.process = c.restart(1, "--web", address) }
+	again()
+	return again
 }
 
 func (c *cluster) leader() (node int) {

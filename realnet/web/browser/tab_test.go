@@ -46,7 +46,7 @@ func findBrowser() string {
 	if path := os.Getenv("PARLEY_CHROMIUM"); path != "" {
 		return path
 	}
-	for _, name := range []string{"google-chrome", "chromium", "chromium-browser"} {
+	for _, name := range []string{"chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
 		}

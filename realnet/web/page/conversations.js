@@ -3,7 +3,7 @@
 import { ask } from './connection.js';
 import { $, avatar, button, el, reconcile, toast } from './dom.js';
 import { emit, isRoom, on, state, store, stored } from './state.js';
-import { count, mentions } from './text.js';
+import { count, day, mentions } from './text.js';
 
 const summaries = new Map(); // by id; each has the index at which it was true
 
@@ -133,7 +133,7 @@ on('push', (push, live) => {
   const { kind } = push.event;
   if (kind === 'EVENT_KIND_MESSAGE' && live) notify(push);
   if (kind === 'EVENT_KIND_REMOVED') toast(`You were removed from ${push.room}.`);
-  if (kind === 'EVENT_KIND_UNDELIVERABLE') {
-    toast(`Your last messages did not reach ${push.memberA === state.me.uid ? push.nameB : push.nameA}.`);
-  }
+  const partner = push.memberA === state.me.uid ? push.nameB : push.nameA;
+  if (kind === 'EVENT_KIND_UNDELIVERABLE') toast(`Your last messages did not reach ${partner}.`);
+  if (push.recreated) toast(`${partner} is a new account. An earlier one of that name was deleted on ${day(push.recreated)}.`);
 });

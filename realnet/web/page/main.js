@@ -107,16 +107,20 @@ on('changed', () => {
   $('details').hidden = Boolean(state.open.gone);
 });
 
-on('online', async () => {
-  banner();
+// catchUp runs on every connect. A cluster below the feature level of rooms refuses, and says what to do.
+async function catchUp() {
   renderAccount();
   try {
     await loadConversations();
   } catch (error) {
-    return banner(error.message);
+    banner(error.message);
+    return setTimeout(catchUp, 5000);
   }
+  banner();
   await (state.open ? refreshTimeline() : route());
-});
+}
+
+on('online', catchUp);
 
 // A failover is over before the banner appears.
 on('offline', (why) => {

@@ -2,7 +2,7 @@
 
 import { request } from './connection.js';
 import { $, button, checkbox, el, errorLine, field, fill, form } from './dom.js';
-import { NAME_RULE, Refusal } from './refusals.js';
+import { NAME_RULE, Refusal, explain } from './refusals.js';
 import { state } from './state.js';
 import { dateAndTime } from './text.js';
 
@@ -44,7 +44,7 @@ export function signIn(why = '', unsent = []) {
   async function submit(kind, { name, password }, more) {
     const reply = await request('POST', '/api/session', { [kind]: { name: name.trim(), label: deviceLabel(), ...more }, password });
     if (reply.code === 'E_LOGGED_IN_ELSEWHERE') return showTakeover({ name, password }, reply.result);
-    if (reply.class === 'CLASS_UNKNOWN' && kind === 'signup') throw new Error('Too few servers answer. The account may have been made: try to sign in later.');
+    if (reply.class === 'CLASS_UNKNOWN' && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
     if (reply.code) throw new Refusal(reply.code, reply);
     localStorage.setItem('name', name.trim());
     resolve();

@@ -46,8 +46,9 @@ export async function showTimeline(seq) {
     first: c.first,
     loading: true,
     atEnd: false, // the view follows new messages
+    endTop: 0, // where it stood when it did so last
     marking: false,
-    keepUnread: false,
+    keepUnread: false, // the user has moved the mark back, so looking does not move it
   };
   fill($('messages'));
   fill($('beginning'));
@@ -58,16 +59,16 @@ export async function showTimeline(seq) {
   merge(messages);
   const node = seq ? $(`m${seq}`) : scroller.querySelector('.new');
   if (node) node.scrollIntoView({ block: 'center' });
-  else scroller.scrollTop = scroller.scrollHeight;
+  else followEnd();
   if (seq) node?.focus({ preventScroll: true });
   scrolled();
 }
 
-// merge takes a run of messages that touches or overlaps the window. Any other would leave a gap.
-function merge(run) {
-  if (view.messages.length > 0 && (run[0]?.seq > lastHeld() + 1 || run.at(-1)?.seq < firstHeld() - 1)) return;
-  const older = run[0]?.seq < firstHeld();
-  const all = new Map([...view.messages, ...run].map((m) => [m.seq, m]));
+// merge takes consecutive messages that touch or overlap the window. Any others would leave a gap.
+function merge(page) {
+  if (view.messages.length > 0 && (page[0]?.seq > lastHeld() + 1 || page.at(-1)?.seq < firstHeld() - 1)) return;
+  const older = page[0]?.seq < firstHeld();
+  const all = new Map([...view.messages, ...page].map((m) => [m.seq, m]));
   const sorted = [...all.values()].sort((a, b) => a.seq - b.seq);
   view.messages = (older ? sorted.slice(0, WINDOW) : sorted.slice(-WINDOW)).map(newest);
   render();
@@ -91,14 +92,14 @@ async function extend() {
   extend();
 }
 
-// refresh fetches the window again: edits may have been missed.
+// refreshTimeline fetches the window again: edits may have been missed.
 export async function refreshTimeline() {
   const v = view;
   if (!v) return;
   v.quotes.clear();
   for (let after = firstHeld() - 1; view === v && after < lastHeld(); after += PAGE) {
-    const messages = await fetchMessages({ after, limit: Math.min(PAGE, lastHeld() - after) });
-    if (view === v) merge(messages);
+    const messages = await fetchMessages({ after });
+    if (view === v) merge(messages.filter((m) => held(m.seq)));
   }
 }
 
@@ -113,9 +114,9 @@ function render() {
   reconcile($('messages'), rows, (r) => [r.m.seq, r.m.edited, r.m.name, r.newDay, r.isNew, r.follows, r.quote?.edited, rights].join(), renderRow);
   renderBeginning();
   const moved = position() - before;
-  if (view.atEnd) scroller.scrollTop = scroller.scrollHeight;
+  if (view.atEnd) followEnd();
   else if (moved) scroller.scrollTop += moved;
-  $('latest').hidden = view.atEnd || (lastHeld() >= state.open.last && below() < 200);
+  offerLatest();
   markRead();
 }
 
@@ -210,10 +211,21 @@ export function showLatest() {
   else render();
 }
 
+function followEnd() {
+  scroller.scrollTop = scroller.scrollHeight;
+  Object.assign(view, { atEnd: true, endTop: scroller.scrollTop });
+}
+
+function offerLatest() {
+  $('latest').hidden = view.atEnd || view.messages.length === 0 || (lastHeld() >= state.open.last && below() < 200);
+}
+
+// scrolled also runs when the layout has moved the end out of sight. Only scrolling up leaves the end.
 function scrolled() {
   if (!view || !scroller.clientHeight) return;
-  view.atEnd = below() < 30 && (view.atEnd || lastHeld() >= state.open.last);
-  $('latest').hidden = view.atEnd || (lastHeld() >= state.open.last && below() < 200);
+  if (below() < 30 && lastHeld() >= state.open.last) Object.assign(view, { atEnd: true, endTop: scroller.scrollTop });
+  else if (below() >= 30 && scroller.scrollTop < view.endTop) view.atEnd = false;
+  offerLatest();
   extend();
   markRead();
 }
@@ -232,18 +244,19 @@ on('push', (push, live) => {
   if (view.atEnd && m.seq === lastHeld() + 1) merge([m]);
 });
 
-let before = null; // state.open at the last change
+let lastOpen = null; // state.open at the last change
+let changeTimer = 0;
 
 on('changed', () => {
   const c = state.open;
-  const was = before;
-  before = c;
+  const was = lastOpen;
+  lastOpen = c;
   if (was?.name !== c.name || (was.id && was.id !== c.id)) return; // another conversation: showTimeline follows
   if (c.first !== view.first) return showTimeline(); // a private room was left, or joined again
   if (c.read < was.read) view.keepUnread = true; // on another device
   if (c.unread && !was.unread && (document.hidden || !view.atEnd || c.unread > 1 || view.keepUnread)) view.readUpTo = c.read;
-  clearTimeout(view.timer);
-  view.timer = setTimeout(() => { // the feed usually brings the message first
+  changeTimer ||= setTimeout(() => { // the feed usually brings the message first
+    changeTimer = 0;
     if (!view.loading) render();
     extend();
   }, 50);
@@ -262,7 +275,7 @@ scroller.onkeydown = (event) => {
 };
 
 new ResizeObserver(() => {
-  if (view?.atEnd) scroller.scrollTop = scroller.scrollHeight;
+  if (view?.atEnd) followEnd();
   scrolled();
 }).observe(scroller);
 
