@@ -3,7 +3,11 @@ package web
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -113,6 +117,23 @@ func TestPagesOfOneAddress(t *testing.T) {
 		contains(t, v.from(fmt.Sprint("192.0.2.", i)).socket().call(`"whoami":{}`), `"name":"ada"`)
 	}
 	contains(t, v.from("192.0.2.1").socket().call(`"whoami":{}`), "--max-per-address")
+}
+
+// Connections that send no request count against --max-connections.
+func TestSilentConnectionsCount(t *testing.T) {
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	check(t, err)
+	defer log.Close()
+	c := start(t, Config{}, realnettest.Options{Limits: realnet.Limits{Connections: 2}, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	v := visit(t, c, 0)
+	for range 40 {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(v.url, "http://"))
+		check(t, err)
+		defer conn.Close()
+	}
+	v.signUp("ada") // they keep nobody out
+	said, _ := os.ReadFile(log.Name())
+	contains(t, string(said), "had to go")
 }
 
 // stranger has a cookie that names no device.

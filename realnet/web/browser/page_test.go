@@ -73,6 +73,12 @@ func TestSleepAndWake(t *testing.T) {
 	ada.shows("first", "second", "awake")
 }
 
+// allAnswered waits until the outbox holds no text. The feed may show a message before that.
+func (p *tab) allAnswered() {
+	p.t.Helper()
+	p.until("(await (await import('/sender.js')).unsentTexts()).length === 0")
+}
+
 // A browser that has lost its storage, but not its cookie, finds its next number.
 func TestLostStorage(t *testing.T) {
 	onlyWithAll(t)
@@ -80,7 +86,7 @@ func TestLostStorage(t *testing.T) {
 	ada := open(t, c.url).signUp("ada")
 	ada.say("same")
 	ada.shows("same")
-	ada.until("(await (await import('/sender.js')).unsentTexts()).length === 0")
+	ada.allAnswered()
 	ada.do(chromedp.Navigate(c.url + "/icon.svg"))
 	devtools(ada, storage.ClearDataForOrigin, `{"origin":%q,"storageTypes":"indexeddb,local_storage"}`, c.url)
 	ada.do(chromedp.Navigate(c.url))
@@ -99,7 +105,7 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	run(t, program(t, "parleyd"), "backup", "create", "--data", c.dir(1), backup)
 	ada.say("lost")
 	ada.shows("kept", "lost")
-	ada.until("(await (await import('/sender.js')).unsentTexts()).length === 0")
+	ada.allAnswered()
 	c.stop()
 	ada.say("pending")
 	c.data = t.TempDir()
@@ -246,7 +252,8 @@ func TestLongRoom(t *testing.T) {
 	c := startCluster(t, 1)
 	ada := open(t, c.url).signUp("ada")
 	ada.do(chromedp.Navigate(c.url + "/icon.svg"))
-	c.person(chat.Signup{Name: "bob"}).fill("#general", 700)
+	bob := c.person(chat.Signup{Name: "bob"})
+	bob.fill("#general", 700)
 	ada.do(chromedp.Navigate(c.url))
 	ada.until("texts('.new + article .body')[0] === 'message 1'")
 	const window = "texts('.body').length === 300 && texts('.body').every((t, i) => t === 'message ' + ($[0] + i))"
@@ -258,6 +265,8 @@ func TestLongRoom(t *testing.T) {
 	ada.until("document.activeElement.id === 'm350'")
 	ada.click("Jump to latest")
 	ada.sees(".body", "message 700")
+	bob.fill("#general", 400) // more than a feed takes of a room
+	ada.until("scroller.scrollTop = 1e9, "+window, 101)
 }
 
 // Signing up, finding somebody, writing, replying and editing need no mouse.
@@ -266,23 +275,26 @@ func TestKeyboardAlone(t *testing.T) {
 	c := startCluster(t, 1)
 	c.person(chat.Signup{Name: "bob"})
 	ada := open(t, c.url)
-	keys := func(text string) { ada.do(chromedp.KeyEvent(text)) }
 	backTo := func(id string) {
 		for n := 0; n < 20 && value[string](ada, "document.activeElement.id") != id; n++ {
 			ada.do(chromedp.KeyEvent("\t", chromedp.KeyModifiers(kb.ModifierShift)))
 		}
 	}
 	ada.sees("h1", "Create your account")
-	keys("ada\tsecret\r")
+	ada.keys("ada\tsecret\r")
 	ada.sees("#title", "#general")
 	backTo("add-person")
-	keys("\rb\r")
+	ada.keys("\rb\r")
 	ada.sees("#title", "bob")
-	keys("one\r")
+	ada.keys("one\r")
 	ada.shows("one")
 	backTo("scroller")
-	keys(kb.ArrowUp + "\t\rtwo\r")
+	ada.keys(kb.ArrowUp + "\t\rtwo\r")
 	ada.sees("a.quote", "one")
-	keys(kb.ArrowUp + "!\r")
-	ada.shows("one", "two!")
+	ada.keys(kb.ArrowUp + " @b\t")
+	ada.until("all('#text')[0].value === 'two @bob '")
+	ada.keys("\r")
+	ada.shows("one", "two @bob")
+	ada.do(chromedp.KeyEvent(kb.ArrowUp, chromedp.KeyModifiers(kb.ModifierAlt)))
+	ada.sees("#title", "#general")
 }

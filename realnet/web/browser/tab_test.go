@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
@@ -182,19 +183,30 @@ func (p *tab) write(css, text string) {
 	p.until("all($[0])[0].focus(), document.activeElement.select(), document.execCommand('insertText', false, $[1])", css, text)
 }
 
+// keys types a text. Enter is one event, as on a keyboard: chromedp would add a character that no page can prevent.
+func (p *tab) keys(text string) {
+	for _, key := range text {
+		if key == '\r' {
+			devtools(p, input.DispatchKeyEvent, `{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13}`)
+		} else {
+			p.do(chromedp.KeyEvent(string(key)))
+		}
+	}
+}
+
 // submit fills in fields, given as name and text, and presses Enter.
 func (p *tab) submit(fields ...string) {
 	p.t.Helper()
 	for i := 0; i < len(fields); i += 2 {
 		p.write("[name="+fields[i]+"]", fields[i+1])
 	}
-	p.do(chromedp.KeyEvent("\r"))
+	p.keys("\r")
 }
 
 func (p *tab) say(text string) {
 	p.t.Helper()
 	p.write("#text", text)
-	p.do(chromedp.KeyEvent("\r"))
+	p.keys("\r")
 }
 
 func (p *tab) signUp(name string) *tab {

@@ -19,8 +19,13 @@ export function showAccount() {
     el('p.hint', `${state.me.admin ? 'Administrator' : 'Member'} of ${state.hello.clusterName}, on ${state.me.label}.`),
     window.Notification && checkbox('Show notifications while this page is open', 'notify', { checked: notifies(), onchange: setNotifications }),
     el('div.buttons', !openAuth && button('Change password', changePassword), button('Blocked people', showBlocked),
-      !multiLogin && button('Allow several devices', allowSeveralDevices)),
+      !multiLogin && button('Several devices', offerSeveralDevices)),
     el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));
+}
+
+function offerSeveralDevices() {
+  formDialog('One device at a time', el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),
+    'Allow several devices', allowSeveralDevices);
 }
 
 async function setNotifications({ target: box }) {

@@ -1,5 +1,6 @@
 // Writing: the text field, replies and edits, and the texts that are not sent yet.
 
+import { ask } from './connection.js';
 import { $, button, el, fill, reconcile, speak, toast } from './dom.js';
 import { explain } from './refusals.js';
 import { changeRoom } from './rooms.js';
@@ -13,6 +14,7 @@ const QUIET_MS = 400; // most texts are sent by then, and are never shown as pen
 const input = $('text');
 let context = null; // {kind, message}: what is being replied to, or edited
 let pendingTimer = 0;
+let completed = ''; // the text at the last Tab: a second Tab leaves the field
 
 const draftKey = () => `draft ${state.open.name}`;
 
@@ -63,6 +65,18 @@ async function submit() {
   }
 }
 
+const nameBegun = () => input.value !== completed && input.value.slice(0, input.selectionStart).match(/(?:^|\s)@([\w.-]{1,32})$/)?.[1];
+
+async function completeName(prefix) {
+  const end = input.selectionStart;
+  const text = completed = input.value;
+  const { names } = (await ask({ list: { prefix, limit: 8 } })).page;
+  if (input.value !== text) return;
+  if (names.length !== 1) return toast(names.join(', ') || 'No name begins like that.');
+  input.setRangeText(`${names[0]} `, end - prefix.length, end, 'end');
+  edited();
+}
+
 function renderPending(box) {
   const texts = textsIn(box);
   const shown = texts.filter((line) => line.code || !state.online || Math.abs(Date.now() - line.added) >= QUIET_MS);
@@ -106,6 +120,7 @@ input.oninput = edited;
 input.onkeydown = (event) => {
   if (event.isComposing) return;
   if (event.key === 'Enter' && !event.shiftKey && !matchMedia('(pointer: coarse)').matches) submit();
+  else if (event.key === 'Tab' && !event.shiftKey && nameBegun()) completeName(nameBegun());
   else if (event.key === 'Escape' && context) compose();
   else if (event.key === 'ArrowUp' && !event.altKey && !input.value && lastEditable()) compose('edit', lastEditable());
   else return;

@@ -11,10 +11,11 @@ export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
 export const joined = () => [...summaries.values()].filter((c) => c.member);
 
-// authorOf names who wrote a message of a push, or the i-th of a thread.
-export function authorOf(from, message, i) {
-  if (from.room) return from.author ?? from.authors[i];
-  return message.author === from.memberA ? from.nameA : from.nameB;
+// messageOf is the message of a push, or the i-th of a thread, with its author's name. One that was taken back has no body.
+export function messageOf(from, i) {
+  const m = from.message ?? from.messages[i];
+  const direct = m.author === from.memberA ? from.nameA : from.nameB;
+  return { ...m, name: from.room ? from.author ?? from.authors[i] : direct, body: m.unsent ? '' : m.body };
 }
 
 function take(summary, index) {
@@ -104,12 +105,12 @@ function renderItem(c) {
 export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';
 
 function notify(push) {
-  const m = push.message;
+  const m = messageOf(push);
   const alerts = alertsOf(m.conversation);
   if (!notifies() || m.author === state.me.uid || !m.body || (document.hasFocus() && state.open?.id === m.conversation)) return;
   if (alerts === 'mute' || (alerts === 'mentions' && !mentions(m.body, state.me.name))) return;
   try {
-    const title = authorOf(push, m) + (push.room && ` in ${push.room}`);
+    const title = m.name + (push.room && ` in ${push.room}`);
     new Notification(title, { body: m.body.slice(0, 200), tag: `${m.index}` }).onclick = () => { // one tag for all tabs
       window.focus();
       location.hash = linkTo(m.conversation, m.seq);

@@ -45,6 +45,7 @@ async function once(control, action) {
     await action();
   } catch (error) {
     showError(error);
+    control.form?.elements[error.field]?.select();
   } finally {
     control.ariaBusy = null;
   }
@@ -78,9 +79,9 @@ export const errorLine = () => el('p.error', { role: 'alert' });
 // dialog shows the page's one dialog, with new content.
 export function dialog(title, ...content) {
   const close = Object.assign(button('×', closeDialog, '.icon'), { ariaLabel: 'Close' });
-  fill($('dialog'), el('header', el('h2', { id: 'dialog-title' }, title), close), errorLine(), content);
+  fill($('dialog'), el('header', el('h2', { id: 'dialog-title', tabIndex: -1 }, title), close), errorLine(), content);
   if (!$('dialog').open) $('dialog').showModal();
-  ($('dialog').querySelector('.field input') ?? close).focus();
+  ($('dialog').querySelector('.field input') ?? $('dialog-title')).focus();
 }
 
 export const closeDialog = () => $('dialog').close();

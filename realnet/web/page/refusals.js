@@ -3,12 +3,12 @@
 import { state } from './state.js';
 import { count } from './text.js';
 
-export const NAME_RULE = 'Up to 32 of a–z, 0–9, dot, dash and underscore; a letter or digit first.';
+export const NAME_RULE = 'Up to 32 letters (a–z) and digits, no spaces. Dots, dashes and underscores may follow the first.';
 
 const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
 
 const TEXTS = {
-  E_BAD_NAME: `That name cannot be used. ${NAME_RULE}`,
+  E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: 'That password is wrong.',
   E_BAD_REQUEST: (reply) => `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`,
   E_BAD_TEXT: 'The text has characters that cannot be stored.',
@@ -52,6 +52,9 @@ const TEXTS = {
   E_YOURSELF: 'You cannot do that to your own account.',
 };
 
+// FIELDS names the field of a form that a refusal is about.
+const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_BAD_PASSWORD: 'password' };
+
 export function explain(code, reply = {}) {
   const text = TEXTS[code] ?? (reply.why || `The server refuses: ${code}.`);
   return typeof text === 'function' ? text(reply) : text;
@@ -60,6 +63,6 @@ export function explain(code, reply = {}) {
 export class Refusal extends Error {
   constructor(code, reply) {
     super(explain(code, reply));
-    this.code = code;
+    this.field = FIELDS[code];
   }
 }

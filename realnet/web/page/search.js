@@ -25,10 +25,14 @@ export function showSearch() {
   dialog('Search', form(fields, 'Search', load), status, hits, more);
 }
 
+const SNIPPET = 240; // characters
+
 function renderHit({ message: m, in: where, author }, words) {
-  const word = words.toLowerCase().match(/[\p{L}\p{N}]+/u)?.[0];
-  const from = m.body.length > 240 ? Math.max(0, m.body.toLowerCase().indexOf(word) - 60) : 0;
+  const wanted = new RegExp(`(${words.match(/[\p{L}\p{N}]+/gu)?.join('|') ?? '$'})`, 'iu');
+  const from = m.body.length > SNIPPET ? Math.max(0, m.body.search(wanted) - SNIPPET / 4) : 0;
+  const parts = m.body.slice(from, from + SNIPPET).split(wanted).map((part, i) => (i % 2 ? el('mark', part) : part));
+  const place = where.startsWith('#') ? `in ${where}` : `to ${where === author ? 'you' : where}`;
   return el('li', el('a.stack', { href: linkTo(m.conversation, m.seq) },
-    el('small', el('b', author), ` · ${where} · ${dateAndTime(m.date)}`),
-    el('bdi', from && '…', m.body.slice(from, from + 240), m.body.length > from + 240 && '…')));
+    el('small', el('b', author), ` ${place} · ${dateAndTime(m.date)}`),
+    el('bdi', from && '…', parts, m.body.length > from + SNIPPET && '…')));
 }

@@ -1,7 +1,7 @@
 // The messages of the open conversation. The page holds a window of them without gaps, and moves it as the user scrolls.
 
 import { ask } from './connection.js';
-import { authorOf, findConversation, linkTo } from './conversations.js';
+import { findConversation, linkTo, messageOf } from './conversations.js';
 import { $, avatar, button, confirm, el, fill, reconcile, speak } from './dom.js';
 import { run } from './sender.js';
 import { emit, isRoom, on, sleep, state } from './state.js';
@@ -32,7 +32,7 @@ export const isWritable = (c) => (isRoom(c) ? c.member && !c.archived : !c.name.
 async function fetchMessages(range) {
   if (!state.open.id) return [];
   const { thread } = await ask({ history: { conversation: state.open.id, limit: PAGE, ...range } });
-  return thread.messages.map((m, i) => ({ ...m, name: authorOf(thread, m, i) }));
+  return thread.messages.map((_, i) => messageOf(thread, i));
 }
 
 // showTimeline opens state.open at the message seq, or where new messages begin. Infinity is the end.
@@ -235,7 +235,7 @@ on('push', (push, live) => {
   if (!view || conversation !== state.open.id) return;
   if (kind === 'EVENT_KIND_CATCH_UP') refreshTimeline();
   if (!push.message) return;
-  const m = { ...push.message, name: authorOf(push, push.message) };
+  const m = messageOf(push);
   if (kind === 'EVENT_KIND_EDIT') {
     view.edits.set(m.seq, newest(m));
     return merge([]);
