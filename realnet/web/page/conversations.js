@@ -15,7 +15,8 @@ export const joined = () => [...summaries.values()].filter((c) => c.member);
 export function messageOf(from, i) {
   const m = from.message ?? from.messages[i];
   const direct = m.author === from.memberA ? from.nameA : from.nameB;
-  return { ...m, name: from.room ? from.author ?? from.authors[i] : direct, body: m.unsent ? '' : m.body };
+  const name = from.room ? from.author ?? from.authors[i] : direct;
+  return { ...m, name, body: m.unsent ? '' : m.body, day: new Date(m.date).toDateString() };
 }
 
 function take(summary, index) {

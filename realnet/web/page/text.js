@@ -49,7 +49,6 @@ export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n ==
 export const clock = new Intl.DateTimeFormat([], { timeStyle: 'short' }).format;
 export const dateAndTime = new Intl.DateTimeFormat([], { dateStyle: 'medium', timeStyle: 'short' }).format;
 export const day = new Intl.DateTimeFormat([], { dateStyle: 'full' }).format;
-export const sameDay = (a, b) => new Date(a).toDateString() === new Date(b).toDateString();
 
 export const utf8 = (text) => new TextEncoder().encode(text);
 export const base64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(''));

@@ -5,11 +5,12 @@ import { findConversation, linkTo, messageOf } from './conversations.js';
 import { $, avatar, button, confirm, el, fill, reconcile, speak } from './dom.js';
 import { run } from './sender.js';
 import { emit, isRoom, on, sleep, state } from './state.js';
-import { clock, dateAndTime, day, mentions, renderText, sameDay } from './text.js';
+import { clock, dateAndTime, day, mentions, renderText } from './text.js';
 
 const PAGE = 50;
+const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
 const WINDOW = 300;
-const AHEAD_PX = 1200; // more is fetched when an end of the window is so near
+const AHEAD_PX = 2000; // more is fetched when an end of the window is so near
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
 
@@ -85,7 +86,7 @@ async function extend() {
   else if (firstHeld() > state.open.first && scroller.scrollTop < AHEAD_PX) range = { before: firstHeld() };
   if (!range || !scroller.clientHeight) return;
   v.loading = true;
-  const messages = await fetchMessages(range).finally(() => { v.loading = false; });
+  const messages = await fetchMessages({ ...range, limit: STEP }).finally(() => { v.loading = false; });
   if (view !== v || messages.length === 0) return;
   if (range.after !== undefined && messages.length > 5) v.atEnd = false; // they would scroll by unseen
   merge(messages);
@@ -121,7 +122,7 @@ function render() {
 }
 
 function describe(m, previous, isNew) {
-  const newDay = !previous || !sameDay(previous.date, m.date);
+  const newDay = !previous || previous.day !== m.day;
   const follows = !newDay && !isNew && !m.replyTo && !previous.notice && previous.author === m.author && m.date - previous.date < GROUP_MS;
   return { m, newDay, isNew, follows, quote: m.replyTo && m.body ? quoteOf(m.replyTo) : null };
 }
