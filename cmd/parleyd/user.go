@@ -101,7 +101,7 @@ func (f *userFlags) find(ctx context.Context, name string) (chat.UID, error) {
 		if err != nil || !strings.EqualFold(a.Name, name) {
 			return 0, explainOperator(f.data, err)
 		}
-		return a.UID, nil
+		return a.UID, nil // only the first can have the name
 	}
 	return 0, nil
 }

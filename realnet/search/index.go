@@ -238,7 +238,7 @@ func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) 
 	offer(x.wake, struct{}{})
 	for ctx.Err() == nil {
 		p := x.progress.Load()
-		if p.off != errStarting && (p.off != nil || p.through >= through || through-p.through > waitBelow) {
+		if p.off == errNoSpace || p.off == errCondemned || p.off == nil && (p.through >= through || through-p.through > waitBelow) {
 			return
 		}
 		select {
