@@ -116,7 +116,7 @@ func checkMessages(t *testing.T, out []byte, n int) {
 			t.Fatalf("line %d: %v", i, err)
 		}
 		if want := fmt.Sprintf("message %d", i); m.Body != want || m.Seq != uint64(i) {
-			t.Fatalf("in place %d stands %q with number %d", i, m.Body, m.Seq)
+			t.Fatalf("message %d is %q with number %d", i, m.Body, m.Seq)
 		}
 	}
 	if i != n {

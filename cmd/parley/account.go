@@ -24,7 +24,7 @@ func signupCommand(a *app) *cobra.Command {
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.label, "label", "", "what other devices are told of this one: `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
 	return cmd
 }
 
@@ -39,7 +39,7 @@ func loginCommand(a *app) *cobra.Command {
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.label, "label", "", "what other devices are told of this one: `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
 	cmd.Flags().BoolVar(&c.takeover, "takeover", false, "end the login elsewhere")
 	return cmd
 }
@@ -259,7 +259,7 @@ func (s *seat) deleteCommand(ctx context.Context, pw *passwords, yes bool) error
 
 func (s *seat) confirmDelete() error {
 	if !s.typedAt() {
-		return &problem{exit: exitUsage, text: "nobody is there to confirm it", hint: "parley delete-account --yes"}
+		return &problem{exit: exitUsage, text: "cannot ask for confirmation without a terminal", hint: "parley delete-account --yes"}
 	}
 	fmt.Fprint(s.stderr, askDelete)
 	if answer, _ := s.line(); answer != "y" {

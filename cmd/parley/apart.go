@@ -48,7 +48,7 @@ func (c *checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	status, _ := exit.Sys().(syscall.WaitStatus)
 	if status.Signaled() && status.Signal() == syscall.SIGKILL || outOfMemory.Match(crash.Bytes()) {
 		return true, &problem{exit: lin.Unknown.ExitCode(), text: "there is not enough memory to judge " + safe(strings.Join(files, ", ")),
-			hint: "it takes about as much as the file is long; close other programs, raise the limit (ulimit -v), or take another machine"}
+			hint: "it needs about the size of the file; close other programs, raise the limit (ulimit -v), or take another machine"}
 	}
 	real.Write(crash.Bytes())
 	return true, &problem{exit: exit.ExitCode(), quiet: true}

@@ -65,7 +65,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetArgs(separate(root, args))
 	err := root.ExecuteContext(ctx)
 	if recorded := a.stopRecording(); a.decided.Load() {
-		a.warn("the history is not whole", recorded)
+		a.warn("the recorded history is incomplete", recorded)
 	} else {
 		err = errors.Join(err, recorded)
 	}
@@ -151,7 +151,7 @@ func (a *app) show(object any, line string) error {
 // told shows what came of a command that the cluster has decided. If it cannot be printed, it is done all the same.
 func (a *app) told(object any, line string) {
 	if err := a.show(object, line); !errors.Is(err, syscall.EPIPE) {
-		a.warn("it is done, but cannot be told", err)
+		a.warn("it is done, but the result cannot be printed", err)
 	}
 }
 

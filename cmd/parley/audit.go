@@ -48,7 +48,7 @@ func (s *seat) audit(ctx context.Context, resend, dismiss bool) error {
 		return err
 	}
 	s.note("%v", f)
-	s.warn("this will be said again", s.profile.setAudited(f.epoch))
+	s.warn("this warning will be repeated", s.profile.setAudited(f.epoch))
 	var failed error
 	for _, r := range f.missing {
 		if resend {

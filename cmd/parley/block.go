@@ -13,10 +13,10 @@ import (
 
 func blockCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "block [NAME]", Short: "Take nothing from NAME any more; alone, list who is blocked", Args: args(cobra.MaximumNArgs(1)),
-		Long: `Take nothing from NAME any more, on any device of the account, until parley unblock NAME. NAME is not
-told, and can go on writing: parley history NAME shows what. What came before stays. You cannot write to
-NAME either, for no answer would reach you. Without NAME, list who is blocked.`,
+		Use: "block [NAME]", Short: "Block messages from NAME; without NAME, list who is blocked", Args: args(cobra.MaximumNArgs(1)),
+		Long: `Block messages from NAME, on every device of the account, until parley unblock NAME. NAME is not
+told, and can go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to
+NAME either, because no answer would reach you. Without NAME, list who is blocked.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {

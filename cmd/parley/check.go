@@ -176,7 +176,7 @@ func (c *checker) writeCore(file string, r lin.Report) error {
 	case r.Core != nil && r.Core.History != nil:
 		return c.core.write(file, r.Core.History.Write)
 	case c.core.path != "" && r.Verdict > lin.Unknown:
-		c.note("%s: no few operations were found that fail alone; --core writes nothing.", safe(file))
+		c.note("%s: no small set of operations fails alone; --core writes nothing.", safe(file))
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func cutWord(s string) (word, rest string) {
 
 func (d *dialogue) backslash(word, rest, line string) []act {
 	if strings.Contains(line, "\n") && word != "send" {
-		return d.invalid(line, "several lines go to somebody: @NAME, and then paste")
+		return d.invalid(line, "several lines need a recipient: type @NAME, then paste")
 	}
 	switch arg := strings.TrimSpace(rest); word {
 	case "send":

@@ -223,7 +223,7 @@ func (d *demo) delivery(ctx context.Context) (demoLine, error) {
 	}
 	for i, body := range got {
 		if body != d.body(i) {
-			return demoLine{}, fmt.Errorf("in place %d stands %q, want %q", i+1, body, d.body(i))
+			return demoLine{}, fmt.Errorf("message %d is %q, want %q", i+1, body, d.body(i))
 		}
 	}
 	return demoLine{Text: fmt.Sprintf("%d of %d, each once, in order", len(got), d.messages), Count: len(got)}, nil

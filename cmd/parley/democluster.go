@@ -218,7 +218,7 @@ func (c *demoCluster) leader(ctx context.Context, after uint64) (lead leadership
 
 // digest waits until the given number of servers hold the same, saved, and nothing is under way.
 func (c *demoCluster) digest(ctx context.Context, servers int) (digest string, err error) {
-	err = c.until(ctx, "the servers do not come to hold the same", func(list []realnet.ServerStatus) bool {
+	err = c.until(ctx, "the servers do not reach the same state", func(list []realnet.ServerStatus) bool {
 		var up []realnet.ServerStatus
 		for _, s := range list {
 			if s.Err == nil {

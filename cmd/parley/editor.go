@@ -212,7 +212,7 @@ func (e *editor) press(k key) {
 		text := e.line.text[e.pasted:e.line.pos]
 		e.line.delete(e.pasted+len(strings.TrimRight(text, "\n")), e.line.pos)
 	case keyPasteCut:
-		e.say("-- the end of what was pasted is missing; it stands in the line as far as it came")
+		e.say("-- the end of what was pasted is missing; the line has the part that arrived")
 	case keyLeftOut:
 		e.lost += k.text
 	case keyUnreadable:
@@ -242,7 +242,7 @@ func (e *editor) submit() {
 	e.warn()
 	if e.garbled {
 		e.garbled = false
-		e.say("-- \ufffd stands for what could not be read; Enter takes it so. To type it, set the terminal to UTF-8, " +
+		e.say("-- \ufffd stands for what could not be read; Enter sends it as it is. To type it, set the terminal to UTF-8, " +
 			"or LANG to what it sends, as in en_US.ISO-8859-1")
 		return
 	}

@@ -51,7 +51,7 @@ where anybody may sign up.`,
 	}
 	cmd.Flags().IntVar(&uses, "uses", 1, "`N` people can sign up with it")
 	cmd.Flags().Var(&life, "expires", "it ends after this time, such as 12h or 30d")
-	cmd.Flags().BoolVar(&admin, "admin", false, "who uses it becomes an administrator")
+	cmd.Flags().BoolVar(&admin, "admin", false, "whoever uses it becomes an administrator")
 	cmd.Flags().BoolVar(&noCode, "no-code", false, "only addresses and keys")
 	for _, flag := range []string{"uses", "expires", "admin"} {
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
@@ -110,7 +110,7 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 	pw.flags(cmd.Flags())
 	cmd.Flags().StringVar(&c.name, "name", "", "the account's `NAME` (default: ask)")
 	cmd.Flags().BoolVar(&login, "login", false, "log in to an account that exists")
-	cmd.Flags().StringVar(&c.label, "label", "", "what other devices are told of this one: `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
 	return cmd
 }
 
@@ -151,7 +151,7 @@ func (a *app) joinCluster(ctx context.Context, in realnet.Invitation, c contact,
 			return err
 		}
 	case !loggedIn && c.name == "" && !a.typedAt():
-		return &problem{exit: exitUsage, text: "a name is needed, and nobody is there to type it", hint: "parley join --name NAME"}
+		return &problem{exit: exitUsage, text: "a name is needed, and there is no terminal to ask for it", hint: "parley join --name NAME"}
 	}
 	if given := a.settings.given; given != "" && given != fromMemory && given != "--server" {
 		a.note("%s names servers, too: other commands take those, and not the ones of the invite", given)

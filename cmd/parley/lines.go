@@ -136,7 +136,7 @@ func (m *lineMode) atConsole() error {
 	defer m.console.close()
 	if m.dialogue.terminal {
 		if err := m.chooseNotice(m.settings.notify); err != nil {
-			return fmt.Errorf("remember how to tell of messages: %w", err)
+			return fmt.Errorf("save the notification setting: %w", err)
 		}
 	}
 	return m.run()

@@ -36,7 +36,7 @@ func outboxCommand(a *app) *cobra.Command {
 	}
 	pw.flags(retry.Flags())
 	void := &cobra.Command{
-		Use: "void", Short: "Give them up: learn what became of each, or make sure that it never happens",
+		Use: "void", Short: "Cancel them, or print the result of those that were already applied",
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withOutbox(func(s *seat) error { return s.voidAll(cmd.Context()) })
@@ -193,7 +193,7 @@ func (s *seat) voidAll(ctx context.Context) error {
 		var none *realnet.NotAppliedError
 		var p *problem
 		if errors.As(err, &none) && none.Code == "E_NO_SESSION" {
-			s.note("this device is closed: what it left never happens")
+			s.note("this device is closed: its pending commands will never be applied")
 			s.left()
 			return nil
 		}

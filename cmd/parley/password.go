@@ -49,7 +49,7 @@ func (p *passwords) next(ctx context.Context, prompt string, twice bool) (string
 		return p.fromFile()
 	}
 	if !p.app.typedAt() {
-		return "", &problem{exit: exitUsage, text: "a password is needed, and nobody is there to type it",
+		return "", &problem{exit: exitUsage, text: "a password is needed, and there is no terminal to ask for it",
 			hint: "--password-stdin or --password-file FILE"}
 	}
 	in := p.app.stdin.(*os.File)

@@ -101,7 +101,7 @@ var sentences = map[string]sentence{
 		"parley history shows whether a message is there; if not, send it again"},
 	"E_SEQ_GAP": {exitBug, "the cluster has forgotten what it acknowledged to this device", "parley login from a new profile"},
 	"E_MISUSE":  {exitBug, "the outbox does not know this number", "this is a bug in parley"},
-	"E_WINDOW":  {exitBug, "this device asked too far ahead of its answers", "this is a bug in parley"},
+	"E_WINDOW":  {exitBug, "this device sent too many commands without waiting for answers", "this is a bug in parley"},
 
 	"E_NAME_TAKEN": {exitTaken, "the name {name} is taken", "parley login {bare}, if it is yours"},
 

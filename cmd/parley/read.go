@@ -23,7 +23,7 @@ func readCommand(a *app) *cobra.Command {
 	var o reading
 	var unread bool
 	cmd := &cobra.Command{
-		Use: "read [CONV]", Short: "Print what has come and was not printed before", Args: args(cobra.MaximumNArgs(1)),
+		Use: "read [CONV]", Short: "Print new messages", Args: args(cobra.MaximumNArgs(1)),
 		Long: `Print the messages that have come and were not printed before: all, or those of one conversation
 (alice, @alice or '#ops'). They then count as read on all your devices: see parley unread.
 With --since, those of the conversation after that number, printed before or not.`,

@@ -89,7 +89,7 @@ func (o *sending) check(rest []string) error {
 	words := len(rest)
 	switch {
 	case o.wait != "applied":
-		return usage("--wait %s: a message can be waited for until it is applied", o.wait)
+		return usage("--wait %s: the only choice is applied", o.wait)
 	case o.lines && o.id != "":
 		return usage("--id is the key of one message, and --lines sends many")
 	case len(o.id) > 200:

@@ -32,7 +32,7 @@ type settings struct {
 
 func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&s.servers, "server", realnet.DefaultServers, "servers, as `H:P[,H:P…]`")
-	f.StringVar(&s.profile, "profile", "default", "which device of this machine to be: `NAME`")
+	f.StringVar(&s.profile, "profile", "default", "the `NAME` of the profile; each has its own login")
 	f.DurationVar(&s.timeout, "timeout", usualTimeout, "how long to wait for an answer")
 	f.BoolVar(&s.stale, "stale", false, "read from any server, however old its answer")
 	f.BoolVar(&s.json, "json", false, "print one JSON object per line")

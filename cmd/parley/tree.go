@@ -127,7 +127,7 @@ func topics() []*cobra.Command {
 	}
 }
 
-const environmentHelp = `A flag beats the environment, the environment the config file, the file the default.
+const environmentHelp = `Flags come first, then the environment, then the config file, then the defaults.
 
 Servers have to be named once, at join, signup or login: the profile remembers them, and learns from them
 which others there are. --server and the like still come first, and name another cluster at the next

@@ -80,7 +80,7 @@ func (s *seat) resetPassword(ctx context.Context, name string, pw *passwords) er
 func roleCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use: "role NAME admin|member", Short: "Make NAME an administrator, or a member again",
-		Long: "Make NAME an administrator, or a member again. The invites of who is no administrator any more end.",
+		Long: "Make NAME an administrator, or a member again. A demoted administrator's invites end.",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) != 2 || list[1] != "admin" && list[1] != "member" {
 				return &problem{exit: exitUsage, text: "it is parley user " + cmd.Use, hint: cmd.CommandPath() + " --help"}

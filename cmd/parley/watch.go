@@ -24,7 +24,7 @@ type watching struct {
 func watchCommand(a *app) *cobra.Command {
 	var o watching
 	cmd := &cobra.Command{
-		Use: "watch [CONV…]", Short: "Print what comes, as it comes", Args: args(cobra.ArbitraryArgs),
+		Use: "watch [CONV…]", Short: "Print messages as they arrive", Args: args(cobra.ArbitraryArgs),
 		Long: `Print messages as they come, one JSON object per line, until stopped. It begins with what was not
 printed before, goes on through failures of servers, and continues where it was stopped. With
 conversations (alice, @alice or '#ops'), those only; the others stay unread. With --from now, what came
