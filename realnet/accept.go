@@ -96,7 +96,7 @@ func (s *Server) takeFrame(p *peer, life []byte, f *wire.PeerFrame) error {
 		messages = append(messages, m)
 	}
 	if !s.witness.hear(p.id, life, messages) {
-		return errors.New("a later life of it has come")
+		return errors.New("it has restarted and linked again")
 	}
 	for _, m := range messages {
 		s.post(happening{input: replica.Peer{Message: m}})

@@ -45,7 +45,7 @@ func newGuests(s *Server) *guests {
 	g.conns.Most, g.conns.MostOfOne = limits.Connections+knocks, limits.OfOne+knocks
 	g.links.Most, g.links.MostOfOne = mostKnocks, mostKnocks
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
-		s.log.Warn("fewer connections than --max-connections says, for want of file descriptors. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
+		s.log.Warn("too few file descriptors for --max-connections. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
 			"connections", limits.Connections, "descriptors", descriptors())
 	}
 	return g
@@ -159,7 +159,7 @@ func (g *guests) excess(why replica.Excess, origin string) error {
 		text = fmt.Sprintf("%s takes no more than %d connections from one address (--max-per-address)", NodeName(g.server.home.ID), g.limits.OfOne)
 	}
 	if g.server.refusals.isNews(origin+" "+text, g.server.now()) {
-		g.server.log.Warn("somebody who has not logged in had to go", "from", origin, "why", text)
+		g.server.log.Warn("closed a connection without a login to make room", "from", origin, "why", text)
 	}
 	return status.Error(codes.ResourceExhausted, text)
 }

@@ -260,7 +260,7 @@ func LoadHome(dir string) (*Home, error) {
 	}
 	var f homeFile
 	if err := json.Unmarshal(text, &f); err != nil {
-		return nil, fmt.Errorf("read %s, which says who this server is and never changes, so that any copy of it will do: %w", path, err)
+		return nil, fmt.Errorf("read %s (it identifies this server and never changes, so any copy of it will do): %w", path, err)
 	}
 	h := &Home{Listen: f.Listen, joined: f.Joined}
 	if h.ID, err = ParseNode(f.Node); err != nil {

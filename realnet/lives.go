@@ -58,7 +58,7 @@ func (l *lives) begin(f *os.File) error {
 		return err
 	}
 	if info.Size() > int64(boot)*lifeSlot {
-		return sqlite.RolledBack(fmt.Sprintf("its directory has seen %d openings, and this is number %d",
+		return sqlite.RolledBack(fmt.Sprintf("its directory records %d starts, but the store is at start %d",
 			(info.Size()-1)/lifeSlot, boot))
 	}
 	first, known, err := readLife(f, 0)
@@ -129,14 +129,14 @@ func (s *Server) recall(by raft.ID, w *wire.PeerSeen) error {
 	}
 	why, err := s.lives.forgot(by, &seen)
 	if err != nil {
-		s.fail("read what lives there were", err)
+		s.fail("read the record of earlier starts", err)
 		return err
 	}
 	if why == "" {
 		return nil
 	}
 	if err := retire(s.cfg.Dir, why); err != nil {
-		s.log.Error("cannot write down that this store must not serve any more", "err", err)
+		s.log.Error("cannot mark this store as unusable", "err", err)
 	}
 	s.fail("meet the other servers", sqlite.RolledBack(why))
 	return fmt.Errorf("%s has lost data: %s", NodeName(s.home.ID), why)

@@ -280,7 +280,7 @@ func (l *loop) did() {
 		return
 	}
 	if err := l.cfg.Diary.Did(&l.out); err != nil {
-		l.log.Warn("the diary ends here", "error", err)
+		l.log.Warn("the input log ends here", "error", err)
 		l.cfg.Diary = nil
 	}
 }

@@ -134,7 +134,7 @@ func (r *roster) run(ctx context.Context) {
 		}
 		removed := r.now().Removed(s.home.ID)
 		if err := r.write(); err != nil && s.refusals.isNews(rosterName, s.now()) {
-			s.log.Warn("the members and their addresses are not written down", "err", err)
+			s.log.Warn("cannot save the members and their addresses", "err", err)
 		}
 		if removed {
 			s.fail("serve as "+NodeName(s.home.ID), ErrRemoved)

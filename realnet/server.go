@@ -210,7 +210,7 @@ func (s *Server) recover() error {
 		cfg.Moved = cfg.Self.Address != s.home.Birth.Address(s.home.ID)
 		s.boot = rec.Boot
 		if rec.Why != "" {
-			s.log.Warn("the disk has not kept all as it was saved; what is needed comes from the other servers. Look at the disk", "reason", rec.Why)
+			s.log.Warn("stored data is damaged, and will be fetched from the other servers. Check the disk", "reason", rec.Why)
 		}
 		if rec.Aside {
 			s.log.Warn("the data as it was before a repair is kept, until a majority of the servers is known to hold everything",

@@ -37,9 +37,9 @@ func Shortage(err error) (what, remedy string) {
 	case errors.Is(err, syscall.EMFILE):
 		return fmt.Sprintf("file descriptors: this process may have %d", descriptors()), "raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit"
 	case errors.Is(err, syscall.ENFILE):
-		return "file descriptors of the whole system", "end what has too many files open, or raise the limit: sysctl fs.file-max"
+		return "file descriptors of the whole system", "stop programs that have too many files open, or raise the limit: sysctl fs.file-max"
 	case errors.Is(err, syscall.ENOMEM):
-		return "memory", "end what takes too much, or give the server more"
+		return "memory", "stop other programs, or give the server more memory"
 	case errors.Is(err, syscall.EDQUOT):
 		return "the quota of its user on the disk", "raise the quota, or remove other files of that user"
 	case errors.Is(err, syscall.ENOSPC) || sqlite.Full(err) || replica.EndingOf(err) == replica.AwaitRoom:
@@ -63,7 +63,7 @@ func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration,
 		log.Error("the server cannot read or write its data, and tries again. What it holds is not touched", "data", dir, "in", pause, "err", err)
 		return rest(ctx, pause)
 	}
-	log.Error(fmt.Sprintf("the server waits, for it has run out of %s. Nothing acknowledged is lost; %s, and it goes on by itself", what, remedy),
+	log.Error(fmt.Sprintf("the server waits, because it has run out of %s. Nothing acknowledged is lost; %s, and it goes on by itself", what, remedy),
 		"data", dir, "err", err)
 	if DiskFull(err) {
 		return AwaitRoom(ctx, dir, pause, log)

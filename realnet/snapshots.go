@@ -66,7 +66,7 @@ func (p *porter) load(l replica.Load) (replica.Input, *replica.Stop) {
 
 func (p *porter) stage(s *replica.Stage) (replica.Input, *replica.Stop) {
 	next, err := p.server.store.Stage(s.Snapshot, s.Offset, s.Data)
-	p.complain("a snapshot that arrives is lost", err)
+	p.complain("cannot store an incoming snapshot", err)
 	return replica.StageAnswer(s, next, err)
 }
 

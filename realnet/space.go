@@ -71,7 +71,7 @@ func (s *space) release(free int64) {
 	_ = os.RemoveAll(filepath.Join(homeStore(s.dir), sqlite.StageName)) // a snapshot that was arriving comes again
 	_ = os.RemoveAll(filepath.Join(s.dir, searchName))                  // and the index is built again
 	if has := s.has(); has > 0 && os.Remove(s.path()) == nil {
-		s.log.Warn("the disk is full: the ballast is gone, for a start", "free", free, "ballast", has)
+		s.log.Warn("the disk is full: the ballast file was deleted so that the server can start", "free", free, "ballast", has)
 		s.missing.Store(s.ballast)
 	}
 }

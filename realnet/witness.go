@@ -82,14 +82,14 @@ func (w *witness) of(peer raft.ID) replica.Seen {
 // admits says whether a peer may be listened to in this life.
 func (w *witness) admits(peer raft.ID, boot uint64, life []byte) error {
 	if len(life) != len(replica.Life{}) {
-		return fmt.Errorf("%v names its life in %d bytes, want %d", peer, len(life), len(replica.Life{}))
+		return fmt.Errorf("%v sent an incarnation id of %d bytes, want %d", peer, len(life), len(replica.Life{}))
 	}
 	last := w.of(peer)
 	if last.Admits(boot, replica.Life(life)) {
 		return nil
 	}
 	return fmt.Errorf("%v has lost data: it was seen here after %d openings of its store, and now comes with %d; "+
-		"its directory was made anew, restored from a copy, or runs twice. It may have forgotten what it promised "+
+		"its directory was made anew, restored from a copy, or runs twice. It may have lost votes or entries "+
 		"and is not listened to", peer, last.Boot, boot)
 }
 
@@ -160,7 +160,7 @@ func (w *witness) watch(ctx context.Context, log *slog.Logger) {
 		case <-ctx.Done():
 		}
 		if err := w.keep(); err != nil {
-			log.Warn("what was seen of the other servers is not written down", "err", err)
+			log.Warn("cannot save seen.json, which detects rollbacks of other servers", "err", err)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func (c *creation) run(ctx context.Context, io stdio, file string) error {
 	return inScratch(ctx, "choose another place for the backup", []string{beside}, func(own string) error {
 		return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
 			if err := giveName(draft, file); err != nil {
-				return fmt.Errorf("give the backup its name: %w", err)
+				return fmt.Errorf("rename the finished backup: %w", err)
 			}
 			describeBackup(io.out, file, b)
 			return c.report(io, file)
@@ -303,7 +303,7 @@ func newBackupVerify(io stdio) *cobra.Command {
 			return verifyBackup(cmd.Context(), io, args[0], scratch)
 		},
 	}
-	scratchFlag(cmd, &scratch, "beside FILE, else where temporary files are")
+	scratchFlag(cmd, &scratch, "beside FILE, else the system's temporary directory")
 	return cmd
 }
 
@@ -340,7 +340,7 @@ func newBackupRestore(io stdio) *cobra.Command {
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.cluster, "cluster-name", "", "what to call the cluster (default as the backup says)")
-	cmd.Flags().StringVar(&scratch, "scratch", "", "`DIR` for a backup from standard input, while it is read (default where temporary files are)")
+	cmd.Flags().StringVar(&scratch, "scratch", "", "`DIR` for a backup from standard input, while it is read (default the system's temporary directory)")
 	return cmd
 }
 

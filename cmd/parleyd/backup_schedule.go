@@ -39,8 +39,8 @@ const (
 func (s *schedule) add(cmd *cobra.Command) {
 	s.every = realnet.Lifetime(24 * time.Hour)
 	cmd.Flags().StringVar(&s.dir, "backups", "", "make verified backups in `DIR`, best on another disk")
-	cmd.Flags().Var(&s.every, "backup-every", "time between two of them, such as 6h")
-	cmd.Flags().IntVar(&s.keep, "backup-keep", 7, "keep the newest `N` of them")
+	cmd.Flags().Var(&s.every, "backup-every", "time between scheduled backups, such as 6h")
+	cmd.Flags().IntVar(&s.keep, "backup-keep", 7, "keep the newest `N` scheduled backups")
 }
 
 func (s *schedule) check(cmd *cobra.Command) error {

@@ -80,7 +80,7 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 func follows(t *testing.T, dir, origin string, flags ...string) {
 	t.Helper()
 	code, out, stderr := outcome(t, append([]string{"verify", "--data", dir}, flags...)...)
-	if code != 0 || !strings.Contains(out, "right: they are what its log makes of "+origin) {
+	if code != 0 || !strings.Contains(out, "right: the rows match the log, replayed on "+origin) {
 		t.Errorf("verify %v: %d %s%s", flags, code, out, stderr)
 	}
 }

@@ -24,7 +24,7 @@ func newCondemn(io stdio) *cobra.Command {
 			"problem, the server that is believed has the only copy: parleyd backup create makes another.\n\n" +
 			"A condemned server keeps its log and its votes, and at its next start takes accounts, messages and settings\n" +
 			"from the one that leads. What only it had is gone. It is refused unless another server runs whose data is not\n" +
-			"condemned, and that has all which is no longer in the log of this one: that log brings it the rest.",
+			"condemned, and that has applied all entries that this server's log no longer holds.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return condemn(cmd.Context(), io, data) },
 	}
 	cmd.Flags().StringVar(&data, "data", "", "the server's directory")
@@ -36,7 +36,7 @@ func condemn(ctx context.Context, io stdio, data string) error {
 		return usage("condemn needs --data DIR")
 	}
 	if err := realnet.MayServe(data); err != nil {
-		return refuse(data, fmt.Errorf("nothing is condemned, for this server must not run again: %w", err))
+		return refuse(data, fmt.Errorf("nothing is condemned, because this server must not run again: %w", err))
 	}
 	err := realnet.LookInto(data, func(h *realnet.Home, s *sqlite.Store, rec replica.Recovered) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
@@ -78,6 +78,6 @@ func findHeir(h *realnet.Home, v *view, compact raft.Index) (string, error) {
 	if len(why) == 0 {
 		why = []string{"no other server answers"}
 	}
-	return "", &exitError{exitNo, fmt.Errorf("nothing is condemned: messages could be lost, for nobody else is known to have them: %s", strings.Join(why, "; ")),
+	return "", &exitError{exitNo, fmt.Errorf("nothing is condemned: messages could be lost, because nobody else is known to have them: %s", strings.Join(why, "; ")),
 		"start the server that is to be believed, and condemn the others while it runs"}
 }

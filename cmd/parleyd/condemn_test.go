@@ -36,7 +36,7 @@ func TestAPersonSettlesADraw(t *testing.T) {
 	says(t, exitConfig, "in use", "condemn", "--data", s.dirs[1])
 	s.kill(1)
 	s.kill(2)
-	says(t, exitNo, "its rows are wrong: of an empty cluster its log makes", "verify", "--deep", "--data", s.dirs[1])
+	says(t, exitNo, "its rows are wrong: the log, replayed on an empty cluster, gives", "verify", "--deep", "--data", s.dirs[1])
 	for _, wrong := range []int{1, 2} {
 		if code, out, stderr := outcome(t, "condemn", "--data", s.dirs[wrong]); code != 0 || !strings.Contains(out, "n1 has all of it") {
 			t.Fatalf("%d %s%s", code, out, stderr)

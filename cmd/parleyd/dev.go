@@ -117,7 +117,7 @@ func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
 			return err
 		}
 	case len(missing) > 0:
-		return config(fmt.Errorf("%s is gone, and its promises with it: it cannot simply be made again",
+		return config(fmt.Errorf("%s is gone, with its votes and log: it is not safe to create it again",
 			strings.Join(missing, " and ")), "bring it back, or move "+f.data+" away to begin anew")
 	}
 	return f.check(cmd, members, settings)
@@ -151,7 +151,7 @@ func (f *devFlags) check(cmd *cobra.Command, members []realnet.Member, settings 
 		}
 		if home.ID != m.ID || home.Address(m.ID) != m.Address || len(home.Members) != len(members) {
 			return config(fmt.Errorf("%s was made for %s at %s", f.dir(m), realnet.NodeName(home.ID), home.Address(home.ID)),
-				"say the same --peers as then, or choose another --data")
+				"give the same --peers as before, or choose another --data")
 		}
 		for _, name := range policyNames {
 			if cmd.Flags().Changed(name) && home.Settings != settings {

@@ -32,7 +32,7 @@ func newInvite(io stdio) *cobra.Command {
 	fl.StringVar(&f.data, "data", "", "a server's directory")
 	fl.IntVar(&f.uses, "uses", 1, "`N` people can sign up with it")
 	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
-	fl.BoolVar(&f.admin, "admin", false, "who uses it becomes an administrator")
+	fl.BoolVar(&f.admin, "admin", false, "whoever uses it becomes an administrator")
 	fl.BoolVar(&f.noCode, "no-code", false, "only addresses and keys: for people who have an account")
 	cmd.AddCommand(newInviteServer(io))
 	return cmd

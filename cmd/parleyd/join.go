@@ -57,7 +57,7 @@ func newJoin(io stdio) *cobra.Command {
 	cmd.Long = "join makes a server's directory with the token of parleyd init or parleyd invite server, and then does what\n" +
 		"serve does. Without TOKEN, or with -, it asks for it or reads standard input.\n\n" +
 		"The new server fetches all data, and then votes: at once if it replaces another, else as soon as the number of\n" +
-		"voters comes out odd. Its address is that from which it reaches the cluster, with port 2056, unless you say."
+		"voters comes out odd. By default it advertises the address from which it reaches the cluster, with port 2056."
 	serve, noServe := cmd.RunE, cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		flag := func(name string) string { return cmd.Flag(name).Value.String() }

@@ -104,12 +104,12 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd serve     run it\n" +
 			"  parleyd join      make one more server, and run it\n" +
 			"  parleyd members   list or remove servers\n" +
-			"  parleyd status    see how the cluster is\n" +
+			"  parleyd status    show the state of the cluster\n" +
 			"  parleyd set       show or change settings\n" +
 			"  parleyd user      list and manage accounts\n" +
 			"  parleyd invite    print a string with which a person or a server can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
-			"  parleyd verify    look whether a server's data is sound\n" +
+			"  parleyd verify    check a server's data for damage\n" +
 			"  parleyd condemn   say whose data is wrong, when servers differ and none is known to be right\n" +
 			"  parleyd upgrade   put the newest features in force, when all servers run the new version",
 		SilenceUsage:  true,

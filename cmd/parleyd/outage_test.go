@@ -316,7 +316,7 @@ func (o *outage) explained() {
 func (s *servers) untouched(i, since int) {
 	s.t.Helper()
 	said := s.running[i].log.String()[since:]
-	for _, talk := range []string{"damaged store", "has not kept all"} {
+	for _, talk := range []string{"damaged store", "stored data is damaged"} {
 		if strings.Contains(said, talk) {
 			s.t.Errorf("%s takes its data for damaged:\n%s", name(i), said)
 		}

@@ -29,7 +29,7 @@ var (
 			"answers only now and then, copy the whole directory to another disk first",
 	}
 	missingRemedy = remedy{
-		several: "bring its store back, if it was moved. If it is lost, keep this server off: it has forgotten what it promised",
+		several: "bring its store back, if it was moved. If it is lost, keep this server off: it has lost its votes and acknowledged entries",
 		alone:   "bring its store back, if it was moved. If it is lost, parleyd backup restore makes a new cluster of a backup",
 	}
 	damagedRemedy = "keep the directory as it is: there is no other server that has what is missing. All that is sound in it goes into a " +

@@ -127,7 +127,7 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 	s.start(victim)
 	s.refused(victim, "in another life")
 	says(t, exitDisk, "restored from an older copy", "serve", "--data", dir)
-	says(t, exitDisk, "nothing is condemned, for this server must not run again", "condemn", "--data", dir)
+	says(t, exitDisk, "nothing is condemned, because this server must not run again", "condemn", "--data", dir)
 	c.say(10)
 
 	move(dir, older)

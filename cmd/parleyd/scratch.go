@@ -44,7 +44,7 @@ func inScratch(ctx context.Context, hint string, places []string, do func(dir st
 	}()
 	err = do(dir)
 	if err != nil && ctx.Err() != nil {
-		return errors.New("interrupted: nothing was written, and nothing is left of it")
+		return errors.New("interrupted: nothing was written, and temporary data is removed")
 	}
 	return err
 }
@@ -56,7 +56,7 @@ func scratchError(err error, dir string, need int64) error {
 	}
 	free, _ := realnet.FreeSpace(dir)
 	return &exitError{exitDisk, fmt.Errorf("no room for temporary data in %s: about %s are needed, and %s are free: %w",
-		dir, size(need).about(), size(free).about(), err), "make room there, or have it elsewhere: --scratch DIR"}
+		dir, size(need).about(), size(free).about(), err), "make room there, or choose another place: --scratch DIR"}
 }
 
 // besideOf gives the directory of a file that is to be made there.

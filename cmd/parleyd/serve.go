@@ -37,7 +37,7 @@ func newServe(io stdio) *cobra.Command {
 		Use:   "serve --data DIR",
 		Short: "Run a server in the foreground",
 		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
-			"answers what it owes, and closes. Logs go to standard error.",
+			"answers open requests, and exits. Logs go to standard error.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.backups.check(cmd); err != nil {
 				return err
@@ -65,11 +65,11 @@ func newServe(io stdio) *cobra.Command {
 	fl.IntVar(&f.feeds, "feeds", 1024, "feeds that one account may have open; all together 64 times as many")
 	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
 	fl.IntVar(&f.password, "min-password", 0, "`characters` that a new password has at least; the same on all servers")
-	fl.StringVar(&f.diary, "diary", "", "write down in `DIR` all that this server is told, messages included, for parleysim replay --diary")
-	fl.IntVar(&f.limits.Connections, "max-connections", 0, "so many clients may be connected (default: what file descriptors allow, at most 16384)")
-	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "and so many from one address (default: three quarters of these)")
-	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "a connection ends on which nobody has logged in for so long")
-	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "before a login a connection may ask so much a second, after the first 4096 calls")
+	fl.StringVar(&f.diary, "diary", "", "write an input log to `DIR`, message texts included, for parleysim replay --diary")
+	fl.IntVar(&f.limits.Connections, "max-connections", 0, "limit on client connections (default: what file descriptors allow, at most 16384)")
+	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
+	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
+	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "calls per second on a connection without a login, after the first 4096 calls")
 	f.web.add(fl)
 	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
@@ -90,7 +90,7 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 		return usage("--feeds is %d and --guesses %d: want 1 to %d", f.feeds, f.guesses, 1<<20)
 	}
 	if l := f.limits; l.Connections < 0 || l.OfOne < 0 || l.Login <= 0 || l.Calls <= 0 {
-		return usage("a limit is more than nothing: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
+		return usage("limits must be above 0: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
 			l.Connections, l.OfOne, l.Login, l.Calls)
 	}
 	for _, address := range []string{f.advertise, f.peer} {

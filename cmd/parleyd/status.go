@@ -32,7 +32,7 @@ func newStatus(io stdio) *cobra.Command {
 	var f statusFlags
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show how the cluster is",
+		Short: "Show the state of the cluster",
 		Long: "status asks all members, seen from here. It exits with 0 if all is well, 1 if the cluster works\n" +
 			"but something is wrong, 2 if there is no majority.\n\n" +
 			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.",

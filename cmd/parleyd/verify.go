@@ -26,7 +26,7 @@ func newVerify(io stdio) *cobra.Command {
 	var v verification
 	cmd := &cobra.Command{
 		Use:   "verify --data DIR",
-		Short: "Look whether a server's data is sound",
+		Short: "Check a server's data for damage",
 		Long: "verify opens the store of a server that does not run, as the server would: that reads every row and compares\n" +
 			"identity, order, sums and the log's chain. With --deep it also applies the rest of the log to a copy, reads\n" +
 			"that again, and tells whether the log, from the first entry on, makes these rows. Where the log is cut, --since takes a\n" +
@@ -35,9 +35,9 @@ func newVerify(io stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return v.run(cmd.Context(), io) },
 	}
 	cmd.Flags().StringVar(&v.data, "data", "", "the server's directory")
-	cmd.Flags().BoolVar(&v.deep, "deep", false, "row by row, and whether they follow from the log")
+	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log, and compare the result with the rows")
 	cmd.Flags().StringVar(&v.since, "since", "", "a backup that the log goes on from; implies --deep")
-	scratchFlag(cmd, &v.scratch, "where temporary files are")
+	scratchFlag(cmd, &v.scratch, "the system's temporary directory")
 	return cmd
 }
 
@@ -60,7 +60,7 @@ func (v *verification) run(ctx context.Context, io stdio) error {
 		fmt.Fprintf(io.out, "its log has %d more entries than its rows; the server applies them when it starts\n", n)
 	}
 	fmt.Fprint(io.err, describeEnd(home, end, rec.Raft.Hard.Commit, "in its log"))
-	fmt.Fprintln(io.out, "sound as far as it goes without applying the log; --deep does")
+	fmt.Fprintln(io.out, "sound, but the log was not replayed; --deep does that")
 	return nil
 }
 
@@ -120,7 +120,7 @@ func (v *verification) history(ctx context.Context, io stdio, w *realnet.Whole, 
 		err := followsFrom(ctx, io, w, realnet.Origin{Scratch: scratch}, "an empty cluster")
 		var cut *realnet.NoLog
 		if errors.As(err, &cut) {
-			fmt.Fprintf(io.out, "whether these rows follow from the log, --since BACKUP tells: %v\n", err)
+			fmt.Fprintf(io.out, "to check these rows against the log, add --since BACKUP: %v\n", err)
 			return nil
 		}
 		return err
@@ -131,7 +131,7 @@ func (v *verification) history(ctx context.Context, io stdio, w *realnet.Whole, 
 		var cut *realnet.NoLog
 		if errors.As(err, &cut) {
 			return &exitError{exitNo, fmt.Errorf("the log does not go on from %s, at entry %d: %w", v.since, from.Snapshot.Mark.Index, err),
-				"it takes a backup of this cluster, made when its log still had what follows"}
+				"use a backup of this cluster that ends at an entry which is still in the log"}
 		}
 		return err
 	})
@@ -145,12 +145,12 @@ func followsFrom(ctx context.Context, io stdio, w *realnet.Whole, from realnet.O
 	case err != nil:
 		return err
 	case digest == w.Found.Digest:
-		fmt.Fprintf(io.out, "right: they are what its log makes of %s\n", origin)
+		fmt.Fprintf(io.out, "right: the rows match the log, replayed on %s\n", origin)
 		return nil
 	}
-	hint := "parleyd condemn --data DIR has it take them from the others"
+	hint := "parleyd condemn --data DIR makes it fetch the rows from the other servers"
 	if w.Home.Alone() {
 		hint = "there is no other server to take them from: restore a backup that was made before, or go on with these"
 	}
-	return &exitError{exitNo, fmt.Errorf("its rows are wrong: of %s its log makes digest %v, they have %v", origin, digest, w.Found.Digest), hint}
+	return &exitError{exitNo, fmt.Errorf("its rows are wrong: the log, replayed on %s, gives digest %v; the rows have %v", origin, digest, w.Found.Digest), hint}
 }

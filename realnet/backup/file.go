@@ -118,7 +118,7 @@ func (b *Backup) read(size int64) error {
 		return err
 	}
 	if !bytes.HasPrefix(start, []byte(magic)) {
-		return errors.New("it is no backup of Parley's")
+		return errors.New("it is not a Parley backup")
 	}
 	if v := start[len(magic)]; v != version {
 		return fmt.Errorf("its version is %d, this program reads %d: use the one that wrote it", v, version)

@@ -39,7 +39,7 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("sessions", "Streams of clients on this server.", float64(r.GetSessions()))
 	gauge("feeds", "Devices that get their messages from this server.", float64(r.GetFeeds()))
 	counter("saves_total", "Transactions synced to the disk.", r.GetSaves())
-	gauge("save_p99_seconds", "99 % of the last saves took at most so long.", float64(r.GetFsyncP99Us())/1e6)
+	gauge("save_p99_seconds", "99 % of the last saves took at most this long.", float64(r.GetFsyncP99Us())/1e6)
 	gauge("disk_free_bytes", "Room on the disk, without the ballast.", float64(r.GetFree()))
 	gauge("disk_short", "1 if this server refuses messages for lack of room.", one(r.GetShortOfSpace()))
 	gauge("damaged", "1 if this server fetches damaged data again, or still keeps the damaged copy.",

@@ -16,7 +16,7 @@ import (
 // its sum, and that of a table is known. If it cannot say so, SQLite has to look, and says what is wrong.
 
 // errUnsound is all that it says else.
-var errUnsound = errors.New("the pages are not as they should be")
+var errUnsound = errors.New("the database's pages are damaged")
 
 const (
 	interiorIndex, interiorTable = 2, 5

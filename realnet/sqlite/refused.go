@@ -58,11 +58,11 @@ const lastCopy = "parleyd backup create FILE --data DIR --damaged makes a backup
 
 var hints = map[Verdict]string{
 	LostTail: "keep this server off, and the directory as it is: it may have forgotten a vote or messages it " +
-		"acknowledged. Do not restore an older copy. If it is the last that is left, " + lastCopy,
-	EntryDamaged: "start the server: it has what is missing of its log from the others. If it is the last that is left, " + lastCopy,
+		"acknowledged. Do not restore an older copy. If no other server is left, " + lastCopy,
+	EntryDamaged: "start the server: it fetches the missing log entries from the others. If no other server is left, " + lastCopy,
 	Rollback: "keep this server off: it has forgotten votes or messages that it acknowledged. If its newest directory is still " +
 		"somewhere, put that back, whole, and run it once",
-	StateDamaged: "start the server: it has its data again from the others. If it is the last that is left, " + lastCopy,
+	StateDamaged: "start the server: it fetches its data from the others. If no other server is left, " + lastCopy,
 }
 
 // damaged is the refusal of what was read and is not what was written. Who knows which promises that

@@ -43,7 +43,7 @@ func ReadRemains(dir string, tables []*row.Table) (left *Remains, err error) {
 func readRemains(d disk, dir string, tables []*row.Table) (*Remains, error) {
 	left, err := glean(d, dir, tables)
 	if err == nil && len(left.Rows)+len(left.Entries) == 0 {
-		err = errors.New("nothing in it has the sum it was written with")
+		err = errors.New("nothing in it has a valid checksum")
 	}
 	return left, err
 }

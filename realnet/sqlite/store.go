@@ -64,7 +64,7 @@ func (s *Store) poison(err error) error {
 
 func (s *Store) usable() error {
 	if err := s.broken.Load(); err != nil {
-		return fmt.Errorf("store %s is of no more use: %w", s.dir, *err)
+		return fmt.Errorf("store %s has failed: %w", s.dir, *err)
 	}
 	return nil
 }

@@ -133,7 +133,7 @@ func TestSilentConnectionsCount(t *testing.T) {
 	}
 	v.signUp("ada") // they keep nobody out
 	said, _ := os.ReadFile(log.Name())
-	contains(t, string(said), "had to go")
+	contains(t, string(said), "to make room")
 }
 
 // stranger has a cookie that names no device.

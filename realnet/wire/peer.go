@@ -61,7 +61,7 @@ func DecodeSeen(w *PeerSeen) (replica.Seen, error) {
 		In: raft.Term(w.GetIn()), Acked: raft.Index(w.GetAcked()),
 	}
 	if n := copy(s.Life[:], w.GetLife()); w != nil && (n != len(s.Life) || len(w.GetLife()) != n) {
-		return s, fmt.Errorf("a life of %d bytes, want %d", len(w.GetLife()), len(s.Life))
+		return s, fmt.Errorf("an incarnation id of %d bytes, want %d", len(w.GetLife()), len(s.Life))
 	}
 	return s, nil
 }
