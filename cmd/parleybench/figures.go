@@ -46,7 +46,7 @@ func figures(ctx context.Context, args []string, out io.Writer) error {
 		}
 	}
 	if len(names) > 0 && len(chosen) != len(names) {
-		return usageError{fmt.Errorf("there are not all of %q", names)}
+		return usageError{fmt.Errorf("unknown figure among %q", names)}
 	}
 	for _, f := range chosen {
 		if err := f.make(ctx, page, out); err != nil {

@@ -131,16 +131,16 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.Var(&o.mix, "mix", "what is asked, with weights: `send=8,list=1,history=1`, or one of them")
 	f.IntVar(&o.page, "page", 10, "names or messages that a list or a history asks for")
 	f.BoolVar(&o.watch, "watch", false, "every recipient watches its feed, and acknowledges it")
-	o.list(f, &o.greedy, "greedy", 0, 1000, "beside those who are measured an account asks for as much as it can, on `LIST` streams")
+	o.list(f, &o.greedy, "greedy", 0, 1000, "add an unmeasured account that asks for as much as it can, on `LIST` streams")
 	o.list(f, &o.busy, "busy", 0, 10_000, "all send to one account, which `LIST` readers watch")
 
 	f.DurationVar(&o.warmup, "warmup", time.Second, "how long to run before measuring")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Second, "of one request")
-	f.Int64Var(&o.most, "most", 0, "stop after so many requests (0: when the time is up)")
+	f.Int64Var(&o.most, "most", 0, "stop after this many requests (0: when the time is up)")
 	f.IntVar(&t.kills, "failover", 0, "with --start: kill -9 the leader `N` times under load, and measure the pauses")
 	f.IntVar(&t.stops, "handover", 0, "with --start: stop the leader `N` times as an operator would")
-	f.DurationVar(&o.settle, "settle", time.Second, "how long all is well before each of these")
+	f.DurationVar(&o.settle, "settle", time.Second, "how long to wait before each failover or handover")
 
 	f.StringVar(&o.record, "record", "", "write a history (docs/linearizability.md) to `FILE`")
 	f.StringVar(&o.latencies, "latencies", "", "write the distribution of latencies to `FILE`, for HdrHistogram's plotters")
@@ -174,10 +174,10 @@ func (o *options) check() error {
 		{o.page < 1 || o.page > 500, "--page: 1 to 500"},
 		{o.duration <= 0 || o.duration > time.Hour, "--duration: up to an hour"},
 		{o.warmup < 0 || o.warmup > time.Hour, "--warmup: up to an hour"},
-		{o.timeout <= 0, "--timeout: more than nothing"},
+		{o.timeout <= 0, "--timeout: must be above 0"},
 		{o.start != 0 && len(o.servers) > 0, "--start or --server, not both"},
 		{o.outages > 0 && o.start < 3, "--failover and --handover need --start 3 or more"},
-		{(o.watch || o.busy > 0) && o.mix[send] == 0, "--watch and --busy are of sends: --mix has none"},
+		{(o.watch || o.busy > 0) && o.mix[send] == 0, "--watch and --busy need sends in --mix"},
 		{o.busy > 0 && o.watch, "--watch or --busy, not both"},
 		{o.busy > 0 && o.mix[history] > 0, "--busy: no histories"},
 	} {

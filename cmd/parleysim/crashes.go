@@ -26,7 +26,7 @@ func newCrashes(io stdio) *cobra.Command {
 		Long: "crashes runs a short world of the seed, or that of a plan, and then again for each moment at which\n" +
 			"a replica or its disk had just done something: one replica dies there, or all do, and the save in\n" +
 			"flight is found gone, whole, half written, or written and not synced. Then each client dies after\n" +
-			"each step of its own or of its outbox. It ends with the first death that something is found after.",
+			"each step of its own or of its outbox. It stops at the first crash that makes a check fail.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
@@ -34,7 +34,7 @@ func newCrashes(io stdio) *cobra.Command {
 	_ = f.MarkHidden("profile")
 	f.StringVar(&c.seed, "seed", "", "a short world of this seed")
 	f.StringVar(&c.plan, "plan", "", "the world of the plan in `FILE`; - is standard input")
-	f.DurationVar(&c.down, "down", 400*time.Millisecond, "for how long who dies is away")
+	f.DurationVar(&c.down, "down", 400*time.Millisecond, "how long a crashed process stays down")
 	f.StringVar(&c.save, "save", "", "write the plan that fails to `FILE`")
 	return cmd
 }

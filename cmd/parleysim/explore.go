@@ -15,7 +15,7 @@ func newExplore(io stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "explore", Short: "Do everything that can happen in a small world",
 		Long: "explore takes the real consensus machine through all that can happen among a few nodes, in every\n" +
-			"order, within the bounds that the flags set. What is found is the shortest way to it. Without flags it takes\n" +
+			"order, within the bounds that the flags set. It prints the shortest path to a failure. Without flags it takes\n" +
 			"seconds; with each bound raised, or --streams=false, many times as long.",
 		RunE: func(*cobra.Command, []string) error {
 			if err := s.Check(); err != nil {
@@ -41,18 +41,18 @@ func newExplore(io stdio) *cobra.Command {
 		usual int
 		what  string
 	}{
-		{&s.Timeouts, "timeouts", 1, "so often somebody's patience ends"},
-		{&s.Beats, "beats", 0, "so often a heartbeat's time passes"},
-		{&s.Crashes, "crashes", 1, "so many crashes, with the save in flight kept or lost"},
-		{&s.Again, "again", 0, "so many messages are delivered twice"},
-		{&s.Lost, "lost", 0, "so many are lost (with --streams; without, any may never arrive)"},
+		{&s.Timeouts, "timeouts", 1, "number of election timeouts"},
+		{&s.Beats, "beats", 0, "number of heartbeat intervals"},
+		{&s.Crashes, "crashes", 1, "number of crashes, with the save in flight kept or lost"},
+		{&s.Again, "again", 0, "number of messages delivered twice"},
+		{&s.Lost, "lost", 0, "number of lost messages (with --streams; without, any may never arrive)"},
 		{&s.Commands, "commands", 1, "so many proposals"},
 		{&s.Reads, "reads", 0, "so many reads"},
-		{&s.Hints, "hints", 0, "so often a node hears that its leader is gone"},
-		{&s.Transfers, "transfers", 0, "so many leaders hand over"},
-		{&s.Learners, "learners", 0, "so many of the nodes begin without a vote"},
-		{&s.Depth, "depth", 0, "so many steps at most; 0: no bound"},
-		{&s.States, "states", 0, "give up after so many states; 0: 20 million"},
+		{&s.Hints, "hints", 0, "number of times that a node hears that its leader is gone"},
+		{&s.Transfers, "transfers", 0, "number of leadership transfers"},
+		{&s.Learners, "learners", 0, "number of nodes that begin as learners"},
+		{&s.Depth, "depth", 0, "limit on steps; 0: no bound"},
+		{&s.States, "states", 0, "give up after this many states; 0: 20 million"},
 	} {
 		f.IntVar(bound.n, bound.name, bound.usual, bound.what)
 	}

@@ -45,7 +45,7 @@ kept.
 A fleet fails if a world does, and also if it does not test what it should: if more than a tenth of
 its worlds answer less than a fifth of what clients try, or show the judge too little; if in 10,000
 worlds or more a common mark is never reached, a kind of fault never strikes, or a checker never looks. One world beside the
-seeds is a canary, in which a disk lies: if nobody notices, the fleet is blind.
+seeds is a canary, in which a disk loses synced data: the fleet fails if no checker notices.
 
 Worlds end with timed failovers. The fleet fails if 8 of 24 in a row take longer than is usual.
 
@@ -65,10 +65,10 @@ Ctrl+C ends it early, with the summary of what ran.`,
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "worlds at a time")
 	f.StringVar(&c.out, "out", "", "keep the plans of failures in `DIR`")
 	f.BoolVar(&c.json, "json", false, "write JSON, a line each (default: unless on a terminal)")
-	f.BoolVar(&c.each, "each", false, "tell of each world")
+	f.BoolVar(&c.each, "each", false, "report each world")
 	f.BoolVar(&c.first, "first", false, "stop after the first failure")
-	f.BoolVar(&c.large, "no-shrink", false, "leave failures as they are found")
-	f.IntVar(&c.most, "most", 0, "try `N` plans at most to make one small (default: as many as package sim thinks right)")
+	f.BoolVar(&c.large, "no-shrink", false, "do not shrink failures")
+	f.IntVar(&c.most, "most", 0, "try `N` plans at most to make one small (default: the simulator's own budget)")
 	f.BoolVar(&c.blind, "no-canary", false, "run without a canary")
 	return cmd
 }
@@ -133,7 +133,7 @@ func (c *fleet) run(ctx context.Context) error {
 	case failed != nil:
 		return failed
 	case t.Canary == canaryLived:
-		return &exitError{exitBlind, fmt.Errorf("the canary lived: this fleet sees nothing"), "parleysim run --plan on a plan with a lying-disk fault shows why"}
+		return &exitError{exitBlind, fmt.Errorf("the canary lived: the checkers missed a disk that loses synced data"), "parleysim run --plan on a plan with a lying-disk fault shows why"}
 	case t.Interrupted:
 		return said(exitInterrupted)
 	case len(t.Failures) > 0 || len(t.Holes) > 0:

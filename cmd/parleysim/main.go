@@ -108,7 +108,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleysim replay --plan=FILE      look into one\n" +
 			"  parleysim mutants                 plant bugs, and count how many are found\n\n" +
 			"Exit codes: 0 nothing found; 1 something was; 64 wrong usage; 65 a file is no plan; 66 a file\n" +
-			"could not be read; 70 the canary lived, so the fleet is blind; 130 interrupted.",
+			"could not be read; 70 the checkers missed a planted fault; 130 interrupted.",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

@@ -284,9 +284,9 @@ func TestADiaryIsReplayed(t *testing.T) {
 	}{
 		{"--diary=" + file + " --log=" + log, exitOK, "n1 after 4 inputs, at 3s: candidate of term 1"},
 		{"--diary=" + file + " --until=1", exitOK, "n1 after 1 inputs, at 0s: candidate of term 1"},
-		{"--diary=" + file + " --until=9", exitUsage, "the diary has 4 inputs"},
+		{"--diary=" + file + " --until=9", exitUsage, "the input log has 4 inputs"},
 		{"--diary=" + file + " --seed=1", exitUsage, "want one of"},
-		{"--diary=" + log, exitData, "this is no diary"},
+		{"--diary=" + log, exitData, "this is not an input log"},
 		{"--diary=" + file + "x", exitNoInput, "no such file"},
 	} {
 		r := parleysim(t, append([]string{"replay"}, strings.Fields(c.args)...)...)

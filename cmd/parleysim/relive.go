@@ -22,7 +22,7 @@ func (c *replayCommand) relive() error {
 	defer f.Close()
 	p, err := diary.Play(f)
 	if err != nil {
-		return &exitError{exitData, fmt.Errorf("%s: %w", c.diary, err), "parleyd serve --diary DIR writes diaries"}
+		return &exitError{exitData, fmt.Errorf("%s: %w", c.diary, err), "parleyd serve --diary DIR writes input logs"}
 	}
 	if c.log == "" {
 		return c.play(p, io.Discard)
@@ -32,7 +32,7 @@ func (c *replayCommand) relive() error {
 
 // play goes on until the end, the input that was asked for, or a difference.
 func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
-	end := "the diary ends here"
+	end := "the input log ends here"
 	for c.until == 0 || p.Steps < c.until {
 		in, err := p.Next()
 		var differs *diary.Different
@@ -44,14 +44,14 @@ func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
 			fmt.Fprintf(c.out, "%s\nFAIL %v\nnow  %+v\n", stands(p), differs, p.Out)
 			return said(exitNo)
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			end = "the diary breaks off here"
+			end = "the input log is cut off here"
 		case !errors.Is(err, io.EOF):
 			return &exitError{code: exitData, err: fmt.Errorf("%s, behind input %d: %w", c.diary, p.Steps, err)}
 		}
 		if c.until > 0 {
-			return usage("--until=%d: the diary has %d inputs", c.until, p.Steps)
+			return usage("--until=%d: the input log has %d inputs", c.until, p.Steps)
 		}
-		fmt.Fprintf(c.out, "%s\n%s; all that the replica asked for is as it was\n", stands(p), end)
+		fmt.Fprintf(c.out, "%s\n%s; all outputs match the recording\n", stands(p), end)
 		return nil
 	}
 	fmt.Fprintln(c.out, stands(p))

@@ -37,10 +37,10 @@ func newShrink(io stdio) *cobra.Command {
 	}
 	c.common(cmd)
 	f := cmd.Flags()
-	f.StringVar(&c.out, "out", "", "write the small plan to `FILE` (default, without --json: a file for temporary ones)")
+	f.StringVar(&c.out, "out", "", "write the small plan to `FILE` (default, without --json: a temporary file)")
 	f.StringVar(&c.html, "html", "", "write a page about it to `FILE`")
 	f.BoolVar(&c.json, "json", false, "print the size of the small plan as JSON")
-	f.IntVar(&c.most, "most", 0, "try `N` plans at most (default: as many as package sim thinks right)")
+	f.IntVar(&c.most, "most", 0, "try `N` plans at most (default: the simulator's own budget)")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "worlds at a time")
 	return cmd
 }

@@ -36,7 +36,7 @@ func (c *fleet) voice(t *tally) *voice {
 func (v *voice) line(what any) {
 	text, err := json.Marshal(what)
 	if err != nil {
-		panic(fmt.Sprintf("a line of a fleet is plain data, and yet: %v", err))
+		panic(fmt.Sprintf("encode a line of the fleet's output: %v", err))
 	}
 	v.out.Write(append(text, '\n')) // whoever closes the pipe does not want to know
 }

@@ -29,7 +29,7 @@ const mixed = "mixed"
 func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 	f.StringVar(&c.profile, "profile", profile, "size of worlds: lite, std, long, or mixed (every fourth seed std, the others lite)")
 	f.StringSliceVar(&c.noFaults, "no-fault", nil, "leave out faults of this `KIND`; also loss, dup, slow, late")
-	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "do not listen to the checker of this `NAME`")
+	f.StringSliceVar(&c.noCheckers, "no-checker", nil, "turn off the checker of this `NAME`")
 	f.BoolVar(&c.twin, "twin", false, "run every world twice; the traces must be equal")
 	f.StringVar(&c.codec, "codec", "copy", "how messages between servers cross a link: copy, or wire, which encodes and decodes them (with --twin: of the first run)")
 }

@@ -31,7 +31,7 @@ func newReader(r io.Reader) (*reader, error) {
 			return &reader{b, f}, nil
 		}
 	}
-	return nil, fmt.Errorf("this is no diary that this program can read: it begins with %q, want %q", line, newest.title())
+	return nil, fmt.Errorf("this is not an input log that this program can read: it begins with %q, want %q", line, newest.title())
 }
 
 // next gives a begin, a told or a did. io.EOF: there is no more; io.ErrUnexpectedEOF: the last frame is not whole.
@@ -50,7 +50,7 @@ func (r *reader) next() (any, error) {
 	case uint64(len(frame)) < size+4:
 		return nil, io.ErrUnexpectedEOF
 	case crc32.Checksum(frame[:size], castagnoli) != binary.BigEndian.Uint32(frame[size:]):
-		return nil, errors.New("a frame does not have the sum it was written with")
+		return nil, errors.New("a frame has a wrong checksum")
 	}
 	var v any
 	d := decoder{format: r.format, b: frame[:size]}
@@ -75,8 +75,8 @@ type Player struct {
 type Different struct{ Steps uint64 }
 
 func (d *Different) Error() string {
-	return fmt.Sprintf("after input %d the replica asks for something else than it did then: "+
-		"something decided that is no input, or this is not the program that wrote the diary", d.Steps)
+	return fmt.Sprintf("after input %d the replica's output differs from the recording: "+
+		"the replica is not deterministic, or another version wrote the input log", d.Steps)
 }
 
 // Play makes the replica of a diary.
@@ -89,13 +89,13 @@ func Play(r io.Reader) (*Player, error) {
 	b, ok := first.(begin)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("read how the life began: %w", err)
+		return nil, fmt.Errorf("read the initial state: %w", err)
 	case !ok:
-		return nil, errors.New("the diary does not begin with a beginning")
+		return nil, errors.New("the input log has no initial state")
 	}
 	m, err := replica.New(b.Config, b.Recovered, b.Now)
 	if err != nil {
-		return nil, fmt.Errorf("begin the life again: %w", err)
+		return nil, fmt.Errorf("restore the initial state: %w", err)
 	}
 	return &Player{Machine: m, Now: b.Now, diary: diary}, nil
 }
@@ -120,7 +120,7 @@ func (p *Player) Next() (replica.Input, error) {
 			}
 			p.Out.Reset()
 		default:
-			return nil, fmt.Errorf("a %T in the middle of a life", frame)
+			return nil, fmt.Errorf("a %T in the middle of an input log", frame)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func parse() (o *options, syncs bool, err error) {
 		o.connections = append(o.connections, n)
 	}
 	if o.systems = strings.Split(systems, ","); o.rounds < 1 || o.share < 1 || o.duration <= 0 || o.size < 16 {
-		return nil, false, errors.New("-rounds, -share, -duration and -size want more")
+		return nil, false, errors.New("-rounds, -share, -duration or -size is too small")
 	}
 	for _, name := range o.systems {
 		if _, ok := peers[name]; !ok && name != "parley" {
