@@ -34,7 +34,7 @@ NAME either, because no answer would reach you. Without NAME, list who is blocke
 
 func unblockCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "unblock NAME", Short: "Take messages from NAME again", Args: args(cobra.ExactArgs(1)),
+		Use: "unblock NAME", Short: "Stop blocking NAME", Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {

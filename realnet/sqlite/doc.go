@@ -28,7 +28,7 @@
 //   - Close copies nothing: an orderly end leaves what a crash would leave.
 //   - Open reads everything before anything is believed: the WAL before SQLite sees it, the marker,
 //     every row, index and page. What is not as it was written is a Refused with a Verdict.
-//     docs/storage.md says what that finds, and how it was measured.
+//     docs/storage.md says what that finds, and how it is tested.
 //   - Readers have connections of their own, mode=ro, and one transaction per answer: one view. They
 //     stop neither the writer nor each other, but a WAL that is being read cannot be emptied; gate
 //     sees to it that a quiet moment comes.
