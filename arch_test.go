@@ -78,7 +78,7 @@ var rooms = []room{
 		tests: "core/chat core/replica/storagetest " + rapid},
 	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
 	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire realnet/progress",
-		modules: "google.golang.org/grpc google.golang.org/protobuf/proto golang.org/x/crypto/argon2",
+		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests:   "core/replica/storagetest realnet/realnettest " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
 		tests: "core/raft"},

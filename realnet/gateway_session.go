@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/mem"
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"parley/core/replica"
 	"parley/realnet/wire"
@@ -38,7 +37,7 @@ type GatewaySession struct {
 
 type openCommand struct {
 	call      *wire.Call
-	bytes     int
+	bytes     int // of the frame that it came in
 	forwarded bool
 }
 
@@ -66,21 +65,22 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	if !s.greeted {
 		s.greeted, f.Hello = true, gatewayHello(nil)
 	}
-	if err := s.keepCommands(f.GetCalls()); err != nil {
-		return err
-	}
-	b, err := proto.Marshal(f)
+	data, err := wire.Codec{}.Marshal(f)
 	if err != nil {
 		return err
 	}
+	defer data.Free()
+	if err := s.keepCommands(f.GetCalls(), data.Len()); err != nil {
+		return err
+	}
 	select {
-	case s.stream.in <- b:
+	case s.stream.in <- data.Materialize():
 	case <-s.stream.ctx.Done():
 	}
 	return nil
 }
 
-func (s *GatewaySession) keepCommands(calls []*wire.Call) error {
+func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, call := range calls {
@@ -91,7 +91,7 @@ func (s *GatewaySession) keepCommands(calls []*wire.Call) error {
 		case len(s.commands) == maxGatewayCommands:
 			return fmt.Errorf("more than %d commands wait for answers", maxGatewayCommands)
 		default:
-			c := &openCommand{call: call, bytes: proto.Size(call)}
+			c := &openCommand{call: call, bytes: frameBytes}
 			s.commands[call.GetId()] = c
 			s.conn.Hold(c.bytes)
 		}
@@ -110,9 +110,7 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	if err := (wire.Codec{}).Unmarshal(data, f); err != nil {
 		return err
 	}
-	if f.Replies = slices.DeleteFunc(f.Replies, s.forwards); proto.Size(f) == 0 {
-		return nil
-	}
+	f.Replies = slices.DeleteFunc(f.Replies, s.forwards)
 	return deliver(f)
 }
 

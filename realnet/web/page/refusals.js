@@ -3,7 +3,7 @@
 import { state } from './state.js';
 import { count } from './text.js';
 
-export const NAME_RULE = 'Up to 32 letters (a–z) and digits, no spaces. Dots, dashes and underscores may follow the first.';
+export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
 const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
 
