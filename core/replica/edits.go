@@ -178,6 +178,28 @@ func (e edits) after(pos Pos) bool {
 	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
 }
 
+// updatePage moves the answer to a History to the present position, if the query would get the same messages now. Reading
+// the page again after each edit would never end while somebody keeps editing.
+func (m *Machine) updatePage(c *Call, r *Reply) bool {
+	q, t := c.Query.(History), r.Thread
+	uid, access := m.chat.Access(chat.DeviceID(c.Device))
+	in, code := m.chat.Find(uid, chat.Where{ID: t.Conversation})
+	switch {
+	case access != chat.OK, code != chat.OK, in.First != max(t.First, 1):
+		return false
+	case in.Archived && q.Conversation == 0, t.Room == "" && m.names(t.Members) != t.Names: // the name has become free
+		return false
+	}
+	q.After = max(q.After, in.First-1)
+	limit := m.pageLimit(q)
+	from, to := q.span(in.Last, limit)
+	if _, before := q.span(t.Last, limit); to != before || to+1-max(from, in.First) != uint64(len(t.Messages)) {
+		return false
+	}
+	r.Pos, t.Last = m.pos(m.applied), in.Last
+	return true
+}
+
 // shown is the message of an event as its account gets it. Who has left a private room gets no text that is newer than the event.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits) *chat.Message {
 	msg := edits.applied(first)

@@ -198,12 +198,12 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read history: %d messages of conversation %d where %d belong; verify the store", len(rows), id, len(f.places))
 		return
 	}
-	if f.edits.after(f.reply.Pos) { // the text of that position is gone: read again
+	r, t := *f.reply, *f.reply.Thread
+	r.Thread, t.Messages = &t, make([]chat.Message, len(rows))
+	if f.edits.after(r.Pos) && !m.updatePage(f.call, &r) { // the text of that position is gone: read again
 		m.await(f.call)
 		return
 	}
-	r, t := *f.reply, *f.reply.Thread
-	r.Thread, t.Messages = &t, make([]chat.Message, len(rows))
 	for i := range rows {
 		msg, err := chat.MessageOf(rows[i])
 		if err == nil && (msg.Conversation != id || msg.Index != f.places[i]) {

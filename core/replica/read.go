@@ -243,7 +243,7 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
 	id, last := t.Conversation, t.Last
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
-	from, to := q.span(last, uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages)))
+	from, to := q.span(last, m.pageLimit(q))
 	from = max(from, t.First)
 	if from > to {
 		m.reply(c, r, out)
@@ -258,6 +258,10 @@ func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
 		return
 	}
 	m.fetchMessages(f, f.places, out)
+}
+
+func (m *Machine) pageLimit(q History) uint64 {
+	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
 }
 
 // span is which messages a History asks for, of a conversation with last messages.

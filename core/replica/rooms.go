@@ -202,6 +202,9 @@ func (m *Machine) asDirectMessage(p Push) Push {
 		Body: m.inWords(&p) + " [upgrade parley to use rooms and edits]"}
 	if p.Message != nil {
 		msg.Time, msg.Date = p.Message.Time, p.Message.Date
+		if p.Message.Author == e.Account { // else a program that answers each message would answer itself
+			msg.Author = e.Account
+		}
 	}
 	old := Push{
 		Event: chat.Event{Account: e.Account, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},

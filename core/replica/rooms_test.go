@@ -187,3 +187,67 @@ func TestReadingRaisesNoLevel(t *testing.T) {
 		t.Errorf("level %d is in force", a.m.Level())
 	}
 }
+
+// To a device that knows no rooms, its account's messages and edits are its own: else a program that answers each message
+// would answer itself for ever.
+func TestOlderDevicesKnowTheirOwnMessages(t *testing.T) {
+	a, ada, bob := inRoom(t, nil)
+	a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok})
+	a.apply(ada, toOps("ping"))
+	a.apply(bob, toOps("pong"), chat.Unsend{In: ops, Seq: 3})
+	for i, want := range []bool{false, false, true, true} {
+		if p := a.pushes[i]; (p.Message.Author == p.Event.Account) != want {
+			t.Errorf("%q: own is %t", p.Message.Body, !want)
+		}
+	}
+}
+
+// A page is answered, and as of one position, although one of its messages is edited during each read of the store.
+func TestEditsDoNotStarveHistory(t *testing.T) {
+	for _, q := range []replica.History{{With: "#ops", Latest: true}, {With: "#ops", Limit: 1}} {
+		a, ada, bob := inRoom(t, nil)
+		last := a.apply(ada, toOps("status")).Seq
+		a.wait(5 * time.Second)
+		held := new([]replica.Fetch)
+		a.held, a.replies = held, nil
+		a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: q}}})
+		edits := 0
+		for len(a.replies) == 0 {
+			if edits++; edits > 10 {
+				t.Fatalf("%+v gets no answer", q)
+			}
+			if a.held = nil; !q.Latest {
+				last = a.apply(ada, toOps("on the next page")).Seq
+			}
+			a.apply(ada, chat.Edit{In: ops, Seq: 2, Body: fmt.Sprint(edits)})
+			answers := a.perform(&replica.Output{Fetches: *held})
+			*held, a.held, a.replies = nil, held, nil
+			for _, in := range answers {
+				a.step(in)
+			}
+		}
+		r := a.replies[0]
+		a.wantBodies(r.Thread.Messages, fmt.Sprint(edits))
+		if r.Thread.Last != last || r.Thread.Messages[0].Edited > uint64(r.Pos.Index) {
+			t.Errorf("at %d with %d messages: %+v", r.Pos.Index, last, r.Thread)
+		}
+	}
+}
+
+// Who is removed while a page is read gets no later edit, even if invited again.
+func TestHistoryShowsNoEditFromAfterRemoval(t *testing.T) {
+	for _, then := range []chat.RoomOp{chat.SetTopic, chat.InviteMember} {
+		a, ada, bob := inRoom(t, nil)
+		id := a.apply(ada, toOps("old")).Conversation
+		a.wait(5 * time.Second)
+		held := new([]replica.Fetch)
+		a.held = held
+		a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{Conversation: id, Limit: 1}}}})
+		a.held = nil
+		a.apply(ada, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, chat.Edit{In: ops, Seq: 2, Body: "secret"},
+			chat.ChangeRoom{Op: then, Room: ops, User: "bob"})
+		a.held, a.replies = held, nil
+		a.answerHeld()
+		a.wantBodies(a.replies[0].Thread.Messages, "")
+	}
+}

@@ -142,6 +142,9 @@ func decodeListing(w *Listing) (*replica.Listing, error) {
 	return l, nil
 }
 
+// upgradeName is what a client that knows no rooms shows as the author in a room's history.
+const upgradeName = "upgrade parley to see who"
+
 // checkAuthors demands a name for each message of a room.
 func checkAuthors(w *Thread) error {
 	if w.GetRoom() != "" && len(w.GetAuthors()) != len(w.GetMessages()) {

@@ -143,6 +143,9 @@ func encodeThread(t *replica.Thread) *Thread {
 		NameA: t.Names[0], NameB: t.Names[1], Last: t.Last, Messages: make([]*Message, len(t.Messages)),
 		Room: t.Room, First: t.First, Authors: clone(t.Authors),
 	}
+	if t.Room != "" && t.Names == [2]string{} {
+		w.NameA, w.NameB = upgradeName, upgradeName
+	}
 	for i := range t.Messages {
 		w.Messages[i] = encodeMessage(&t.Messages[i])
 	}
@@ -154,6 +157,9 @@ func decodeThread(w *Thread) (*replica.Thread, error) {
 		Conversation: chat.ConversationID(w.GetConversation()), Members: members(w.GetMemberA(), w.GetMemberB()),
 		Names: [2]string{w.GetNameA(), w.GetNameB()}, Last: w.GetLast(),
 		Room: w.GetRoom(), First: w.GetFirst(), Authors: clone(w.GetAuthors()),
+	}
+	if t.Room != "" && t.Names == [2]string{upgradeName, upgradeName} {
+		t.Names = [2]string{}
 	}
 	if err := atMost("messages", len(w.GetMessages()), MaxPage); err != nil {
 		return nil, err
