@@ -93,13 +93,13 @@ func (s *seat) resend(ctx context.Context, r receipt) error {
 
 func (r receipt) String() string {
 	if r.Body == "" {
-		return fmt.Sprintf("taken back: message %d to %s, whose text was not kept", r.Seq, safe(cmp.Or(r.To, "an account that is gone")))
+		return fmt.Sprintf("lost: message %d to %s, whose text was not kept", r.Seq, safe(cmp.Or(r.To, "an account that is gone")))
 	}
-	return fmt.Sprintf("taken back: %s to %s: %s", clock(r.Date), safe(r.To), safe(r.Body))
+	return fmt.Sprintf("lost: %s to %s: %s", clock(r.Date), safe(r.To), safe(r.Body))
 }
 
 func (r receipt) shape() jsonReceipt {
-	j := jsonReceipt{V: 1, T: "receipt", State: "taken back", Pos: r.Pos, Conv: r.To, Seq: r.Seq, Chain: r.Chain, Body: r.Body}
+	j := jsonReceipt{V: 1, T: "receipt", State: "lost", Pos: r.Pos, Conv: r.To, Seq: r.Seq, Chain: r.Chain, Body: r.Body}
 	if r.To != "" && !r.inRoom() {
 		j.Conv = "@" + r.To
 	}
@@ -190,10 +190,10 @@ func askFresh(ctx context.Context, link cluster, q replica.Query) (replica.Reply
 	return reply, judge(realnet.Outcome{Reply: reply, Err: err}, details{})
 }
 
-// mostTakenBack is how many missing messages are shown unasked.
-const mostTakenBack = 10
+// mostLost is how many missing messages are shown unasked.
+const mostLost = 10
 
-// restoreNews says what a restore took back, once for each epoch. If that cannot be found out now, the next command tries.
+// restoreNews says what was lost in a restore, once for each epoch. If that cannot be found out now, the next command tries.
 func (s *seat) restoreNews(link cluster) (lines []string) {
 	s.auditing.Lock()
 	defer s.auditing.Unlock()
@@ -209,10 +209,10 @@ func (s *seat) restoreNews(link cluster) (lines []string) {
 		return nil
 	}
 	lines = []string{fmt.Sprintf("the cluster was restored to an earlier time; %v", f)}
-	for _, r := range f.missing[:min(len(f.missing), mostTakenBack)] {
+	for _, r := range f.missing[:min(len(f.missing), mostLost)] {
 		lines = append(lines, r.String())
 	}
-	if len(f.missing) > mostTakenBack {
+	if len(f.missing) > mostLost {
 		lines = append(lines, "parley audit shows all")
 	}
 	return append(lines, auditHint)

@@ -40,7 +40,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 	}
 }
 
-// After a restore devices go on without a login. Each message is read once; what was taken back is shown and can be sent again.
+// After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.
 func TestDevicesGoOnAfterRestore(t *testing.T) {
 	dir := t.TempDir()
 	s, err := startServers(dir, 1, true, nil)
@@ -99,7 +99,7 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 		t.Errorf("it is said again: %s", out)
 	}
 	watched("new")
-	run("ada audit --json", exitNo, `"state":"taken back"`, "5 there")
+	run("ada audit --json", exitNo, `"state":"lost"`, "5 there")
 	run("ada audit --resend", exitNoSuch, "S[bob] lost", "not sent again")
 	watched("lost")
 	run("ada audit --dismiss", 0, "1 missing")
