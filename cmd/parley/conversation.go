@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,23 +12,6 @@ import (
 )
 
 // How conversations are named and asked about. A name is alice, #ops, or #ops:ID for an archived room, whose own name is free.
-
-// where is the conversation that a name stands for.
-func where(name string) chat.Where {
-	room, number, _ := strings.Cut(name, ":")
-	if id, err := strconv.ParseUint(number, 10, 63); err == nil && id > 0 && chat.IsRoom(room) {
-		return chat.Where{Name: room, ID: chat.ConversationID(id)}
-	}
-	return chat.Where{Name: name}
-}
-
-// nameOf is the inverse of where.
-func nameOf(c chat.Summary) string {
-	if c.Archived {
-		return fmt.Sprintf("%s:%d", c.Name, c.ID)
-	}
-	return c.Name
-}
 
 // roomName adds the # that may be left out where only a room can be meant.
 func roomName(name string) string { return "#" + strings.TrimPrefix(name, "#") }
@@ -45,7 +26,7 @@ func address(name string) string {
 
 // checkConversation refuses what can name neither an account nor a room.
 func checkConversation(name string) error {
-	if !goodName(strings.TrimPrefix(where(name).Name, "#")) {
+	if !goodName(strings.TrimPrefix(chat.ParseWhere(name).Name, "#")) {
 		return refusal(0, "E_BAD_NAME", details{name: name}).local()
 	}
 	return nil
@@ -154,7 +135,7 @@ func (s *seat) summary(ctx context.Context, name string) (chat.Summary, error) {
 	if err := checkConversation(name); err != nil {
 		return chat.Summary{}, err
 	}
-	l, err := s.listing(ctx, replica.ListConversations{Only: where(name)}, name)
+	l, err := s.listing(ctx, replica.ListConversations{Only: chat.ParseWhere(name)}, name)
 	switch {
 	case hasCode(err, "E_NO_SUCH_MESSAGE"): // nothing was said yet
 		return chat.Summary{Name: name, Member: true}, nil

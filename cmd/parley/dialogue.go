@@ -36,6 +36,7 @@ type dialogue struct {
 	now      time.Time // of this step; the shell sets it
 	day      string    // of the last message on the screen
 	talks    map[[2]uint64]recalled
+	rooms    map[string]bool // that were on the screen, in lower case
 
 	seen readMarks // shown, and not marked as read yet; the shell takes them
 	told []uint64  // positions of the commands whose results jobs have shown

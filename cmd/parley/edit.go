@@ -75,7 +75,7 @@ func revise(name string, seq uint64, body string) job {
 		if err := checkConversation(name); err != nil {
 			return jobResult{}, err
 		}
-		in := where(name)
+		in := chat.ParseWhere(name)
 		if seq == lastMessage { // also one that is taken back: unsend, run twice, must not take two
 			e, err := s.lastOf(ctx, name, "of yours", (*event).own)
 			if err != nil {

@@ -62,7 +62,7 @@ func (e *event) inRoom() bool { return chat.IsRoom(e.Names[0]) }
 
 // isIn reports whether the event belongs to the conversation of that name.
 func (e *event) isIn(name string) bool {
-	if id := where(name).ID; id != 0 {
+	if id := chat.ParseWhere(name).ID; id != 0 {
 		return e.Conversation == id
 	}
 	return sameName(e.peer(), name)

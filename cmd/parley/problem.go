@@ -178,6 +178,9 @@ func refusal(class session.Class, code string, d details) *problem {
 	if d.room != "" {
 		s = cmp.Or(roomSentences[code], s)
 	}
+	if code == "E_NO_SUCH_ROOM" && chat.ParseWhere(d.room).ID != 0 {
+		s.hint = "nobody can write in an archived room; parley room list --mine shows those that you are in"
+	}
 	if d.seq != 0 {
 		s = cmp.Or(messageSentences[code], s)
 	}

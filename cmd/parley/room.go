@@ -86,7 +86,7 @@ func (v roomVerb) job(room string, words []string, private bool) (job, error) {
 	if err := checkConversation(room); err != nil {
 		return nil, err
 	}
-	c := chat.ChangeRoom{Op: v.op, Room: where(room), Private: private}
+	c := chat.ChangeRoom{Op: v.op, Room: chat.ParseWhere(room), Private: private}
 	switch {
 	case v.op == 0:
 		return listMembers(room), nil
@@ -179,7 +179,7 @@ func listRooms(mine bool) job {
 		}
 		width := nameColumns(rooms)
 		for _, c := range rooms {
-			r.add(roomShape(c), fmt.Sprintf("%-*s  %s", width, safe(nameOf(c)), aboutRoom(c)))
+			r.add(roomShape(c), fmt.Sprintf("%-*s  %s", width, safe(c.FullName()), aboutRoom(c)))
 		}
 		if len(rooms) == 0 {
 			r.notes = []string{"no rooms"}
@@ -190,7 +190,7 @@ func listRooms(mine bool) job {
 
 func nameColumns(list []chat.Summary) (width int) {
 	for _, c := range list {
-		width = max(width, len(address(nameOf(c))))
+		width = max(width, len(address(c.FullName())))
 	}
 	return width
 }
@@ -232,7 +232,7 @@ func showTopic(room string) job {
 
 func listMembers(room string) job {
 	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
-		l, err := s.listing(ctx, replica.ListMembers{Room: where(room)}, room)
+		l, err := s.listing(ctx, replica.ListMembers{Room: chat.ParseWhere(room)}, room)
 		if err != nil {
 			return r, err
 		}
@@ -241,7 +241,7 @@ func listMembers(room string) job {
 			if m.Owner {
 				text += " (owner)"
 			}
-			r.add(jsonMember{1, "member", nameOf(l.Conversations[0]), m.Name, uint64(m.UID), roleName(m.Owner)}, text)
+			r.add(jsonMember{1, "member", l.Conversations[0].FullName(), m.Name, uint64(m.UID), roleName(m.Owner)}, text)
 		}
 		return r, nil
 	}

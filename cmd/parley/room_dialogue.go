@@ -59,11 +59,13 @@ func (d *dialogue) roomFound(in roomFound) []act {
 	switch {
 	case in.room.Member:
 		d.to, d.toUID, d.gone = in.room.Name, chat.UID(in.room.ID), ""
+		d.noteRoom(d.to)
 		if text != "" {
 			return d.plain(text)
 		}
 		return append(d.hint("%s: %s", safe(d.to), aboutRoom(in.room)), d.recall(in.past)...)
-	case in.err != nil && !hasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"): // who should get it is not known
+	case in.err != nil && !hasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"), // who should get it is not known
+		in.err != nil && d.rooms[strings.ToLower(room)]: // one was removed, or it was archived: the text is not for others
 		d.to, d.toUID = "", 0
 		return append(d.failure(in.err, ""), d.unsaid(room, text)...)
 	case d.terminal && d.to == "":
@@ -73,6 +75,17 @@ func (d *dialogue) roomFound(in roomFound) []act {
 		return append(d.hint(`you are not a member of %s, so this is text for %s; \join %[1]s joins it`, room, d.to), d.plain(in.line)...)
 	}
 	return d.plain(in.line)
+}
+
+// noteRoom remembers that somebody at a terminal has seen a conversation, if it is a room.
+func (d *dialogue) noteRoom(name string) {
+	if !d.terminal || !chat.IsRoom(name) {
+		return
+	}
+	if d.rooms == nil {
+		d.rooms = map[string]bool{}
+	}
+	d.rooms[strings.ToLower(name)] = true
 }
 
 // notAMention tells somebody in a room that a line which begins with @NAME leaves it.

@@ -165,6 +165,7 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 // An archived room is read under its id, when another has its name.
 func TestArchivedRoomKeepsItsMessages(t *testing.T) {
 	p := newInProcess(t)
+	p.as("ada", 0, "send #ops deploy")
 	said, _ := p.as("ada", 0, "room archive ops")
 	name := strings.TrimSuffix(said[strings.LastIndexByte(said, '#'):], ".\n")
 	p.as("bob", 0, "room create ops")
@@ -172,6 +173,30 @@ func TestArchivedRoomKeepsItsMessages(t *testing.T) {
 		if got, _ := p.as("bob", 0, verb+name); !strings.HasSuffix(got, "ada archived the room\n") {
 			t.Errorf("parley %s printed %q", verb+name, got)
 		}
+	}
+	if _, said := p.as("ada", exitNoSuch, "edit "+name+" 2 late"); !strings.Contains(said, "archived") {
+		t.Errorf("parley edit says %q", said)
+	}
+	found, said := p.as("bob", 0, "search deploy --in "+name)
+	for found == "" && strings.Contains(said, "newer messages may be missing") {
+		found, said = p.as("bob", 0, "search deploy --in "+name)
+	}
+	if !strings.HasSuffix(found, "R["+name+" ada] deploy\n") {
+		t.Errorf("parley search printed %q", found)
+	}
+}
+
+// What somebody types for a room that was on the screen, and is closed to them now, goes to nobody else.
+func TestLineForClosedRoomGoesNowhere(t *testing.T) {
+	for _, earlier := range []input{came{inOps(2, 1, "hi")}, roomFound{line: "#ops", room: opsRoom}} {
+		d := atTerminal()
+		d.step(earlier)
+		d.to = "#general"
+		none := &problem{code: "E_NO_SUCH_ROOM", text: "no such room"}
+		play(t, d, []exchange{
+			{roomFound{line: "#1 again", err: none}, `<send #general "#1 again">`, "[#general] "},
+			{roomFound{line: "#OPS secret", err: none}, "-- no such room\n-- not sent to #OPS: secret", ""},
+		})
 	}
 }
 

@@ -49,7 +49,7 @@ type jsonRoom struct {
 }
 
 func roomShape(c chat.Summary) jsonRoom {
-	r := jsonRoom{V: 1, T: "room", Conv: nameOf(c), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived}
+	r := jsonRoom{V: 1, T: "room", Conv: c.FullName(), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived}
 	if c.Member {
 		r.Role = roleName(c.Owner)
 	}

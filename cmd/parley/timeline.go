@@ -27,6 +27,7 @@ type recalled struct{ from, to uint64 }
 func (d *dialogue) line(e *event) []act {
 	if d.me != "" {
 		d.seen = d.seen.with(*e)
+		d.noteRoom(e.Names[0])
 	}
 	if e.Date == 0 || e.Kind == kindEdit {
 		return []act{say{text: d.paint.line(e), object: e.shape(), hang: len("-- ")}}

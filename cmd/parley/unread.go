@@ -88,7 +88,7 @@ func countUnread(name string) job {
 		list, err := s.unread(ctx, name)
 		width := nameColumns(list)
 		for _, c := range list {
-			conv := address(nameOf(c))
+			conv := address(c.FullName())
 			text := fmt.Sprintf("%-*s  %d unread", width, safe(conv), c.Unread)
 			if c.Mentions > 0 {
 				text += ", " + counted(c.Mentions, "mention")
@@ -173,7 +173,7 @@ func (s *seat) mark(ctx context.Context, c chat.Summary, cmd chat.MarkRead) (job
 	if cmd.Back {
 		state, words, behind = "unread", "unread from", 1
 	}
-	d := details{name: nameOf(c), seq: cmd.Seq + behind}
+	d := details{name: c.FullName(), seq: cmd.Seq + behind}
 	if d.seq > c.Last {
 		return jobResult{}, refusal(0, "E_NO_SUCH_MESSAGE", d).local()
 	}

@@ -1,5 +1,10 @@
 package chat
 
+import (
+	"strconv"
+	"strings"
+)
+
 // The commands of feature level Rooms, and what can be read of rooms. docs/room-rules.md has the rules.
 
 // Where names a conversation: by ID if that is not 0, else by Name, which is "#room" or the name of an account.
@@ -7,6 +12,15 @@ package chat
 type Where struct {
 	Name string
 	ID   ConversationID
+}
+
+// ParseWhere reads a name as people write it: alice, #ops, or #ops:ID for an archived room, whose own name is free.
+func ParseWhere(name string) Where {
+	room, number, _ := strings.Cut(name, ":")
+	if id, err := strconv.ParseUint(number, 10, 63); err == nil && id > 0 && IsRoom(room) {
+		return Where{Name: room, ID: ConversationID(id)}
+	}
+	return Where{Name: name}
 }
 
 type (
@@ -121,6 +135,14 @@ type Summary struct {
 	Members  int
 	Private  bool
 	Archived bool
+}
+
+// FullName is the inverse of ParseWhere.
+func (sum *Summary) FullName() string {
+	if sum.Archived {
+		return sum.Name + ":" + strconv.FormatUint(uint64(sum.ID), 10)
+	}
+	return sum.Name
 }
 
 // RoomMember is a line in the list of a room's members.

@@ -16,7 +16,7 @@ import (
 // Search asks for the messages that hold all of some words, among those that the device's account may read.
 type Search struct {
 	Words  string // "two words" is a phrase, dep* a prefix
-	In     string // a name or a #room; empty: everywhere
+	In     string // see chat.ParseWhere; empty: everywhere
 	Before uint64 // Found.Next of the page before; 0: the newest
 	Limit  int
 }
@@ -79,7 +79,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	if q.Before != 0 {
 		match.Before = min(match.Before, q.Before)
 	}
-	switch in, code := m.chat.Find(uid, chat.Where{Name: q.In}); {
+	switch in, code := m.chat.Find(uid, chat.ParseWhere(q.In)); {
 	case q.In == "":
 		match.Account, match.Spans = uid, m.chat.PrivateRooms(uid)
 	case code == chat.OK:
@@ -165,7 +165,7 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 		case code != chat.OK, msg.Seq < in.First:
 		case f.call.Query.(Search).In == "" && m.chat.Blocks(uid, in.Partner):
 		default:
-			found.Hits = append(found.Hits, Hit{msg, in.Name, m.chat.ShownName(msg.Author)})
+			found.Hits = append(found.Hits, Hit{msg, in.FullName(), m.chat.ShownName(msg.Author)})
 		}
 	}
 	r.Found, found.Indexed = &found, min(found.Indexed, r.Pos.Index)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -228,4 +229,13 @@ func TestIndexYieldsItsRoom(t *testing.T) {
 	}
 	f.spare = 1 << 30
 	f.finds("ada", "word", m)
+}
+
+// As many private rooms as an account can have fit into one query: an error of FTS5 would count as damage.
+func TestSearchInMostRooms(t *testing.T) {
+	f := newFixture(t, "ada")
+	for i := 1; i < chat.MaxRoomsEach; i++ {
+		f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#" + strconv.Itoa(i)}, Private: true}, nil)
+	}
+	f.finds("ada", "word", f.say("ada", "#500", "word"))
 }
