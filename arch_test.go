@@ -84,7 +84,7 @@ var rooms = []room{
 		tests: "core/raft"},
 	{name: "realnet/web", ours: "core/replica core/session realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat realnet/realnettest"},
-	{name: "realnet/diary", ours: "core/chat core/replica core/row", tests: "realnet realnet/realnettest"},
+	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/wire", modules: "google.golang.org/grpc"},
 
@@ -98,7 +98,7 @@ var rooms = []room{
 		tests:   "realnet/backup realnet/realnettest " + goCmp},
 	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term golang.org/x/text", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
-	{name: "cmd/parleysim", ours: "core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
+	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/recording"},
 	// It measures others, too, and knows nothing of ours.

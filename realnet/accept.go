@@ -144,7 +144,7 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
-	if err := s.mayJoin(p.id, h.GetLevel()); err != nil {
+	if err := cmp.Or(s.mayJoin(p.id, h.GetLevel()), s.mayMeet(p)); err != nil {
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}

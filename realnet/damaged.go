@@ -27,6 +27,9 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	if err != nil {
 		return err
 	}
+	if h.joined != nil && len(left.Rows) == 0 {
+		return errNoDataYet
+	}
 	made, err := os.MkdirTemp(scratch, "parley-damaged-")
 	if err != nil {
 		return err

@@ -52,8 +52,9 @@ type Home struct {
 	ID     raft.ID
 	Listen string
 
-	joined *joinedFile   // nil: it is a founder
-	roster *raft.Members // see Configuration
+	joined      *joinedFile   // nil: it is a founder
+	roster      *raft.Members // see Configuration
+	movedListen string        // where it was told to listen when it got its present address; empty: nowhere else
 }
 
 // NewBirth draws a cluster's id and secret.
@@ -272,7 +273,7 @@ func LoadHome(dir string) (*Home, error) {
 	if h.Address(h.ID) == "" {
 		return nil, fmt.Errorf("read %s: %s is not among the members %s", path, f.Node, h.memberList())
 	}
-	if h.roster, err = readRoster(dir); err != nil {
+	if h.roster, h.movedListen, err = readRoster(dir); err != nil {
 		return nil, err
 	}
 	return h, nil

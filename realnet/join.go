@@ -17,7 +17,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -226,7 +225,6 @@ const mostJoining = 16
 // Join implements the wire's Peers.
 func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
 	conn := connOf(ctx)
-	defer conn.account(func(b *buffered) { b.unread -= messageHead + proto.Size(r) })
 	keepPace(ctx, s.now(), 1)
 	if !conn.shown().known() {
 		return nil, status.Error(codes.FailedPrecondition, "a server joins with TLS, and shows its key")

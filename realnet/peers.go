@@ -34,6 +34,8 @@ type peer struct {
 	tlsError atomic.Pointer[TLSError] // of the last connection to it
 	why      atomic.Pointer[string]   // there is no link to it
 
+	twinUntil atomic.Int64 // it has just refused this server as a twin, which counts until then
+
 	member context.Context // ends when it is none any more, or this server ends
 	drop   context.CancelFunc
 

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"syscall"
 )
 
@@ -139,20 +139,23 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 		if !lacks(dir, homeName) {
 			moves = append(moves, fileMove{filepath.Join(dir, homeName), filepath.Join(old, homeName)})
 		}
-		if moves, err = appendMoves(moves, dir, old); err != nil {
+		if moves, err = appendMoves(moves, dir, old, func(name string) bool { return slices.Contains(serverFiles, name) || !lacks(next, name) }); err != nil {
 			return "", nil, err
 		}
 		moves = append(moves, fileMove{old, kept})
 	}
-	moves, err = appendMoves(moves, next, dir)
+	moves, err = appendMoves(moves, next, dir, func(string) bool { return true })
 	return kept, append(moves, fileMove{filepath.Join(next, homeName), filepath.Join(dir, homeName)}), err
 }
 
-// appendMoves adds the moves of a server's files other than node.json.
-func appendMoves(moves []fileMove, from, to string) ([]fileMove, error) {
+// serverFiles are what a server makes in its directory. All else there is the operator's, and stays.
+var serverFiles = []string{storeName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName, adminName}
+
+// appendMoves adds the moves of chosen files other than node.json.
+func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {
 	entries, err := os.ReadDir(from)
 	for _, e := range entries {
-		if name := e.Name(); name != homeName && name != replacingName && name != foundName && !strings.HasPrefix(name, keptPrefix) {
+		if name := e.Name(); name != homeName && chosen(name) {
 			moves = append(moves, fileMove{filepath.Join(from, name), filepath.Join(to, name)})
 		}
 	}

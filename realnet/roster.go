@@ -38,7 +38,10 @@ func newRoster(s *Server) *roster {
 	r.members.Store(r.written)
 	r.peers.Store(&map[raft.ID]*peer{})
 	r.set(r.written)
-	r.move(s.home.ID, s.cfg.Advertise)
+	if s.cfg.Advertise != "" {
+		r.written = nil
+		r.move(s.home.ID, s.cfg.Advertise)
+	}
 	return r
 }
 
@@ -148,7 +151,7 @@ func (r *roster) write() error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
 	if c := r.now(); c != r.written {
-		if err := writeRoster(r.server.cfg.Dir, c); err != nil {
+		if err := writeRoster(r.server.cfg.Dir, c, r.server.home.movedListen); err != nil {
 			return err
 		}
 		r.written = c

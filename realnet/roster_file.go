@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 
@@ -21,6 +22,7 @@ type rosterFile struct {
 	Voters  []raft.ID    `json:"voters"`
 	Old     []raft.ID    `json:"old_voters,omitempty"`
 	Servers []serverFile `json:"servers"`
+	Listen  string       `json:"listen,omitempty"` // Home.movedListen
 }
 
 type serverFile struct {
@@ -46,27 +48,29 @@ func (f *rosterFile) members() *raft.Members {
 	return c
 }
 
-func writeRoster(dir string, c *raft.Members) error {
-	text, _ := json.MarshalIndent(rosterFileOf(c), "", "  ") // plain data
+func writeRoster(dir string, c *raft.Members, listen string) error {
+	f := rosterFileOf(c)
+	f.Listen = listen
+	text, _ := json.MarshalIndent(f, "", "  ") // plain data
 	return replaceFile(filepath.Join(dir, rosterName), append(text, '\n'))
 }
 
-func readRoster(dir string) (*raft.Members, error) {
+func readRoster(dir string) (c *raft.Members, listen string, err error) {
 	path := filepath.Join(dir, rosterName)
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return nil, "", nil
 	} else if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	var f rosterFile
 	if err = json.Unmarshal(text, &f); err == nil {
 		err = f.members().Check()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w. Remove the file: the server learns the members again, and its own address from --advertise", path, err)
+		return nil, "", fmt.Errorf("read %s: %w. Remove the file: the server learns the members again, and its own address from --advertise", path, err)
 	}
-	return f.members(), nil
+	return f.members(), f.Listen, nil
 }
 
 // Configuration is what the directory knew of the members when it was loaded. Members are the founders.
@@ -98,12 +102,30 @@ func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).
 // Alone says that this server is the only voter.
 func (h *Home) Alone() bool { return h.Configuration().Alone(h.ID) }
 
-// ListenFor is where to listen if nobody says: a server that began to listen at its own address goes on doing so.
+// ListenFor is where to listen if nobody says. A server that began to listen at its own address, or on its port, goes on doing so.
 func (h *Home) ListenFor(address string) string {
-	if h.Listen == h.firstConfiguration().Server(h.ID).Address {
+	first := h.firstConfiguration().Server(h.ID).Address
+	host, port, _ := net.SplitHostPort(h.Listen)
+	_, firstPort, _ := net.SplitHostPort(first)
+	switch _, newPort, _ := net.SplitHostPort(address); {
+	case h.movedListen != "" && address == h.Address(h.ID):
+		return h.movedListen
+	case h.Listen == first:
 		return address
+	case port == firstPort:
+		return net.JoinHostPort(host, newPort)
 	}
 	return h.Listen
+}
+
+// mayMoveTo says why this server cannot take an address.
+func (h *Home) mayMoveTo(address string) error {
+	for _, m := range h.Servers() {
+		if m.Address == address && address != h.Address(h.ID) {
+			return fmt.Errorf("%s is the address of %v, and this is %v: give --advertise an address of its own", address, m.ID, h.ID)
+		}
+	}
+	return CheckAdvertised(address)
 }
 
 func serversOf(c *raft.Members) (list []Member) {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/core/raft"
 	"parley/realnet/wire"
@@ -92,10 +93,39 @@ func TestDamagedRosterFile(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, rosterName), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := readRoster(dir); err == nil || !strings.Contains(err.Error(), "Remove the file") {
+		if _, _, err := readRoster(dir); err == nil || !strings.Contains(err.Error(), "Remove the file") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
+}
+
+// Where a server listens follows its address, as far as it was the same.
+func TestListenFollowsAddress(t *testing.T) {
+	for listen, want := range map[string]string{"old:1": "new:2", "0.0.0.0:1": "0.0.0.0:2", "inside:9": "inside:9"} {
+		h := Home{Birth: Birth{Members: []Member{{1, "old:1"}}}, ID: 1, Listen: listen}
+		if got := h.ListenFor("new:2"); got != want {
+			t.Errorf("from %s to %s, want %s", listen, got, want)
+		}
+	}
+	p, there := newPair(t, false), listen(t)
+	_ = there.Close()
+	for _, cfg := range []ServerConfig{{Advertise: "127.0.0.1:1", Listen: there.Addr().String()}, {}} {
+		p.stop()
+		p.cfg.Advertise, p.cfg.Listen = cfg.Advertise, cfg.Listen
+		if p.start(); p.n1.Addr() != there.Addr().String() {
+			t.Errorf("n1 listens at %s, want %s", p.n1.Addr(), there.Addr())
+		}
+	}
+}
+
+// A server that one peer takes for a twin links with no other: that one would meet it, and bar the original.
+func TestTwinLinksWithNobody(t *testing.T) {
+	p := newPair(t, false)
+	three := raft.Founders([]raft.ID{1, 2, 3})
+	three.Index, three.Servers[2].Address = 9, listen(t).Addr().String()
+	p.n1.roster.adopt(three)
+	p.n1.roster.peer(3).twinUntil.Store(int64(time.Hour))
+	p.link(showing(p.n2), "n3 has a link from another n1")
 }
 
 // What is read as a token is written and read again as the same.

@@ -129,8 +129,11 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := CheckAdvertised(cfg.Advertise); cfg.Advertise != "" && err != nil {
+	if err := h.mayMoveTo(cfg.Advertise); cfg.Advertise != "" && err != nil {
 		return nil, err
+	}
+	if cfg.Advertise != "" && (cfg.Listen != "" || cfg.Advertise != h.Address(h.ID)) {
+		h.movedListen = cfg.Listen
 	}
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)

@@ -36,9 +36,28 @@ func (p *peer) checkTwin(life []byte) error {
 	return nil
 }
 
+// suspects says that this peer takes the server here for a twin.
+func (p *peer) suspects() bool {
+	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
+}
+
+// mayMeet keeps a server that may be a twin from those who cannot know that.
+func (s *Server) mayMeet(p *peer) error {
+	for _, other := range *s.roster.peers.Load() {
+		if other.suspects() && !p.suspects() {
+			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?", other.id, s.home.ID)
+		}
+	}
+	return nil
+}
+
 // noteTwin is told how each link ended. It ends a server that is refused as a twin again and again.
 func (s *sender) noteTwin(err error) {
-	switch srv := s.peer.server; {
+	srv := s.peer.server
+	if status.Code(err) == codes.AlreadyExists {
+		s.peer.twinUntil.Store(int64(srv.now() + 3*maxBackoff))
+	}
+	switch {
 	case status.Code(err) != codes.AlreadyExists:
 		s.twinSince = 0
 	case s.twinSince == 0:

@@ -24,6 +24,8 @@ type Whole struct {
 	Committed raft.Index        // how far the server knew its log to be committed
 }
 
+var errNoDataYet = errors.New("this server is new, and has not got the cluster's data yet: use the directory of another")
+
 // ReadWhole gives look all that the server in dir holds, and changes nothing there. The copy is made in a new directory in
 // scratch, which is removed again; empty is the one for temporary files.
 func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error) (err error) {
@@ -48,6 +50,9 @@ func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error
 	w := &Whole{Home: h, Store: s}
 	if w.Found, err = s.Recover(); err != nil {
 		return err
+	}
+	if h.joined != nil && w.Found.Raft.Applied == 0 {
+		return errNoDataYet
 	}
 	w.Rows, w.Committed = w.Found.Raft.Applied, w.Found.Raft.Hard.Commit
 	if err := w.applyLog(ctx); err != nil {

@@ -22,7 +22,8 @@ func newInviteServer(io stdio) *cobra.Command {
 		Use:   "server [--instead-of n3]",
 		Short: "Print a token with which one new server can join",
 		Long: "invite server prints a token for parleyd join. It is a secret, and good for one server and one hour.\n\n" +
-			"With --instead-of, that member is removed as soon as the new one has all data. It may be dead or running.",
+			"With --instead-of, that member is removed as soon as the new one has all data. It may be dead or running.\n" +
+			"If it runs a version that cannot change members, it is shut out at once: upgrade it first.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			var old raft.ID

@@ -193,6 +193,7 @@ func (v *view) noteLink(m, by *memberView, said *wire.MemberStatus) {
 		m.HeardMs = heard
 	}
 	if why := said.GetLinkError(); why != "" && said.GetTlsError() == "" && min(m.UptimeMs, by.UptimeMs) > linkWithinMs {
+		m.unlinked = m.unlinked || by.ID == v.Leader
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
 	}
 }

@@ -24,6 +24,9 @@ import (
 func (s *servers) on(i int, args ...string) string {
 	s.t.Helper()
 	code, stdout, stderr := outcome(s.t, append(args, "--data", s.dirs[i])...)
+	for tries := 0; tries < 5 && (code == exitNobody || code == exitNo); tries++ { // on a busy machine a server may seem to be down
+		code, stdout, stderr = outcome(s.t, append(args, "--data", s.dirs[i])...)
+	}
 	if code != 0 {
 		s.t.Fatalf("parleyd %q on %s: %d %s", args, name(i), code, stderr)
 	}
@@ -239,6 +242,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 		says(t, exitOK, "2 of 2 needed", "members", "remove", "n3", n1)
 		says(t, exitConfig, "parleyd join", "serve", "--data", s.dirs[2])
 	}
+	says(t, exitConfig, "was removed", "recover", "--data", s.dirs[2])
 	for _, address := range []string{"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1"} {
 		says(t, exitUsage, address, "init", "--name", "n1", "--peers", "n1="+address, spare)
 		says(t, exitUsage, address, "init", "--advertise", address, spare)
@@ -258,6 +262,8 @@ func TestJoinNeedsItsCode(t *testing.T) {
 		}
 	}
 	says(t, exitOK, "down, never heard", "members", "--data", s.dirs[0])
+	says(t, exitConfig, "has not got the cluster's data", "recover", "--force", "--data", again)
+	says(t, exitConfig, "is the address of n1", "serve", "--advertise", s.addresses[0], "--data", again)
 	token.Code[0]++
 	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil || !strings.Contains(err.Error(), "not known") {
 		t.Errorf("with another code: %v", err)

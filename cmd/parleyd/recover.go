@@ -78,6 +78,9 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err != nil {
 		return err
 	}
+	if old.Configuration().Removed(old.ID) && (!r.force || r.advertise == "") {
+		return config(realnet.ErrRemoved, "it lacks all that came after that. If no other directory is left, add --force and --advertise HOST:PORT")
+	}
 	file := filepath.Join(scratch, "backup")
 	err = r.read(ctx, scratch, func(w *realnet.Whole) error {
 		if err := errors.Join(hold(), r.askOthers(ctx, w)); err != nil {

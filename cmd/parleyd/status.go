@@ -163,9 +163,10 @@ type memberView struct {
 
 	Backups *backupView `json:"backups,omitempty"`
 
-	leader uint64
-	digest row.Digest
-	differ bool // it leads, and knows that nobody is known to be right
+	unlinked bool // the leader has no link to it
+	leader   uint64
+	digest   row.Digest
+	differ   bool // it leads, and knows that nobody is known to be right
 }
 
 // look asks the addresses, then whoever else they name as members.
@@ -416,7 +417,7 @@ func (v *view) margin() string {
 			continue
 		}
 		voters++
-		if m.State != "down" && m.State != "mending" && m.Space != "full" {
+		if m.State != "down" && m.State != "mending" && !m.unlinked && m.Space != "full" {
 			able++
 			roomy = roomy || m.Space == "ok"
 		}
