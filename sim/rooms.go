@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"parley/core/chat"
@@ -171,7 +170,7 @@ func (c *client) markRead(r *roll) {
 	v := c.someConversation(r, r.upTo(3) == 0)
 	cmd := chat.MarkRead{In: c.where(r, v), Seq: r.next() % (v.last() + 2), Back: r.upTo(3) == 0}
 	if r.upTo(4) == 0 {
-		cmd.Seq = math.MaxUint64
+		cmd.Seq = ^uint64(0)
 	}
 	c.submit(cmd, false, c.answeredOp)
 }
