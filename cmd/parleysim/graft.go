@@ -174,7 +174,7 @@ func (l *lab) buildGraft(ctx context.Context, g *graft) (out []byte, err error) 
 			return nil, err
 		}
 	}
-	return l.in(ctx, g.tree, "go", buildArgs(l.clean)...)
+	return l.in(ctx, g.tree, "go", l.buildArgs(l.clean)...)
 }
 
 func inserted(text []byte, lines []insertion) []byte {

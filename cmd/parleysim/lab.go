@@ -22,6 +22,7 @@ type lab struct {
 	trees  chan string
 
 	planted map[string]string // programs of mutants that are there already, by id
+	testsOf string            // programs are the tests of this package; empty: they are parleysim
 }
 
 // newLab copies the tree as it is, with changes and files that are not committed. Programs stay in keep, if that is a
@@ -123,12 +124,15 @@ func (l *lab) program(ctx context.Context, tree string, m *mutant) (string, erro
 
 // build makes this program from a tree.
 func (l *lab) build(ctx context.Context, tree, binary string) error {
-	_, err := l.in(ctx, tree, "go", buildArgs(binary)...)
+	_, err := l.in(ctx, tree, "go", l.buildArgs(binary)...)
 	return err
 }
 
 // buildArgs trim paths, so that all trees share what is compiled.
-func buildArgs(binary string) []string {
+func (l *lab) buildArgs(binary string) []string {
+	if l.testsOf != "" { // there is one tree, and it shares the dependencies with go test
+		return []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", binary, l.testsOf}
+	}
 	return []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./cmd/parleysim"}
 }
 

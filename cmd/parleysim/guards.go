@@ -1,0 +1,104 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// A guard is a mutant that takes a security check out. Its first line names the test that must fail: "test: PACKAGE TestName".
+
+func newGuards(s stdio) *cobra.Command {
+	return &cobra.Command{
+		Use: "guards [NAME…]", Short: "Take each security guard out, and want its test to fail", Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, names []string) error {
+			l, err := newLab(cmd.Context(), 1, "")
+			if err != nil {
+				return err
+			}
+			defer l.close()
+			return l.tryGuards(cmd.Context(), s, names)
+		},
+	}
+}
+
+func parseGuard(file, text string) (m mutant, err error) {
+	m.file, m.id = file, strings.ToUpper(strings.ReplaceAll(guardName(file), "-", ""))
+	for _, changed := range regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`).FindAllStringSubmatch(text, -1) {
+		m.files = append(m.files, changed[1])
+	}
+	_, err = fmt.Sscanf(text, "test: %s %s\n", &m.tests, &m.expects)
+	return m, err
+}
+
+func guardName(file string) string { return strings.TrimSuffix(filepath.Base(file), ".patch") }
+
+func (l *lab) tryGuards(ctx context.Context, s stdio, names []string) error {
+	all, err := loadMutants(filepath.Join(l.root, "realnet", "testdata", "guards"), parseGuard)
+	if err != nil {
+		return err
+	}
+	byPackage := map[string][]mutant{}
+	for _, m := range all {
+		if len(names) == 0 || slices.Contains(names, guardName(m.file)) {
+			byPackage[m.tests] = append(byPackage[m.tests], m)
+		}
+	}
+	if len(byPackage) == 0 {
+		return usage("there is no such guard in realnet/testdata/guards")
+	}
+	for _, pkg := range slices.Sorted(maps.Keys(byPackage)) {
+		if err := l.buildTests(ctx, pkg, all, byPackage[pkg]); err != nil {
+			return err
+		}
+		for _, m := range byPackage[pkg] {
+			err = errors.Join(err, l.made(ctx, &m, func(tree string) error { return l.tryGuard(ctx, s, tree, &m) }))
+		}
+	}
+	return err
+}
+
+// buildTests builds the tests of a package with all guards grafted, so that packages share what is compiled. The tests of the
+// chosen ones must pass while nothing is taken out.
+func (l *lab) buildTests(ctx context.Context, pkg string, all, chosen []mutant) (err error) {
+	tree := <-l.trees
+	defer func() { l.trees <- tree }()
+	if l.bin, err = os.MkdirTemp(l.dir, "tests"); err != nil {
+		return err
+	}
+	l.testsOf, l.clean, l.planted = pkg, filepath.Join(l.bin, "clean"), map[string]string{}
+	if err := l.grafted(ctx, tree, all); err != nil {
+		return err
+	}
+	var tests []string
+	for _, m := range chosen {
+		tests = append(tests, m.expects)
+	}
+	_, err = l.runTests(ctx, tree, l.clean, tests...)
+	return err
+}
+
+func (l *lab) runTests(ctx context.Context, tree, binary string, tests ...string) ([]byte, error) {
+	return l.in(ctx, filepath.Join(tree, l.testsOf), binary, "-test.failfast", "-test.timeout=3m", "-test.run=^("+strings.Join(tests, "|")+")$")
+}
+
+func (l *lab) tryGuard(ctx context.Context, s stdio, tree string, m *mutant) error {
+	binary, err := l.program(ctx, tree, m)
+	if err != nil {
+		return err
+	}
+	if out, _ := l.runTests(ctx, tree, binary, m.expects); !bytes.Contains(out, []byte("--- FAIL: "+m.expects+" (")) {
+		return fmt.Errorf("%s: %s does not notice:\n%s", guardName(m.file), m.expects, out)
+	}
+	_, err = fmt.Fprintf(s.out, "%s: %s notices\n", guardName(m.file), m.expects)
+	return err
+}
