@@ -40,6 +40,14 @@ var everyCall = map[string]struct {
 	"history":        {query: replica.History{With: "victim"}},
 	"whoami":         {query: replica.Whoami{}},
 	"list_blocked":   {query: replica.ListBlocked{}},
+
+	"change_room":        {command: chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}}},
+	"edit":               {command: chat.Edit{In: chat.Where{Name: "victim"}, Seq: 1, Body: "ho"}},
+	"unsend":             {command: chat.Unsend{In: chat.Where{Name: "victim"}, Seq: 1}},
+	"mark_read":          {command: chat.MarkRead{In: chat.Where{Name: chat.General}}},
+	"list_conversations": {query: replica.ListConversations{}},
+	"list_rooms":         {query: replica.ListRooms{}},
+	"list_members":       {query: replica.ListMembers{Room: chat.Where{Name: chat.General}}},
 }
 
 // A new kind of call, part of a frame or method of the service needs a place in these tests. Hello and Status are public.
@@ -143,7 +151,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 		default:
 			for _, stale := range []bool{false, true} {
 				r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: c.query, Stale: stale}, p.Secrets)
-				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil {
+				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil {
 					g.t.Fatalf("%s: %s: %+v, %v; want %s", p.Name, kind, r, err, code)
 				}
 			}
