@@ -19,8 +19,8 @@ func Canary(seed uint64) Plan {
 	p := Generate(seed, Lite)
 	p.Note, p.Beyond, p.Older, p.Failovers = "a canary: it must fail", false, nil, false
 	p.Voters, p.Knobs.DriftPpm, p.Knobs.SnapshotChunk, p.Liveness = 3, 0, 0, Liveness{}
-	p.Knobs.MaxInflight, p.Knobs.MaxUncommitted = 0, 0
-	p.Knobs.Effects = Span(3 * time.Second) // rows stay in memory, where nobody misses what the disk has not
+	p.Knobs.MaxInflight, p.Knobs.MaxUncommitted, p.Knobs.DigestEvery, p.Prefer = 0, 0, 0, false // a comparison writes rows
+	p.Knobs.Effects = Span(3 * time.Second)                                                     // rows stay in memory, where nobody misses what the disk has not
 	p.Network = Network{DelayMin: p.Network.DelayMin, DelayMax: p.Network.DelayMax}
 	p.Faults = []Fault{{ID: 1, Kind: LyingDisk, On: "n2", At: Span(time.Second), For: Span(time.Second)}}
 	return p

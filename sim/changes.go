@@ -77,11 +77,12 @@ func (p *Plan) machines() int {
 
 // operators is what they have begun.
 type operators struct {
-	active   bool // the members of this cluster may change
-	open     []*changeRequest
-	count    uint64    // of all requests
-	spares   int       // that were given a token
-	removing []raft.ID // all whose removal was asked for
+	active    bool // the members of this cluster may change
+	open      []*changeRequest
+	count     uint64    // of all requests
+	spares    int       // that were given a token
+	removing  []raft.ID // all whose removal was asked for …
+	replacing []raft.ID // … or whose replacement
 }
 
 // changeRequest is a command that an operator repeats.
@@ -181,6 +182,7 @@ func (w *world) replaceServer(f Fault) {
 		s.halted = "its machine is dead"
 		s.crash()
 	}
+	w.operators.replacing = append(w.operators.replacing, s.id)
 	w.invite(f, s.id, 1)
 }
 
@@ -230,6 +232,11 @@ func (w *world) unfinishedChange() string {
 	}
 	if c.Joint() {
 		return fmt.Sprintf("the joint state stays: %v", c)
+	}
+	for _, s := range w.servers {
+		if s.up && !s.member() && w.exiles == (exiles{}) && slices.ContainsFunc(working, s.finds) {
+			return fmt.Sprintf("n%d was removed, and runs on", s.id)
+		}
 	}
 	learners := 0
 	for _, s := range working {

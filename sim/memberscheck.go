@@ -202,6 +202,9 @@ func (k *checks) appended(s *server, st *raft.Status, from, to *raft.Members) {
 		w.mark(ConfigAppended, s.name)
 	}
 	for _, id := range to.Voters {
+		if ops := &w.operators; w.server(id).older && !slices.Contains(ops.removing, id) && !slices.Contains(ops.replacing, id) {
+			k.fail(ofLevels, "n%d appends a configuration as entry %d, and n%d, which is to stay, cannot read it", s.id, to.Index, id)
+		}
 		if o := w.server(id); !from.Votes(id) && o.disk.applied == 0 && !o.rolledBack {
 			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, before that has any rows", s.id, id, to.Index)
 		}

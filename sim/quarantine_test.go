@@ -271,7 +271,7 @@ func commands(w *world) int {
 // are the right ones. Until then this replica says nothing: it neither votes nor acknowledges.
 func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
 	for seed := range uint64(8) {
-		w := underWay(t, seed, func(p *Plan) { p.Knobs.Effects = Span(3 * time.Second) }) // so that little is applied on disk
+		w := underWay(t, seed, func(p *Plan) { p.Knobs.Effects, p.Prefer = Span(3*time.Second), false }) // so that little is applied on disk
 		s := follower(w)
 		s.crash()
 		d := s.disk
