@@ -36,7 +36,7 @@ func everyDayScopes() []Scope {
 		settled(Scope{Name: "a pair becomes one", Nodes: 2, Changes: [][]raft.ID{{2}}, Timeouts: 2, Crashes: 1}),
 		settled(Scope{Name: "a change and a rival", Nodes: 3, Changes: [][]raft.ID{{1}, {2, 3}}, Timeouts: 3, Hints: 1, Instant: true, Streams: true}),
 		settled(Scope{Name: "two changes", Nodes: 3, Learners: 1, Changes: [][]raft.ID{{1, 2, 3}, {3}}, Timeouts: 2, Instant: true, Streams: true}),
-		settled(Scope{Name: "one of three is replaced", Nodes: 4, Learners: 1, Changes: [][]raft.ID{{1, 2, 4}}, Timeouts: 2, Instant: true, Streams: true}),
+		settled(Scope{Name: "one of three is replaced", Nodes: 4, Learners: 1, Changes: [][]raft.ID{{1, 2, 4}}, Timeouts: 2, Hints: 1, Instant: true, Streams: true}),
 	}
 }
 
