@@ -51,7 +51,7 @@ func (a atlas) fewestVoters(lost *server, removed []raft.ID) int {
 // whom (even); nothing else may be astray, and the voters must be an odd number that stays.
 func (a atlas) allowsAstray(s *server) bool {
 	sound := len(a.w.checks.members().Voters)%2 == 1 && !slices.ContainsFunc(a.w.servers, a.damaged) &&
-		(!a.w.operators.active || len(a.w.operators.open) == 0 && a.w.unfinishedChange() == "")
+		!slices.ContainsFunc(a.w.operators.removing, a.w.checks.members().Has)
 	return (sound || a.w.plan.Beyond) && a.allows(s)
 }
 
@@ -116,7 +116,11 @@ func (a atlas) excused() bool {
 func (a atlas) even(r row.Row) bool {
 	core := a.w.voting(a.w.core())
 	with, without := voices(core, r)
-	return min(with, without) > 0 && 2*max(with, without) <= with+without+len(a.w.voting(a.w.servers))-len(core)
+	stopped := slices.ContainsFunc(core, func(s *server) bool { // by one that differed, and has left the core since
+		return s.up && s.status.Diverged &&
+			slices.ContainsFunc(a.w.voting(a.w.servers), func(o *server) bool { return o.disk.holds(r) != s.disk.holds(r) })
+	})
+	return (min(with, without) > 0 || stopped) && 2*max(with, without) <= with+without+len(a.w.voting(a.w.servers))-len(core)
 }
 
 // voices counts those that speak for a row and against it. A replica that has its rows from another has no voice of its

@@ -108,10 +108,13 @@ func (w *world) request(f Fault, c replica.Change, then func(*raft.Members)) {
 			return
 		}
 		w.after(askChangeEvery, "change", f.ID, again)
-		running := slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return !s.up || s.paused || s.older })
-		if len(running) > 0 && w.living == nil {
+		running := w.those(func(s *server) bool { return s.up && !s.older && !(s.paused && w.healed) })
+		if deposed := w.those(func(s *server) bool { return s.leads() != 0 && s != w.leader() }); running&deposed != 0 && r.upTo(2) == 0 {
+			running &= deposed // it has missed the most
+		}
+		if running != 0 && w.living == nil {
 			q.calls = append(q.calls, w.calls+1)
-			running[r.upTo(len(running))].ask(replica.Call{Query: c})
+			w.server(running.ids()[r.upTo(running.size())]).ask(replica.Call{Query: c})
 		}
 	}
 	w.after(0, "change", f.ID, again)
@@ -124,8 +127,9 @@ func (o *operators) end(q *changeRequest) {
 // answerOperators gives them what a step has answered.
 func (w *world) answerOperators(s *server) {
 	o := &w.operators
-	for i := 0; i < len(s.out.Replies) && len(o.open) > 0; i++ {
+	for i := range s.out.Replies {
 		r := &s.out.Replies[i]
+		w.checks.changeAnswered(s, r)
 		at := slices.IndexFunc(o.open, func(q *changeRequest) bool { return r.Conn == farAhead && slices.Contains(q.calls, r.ID) })
 		if at < 0 {
 			continue
@@ -133,7 +137,6 @@ func (w *world) answerOperators(s *server) {
 		switch q := o.open[at]; {
 		case r.Class == session.Applied || r.Class == session.Rejected:
 			o.end(q)
-			w.checks.changeAnswered(s, &q.change, r)
 			if r.Class == session.Applied && q.then != nil && w.failure == nil {
 				q.then(w.checks.membersAt(r.Pos.Index))
 			}
@@ -147,7 +150,7 @@ func (w *world) answerOperators(s *server) {
 // invite makes a token, and has so many spares join with it.
 func (w *world) invite(f Fault, insteadOf raft.ID, n int) {
 	n = min(n, w.plan.Spares-w.operators.spares)
-	if n == 0 || w.atlas.undecided() {
+	if n == 0 {
 		return
 	}
 	first := w.operators.spares

@@ -227,10 +227,18 @@ func (k *checks) reconfigured(e *raft.Entry) {
 	k.configs = append(k.configs, to)
 }
 
-// changeAnswered looks at the last answer that an operator gets.
-func (k *checks) changeAnswered(s *server, c *replica.Change, r *replica.Reply) {
+// changeAnswered looks at an answer, if it is one that ends a change.
+func (k *checks) changeAnswered(s *server, r *replica.Reply) {
+	for _, call := range s.calls {
+		c, ok := call.Query.(replica.Change)
+		if ok && call.Conn == r.Conn && call.ID == r.ID && (r.Class == session.Applied || r.Class == session.Rejected) {
+			k.changeDecided(s, call, &c, r)
+		}
+	}
+}
+
+func (k *checks) changeDecided(s *server, call *openCall, c *replica.Change, r *replica.Reply) {
 	k.looked(ofConfiguration)
-	call := s.calls[slices.IndexFunc(s.calls, func(c *openCall) bool { return c.Conn == r.Conn && c.ID == r.ID })]
 	before := k.membersAt(call.committed)
 	since := k.configs[slices.Index(k.configs, before):]
 	if r.Class == session.Rejected {
