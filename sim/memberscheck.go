@@ -15,7 +15,7 @@ import (
 //   - Any two groups that could decide now have a server in common.
 //   - Each replica has the last configuration of its log in force, after cuts, snapshots and restarts, too.
 //   - A leader appends a configuration only when the one before and an entry of its own term are committed.
-//   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice.
+//   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice. No token outlives a removal.
 //   - What an operator is told agrees with the committed log.
 //
 // It counts majorities by itself, as do the other checkers: core's way to count is under test.
@@ -191,6 +191,8 @@ func (k *checks) appended(s *server, st *raft.Status, from, to *raft.Members) {
 		k.fail(ofConfiguration, "n%d changes the voters with entry %d, without the joint state", s.id, to.Index)
 	case to.Next < from.Next || slices.ContainsFunc(to.IDs(), func(id raft.ID) bool { return id < from.Next && !from.Has(id) }):
 		k.fail(ofConfiguration, "n%d uses an id again in entry %d", s.id, to.Index)
+	case groupOf(from.IDs()...)&^groupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, unused):
+		k.fail(ofConfiguration, "n%d removes a server with entry %d, which may still have a token to come back with", s.id, to.Index)
 	case bytes.Equal(same.Encode(), to.Encode()):
 		k.fail(ofConfiguration, "n%d appends the configuration of entry %d once more, as entry %d", s.id, from.Index, to.Index)
 	case to.Joint():
@@ -269,6 +271,8 @@ func (k *checks) changeDecided(s *server, call *openCall, c *replica.Change, r *
 	}
 }
 
+func unused(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
+
 func ticketIn(m *raft.Members, c *replica.Change) *raft.Ticket {
 	if i := slices.IndexFunc(m.Tickets, func(t raft.Ticket) bool { return t.Hash == c.Ticket.Hash }); i >= 0 {
 		return &m.Tickets[i]
@@ -283,7 +287,7 @@ func mayReject(m *raft.Members, c *replica.Change, dateMs int64) bool {
 		return old != 0 && !m.Has(old) || old == 0 && len(m.Voters) == maxVoters
 	case replica.Join:
 		t, id := ticketIn(m, c), replica.WithKey(m, c.Server.Key)
-		return t == nil || m.Votes(id) || id == 0 && (dateMs >= t.UntilMs || slices.Contains(t.UsedBy, c.Server.Key) || len(m.Servers) == raft.MaxServers)
+		return t == nil || m.Votes(id) || id == 0 && (dateMs >= t.UntilMs || !unused(*t) || slices.Contains(t.UsedBy, c.Server.Key) || len(m.Servers) == raft.MaxServers)
 	case replica.Remove:
 		return slices.Max(c.IDs) >= m.Next || groupOf(m.Voters...)&^groupOf(c.IDs...) == 0
 	}

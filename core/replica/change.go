@@ -99,7 +99,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	case used && known != 0 && !from.Votes(known): // a voter that asks again has lost its directory
 		return nil, ""
 	case used || len(t.UsedBy) >= int(t.Uses):
-		return nil, "this token is used up" + another
+		return nil, "this token is used up, or ended when a server was removed" + another
 	case dateMs >= t.UntilMs:
 		return nil, "this token has expired" + another
 	case known != 0:
@@ -118,7 +118,17 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	}
 	to.Servers, to.Next = append(to.Servers, s), to.Next+1
 	to.Tickets[i].UsedBy = append(to.Tickets[i].UsedBy, s.Key)
+	if len(to.Servers) == len(from.Servers) {
+		endTickets(to) // a learner has made way
+	}
 	return to, ""
+}
+
+// endTickets goes with every removal: who goes may have made a token, and would come back with it. A finished join can still be repeated.
+func endTickets(c *raft.Members) {
+	for i := range c.Tickets {
+		c.Tickets[i].Uses = uint8(len(c.Tickets[i].UsedBy))
+	}
 }
 
 // WithKey finds the member that has a key; 0: none has.
@@ -149,6 +159,7 @@ func without(from *raft.Members, ids ...raft.ID) *raft.Members {
 	to := from.Clone()
 	to.Voters = slices.DeleteFunc(to.Voters, func(id raft.ID) bool { return slices.Contains(ids, id) })
 	to.Servers = slices.DeleteFunc(to.Servers, func(s raft.Server) bool { return slices.Contains(ids, s.ID) })
+	endTickets(to)
 	return to
 }
 

@@ -112,3 +112,21 @@ func TestRulesOfPromotion(t *testing.T) {
 		}
 	}
 }
+
+// However a server goes, no token from before lets anybody in. Who has joined with one can still ask again.
+func TestRemovalEndsUnusedTokens(t *testing.T) {
+	from := ticketed(cluster(3, 3, 0), 4)
+	from.Tickets = append(from.Tickets, raft.Ticket{Hash: [32]byte{1}, UntilMs: 100, Uses: 2, UsedBy: []raft.Key{{5}}})
+	removed, _ := planRemove(from, []raft.ID{3})
+	madeWay, _ := planJoin(from, [32]byte{}, raft.Server{Key: raft.Key{6}, Address: "h6"}, 0)
+	for name, c := range map[string]*raft.Members{
+		"nobody goes": from, "removed": removed, "a voter is replaced": planPromotion(from, []raft.ID{4}), "a learner is replaced": madeWay,
+	} {
+		if _, why := planJoin(c, [32]byte{1}, raft.Server{Key: raft.Key{20}, Address: "new"}, 0); strings.Contains(why, "ended when") == (c == from) {
+			t.Errorf("%s: a newcomer is told %q", name, why)
+		}
+		if to, why := planJoin(c, [32]byte{1}, from.Server(5), 0); to != nil || why != "" {
+			t.Errorf("%s: n5 asks again, and is told %q", name, why)
+		}
+	}
+}
