@@ -108,16 +108,22 @@ func (w *world) request(f Fault, c replica.Change, then func(*raft.Members)) {
 			return
 		}
 		w.after(askChangeEvery, "change", f.ID, again)
-		running := w.those(func(s *server) bool { return s.up && !s.older && !(s.paused && w.healed) })
-		if deposed := w.those(func(s *server) bool { return s.leads() != 0 && s != w.leader() }); running&deposed != 0 && r.upTo(2) == 0 {
-			running &= deposed // it has missed the most
-		}
+		running := w.those(func(s *server) bool { return s.up && !s.older && !s.paused })
 		if running != 0 && w.living == nil {
 			q.calls = append(q.calls, w.calls+1)
 			w.server(running.ids()[r.upTo(running.size())]).ask(replica.Call{Query: c})
 		}
 	}
 	w.after(0, "change", f.ID, again)
+}
+
+// askDeposed asks each leader that does not know of its successor yet to go on leading. It must not say that it does.
+func (w *world) askDeposed(successor *server) {
+	for _, s := range w.servers {
+		if w.operators.active && !w.healed && s != successor && s.up && !s.older && s.leads() != 0 {
+			s.later(0, "change", func() { s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.id}}}) })
+		}
+	}
 }
 
 func (o *operators) end(q *changeRequest) {

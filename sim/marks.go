@@ -73,5 +73,6 @@ func (w *world) watched(s *server, in replica.Input, was *raft.Status) {
 	case leads && was.Commit < now.Commit && s.firstCommit != now.Role.Term:
 		s.firstCommit = now.Role.Term
 		w.mark(LeaderCommitted, on)
+		w.askDeposed(s)
 	}
 }
