@@ -127,6 +127,21 @@ func TestSameTextFromTwoBoxes(t *testing.T) {
 	}
 }
 
+// A device that was fenced after the backup sends again once that is restored.
+func TestRestoreBringsADeviceBack(t *testing.T) {
+	w := newWorld(compile(source()), 0)
+	w.cluster.fenced = []string{w.present.Device}
+	w.write(w.tabs[0], "fenced", false)
+	w.calm()
+	w.restoreBackup()
+	w.calm()
+	w.write(w.tabs[0], "back", false)
+	w.calm()
+	if len(w.cluster.log) != 1 || w.cluster.log[0].Call.Send != "back" {
+		t.Errorf("applied: %+v", w.cluster.log)
+	}
+}
+
 // The worlds notice each of these changes to outbox.js.
 func TestPagePlantedBugs(t *testing.T) {
 	for _, bug := range []struct {
@@ -137,14 +152,16 @@ func TestPagePlantedBugs(t *testing.T) {
 		{"the newest line goes first", "box.lines.push(", "box.lines.splice(1, 0, ", "out of order", 0},
 		{"not applied is final", "      return later(box, reply, now);\n    }", "}", "shown as failed", 0},
 		{"a late answer counts for the next line", " || line.id !== sent.id || line.dseq !== sent.call.dseq", "", "", 0},
-		{"every replay is another's", "line.tries === 1 && ", "", "twice", 0},
+		{"every replay is another's", " && reply.index <= line.after", "", "twice", 0},
+		{"a first attempt is never replayed", "reply.index <= line.after", "line.tries === 1", "twice", 0},
 		{"lost storage begins at 1000", "box.next = reply.expected;", "box.next = 1000;", "never got an answer", 1},
-		{"a reused number is final", "if (reused || (", "if ((", "not final", 2},
+		{"a reused number is final", "if (reused || ", "if (", "not final", 2},
 		{"a forgotten answer is a success", "if (forgotten) return [settle(box, 'E_UNKNOWN')]", "if (forgotten) return [settle(box, '', reply)]", "lost", 2},
 		{"a new device sends what is left", "if (box.device !== session.device) {", "box.device = session.device; if (false) {", "another device", 4},
 		{"a closed device has sent nothing", "line.tries > 0 ? 'E_UNKNOWN' : code", "code", "was applied", 4},
 		{"a restore renumbers all", "line && line.dseq > box.next", "line", "twice", 8},
-		{"a restore takes nothing back", "r.index <= a.index", "true", "lost", 8},
+		{"a restore keeps positions", "line.after = 0;", ";", "twice", 8},
+		{"a restore takes nothing back", "at.index <= a.index", "true", "lost", 8},
 		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},
 	} {
 		if strings.Count(source(), bug.right) != 1 {

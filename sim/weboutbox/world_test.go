@@ -19,6 +19,7 @@ type (
 		Device    string
 		Epoch     int
 		Ancestors []ancestor
+		Index     int
 	}
 	ancestor struct{ Epoch, Index int }
 	attempt  struct {
@@ -188,6 +189,9 @@ func (w *world) write(t *tab, text string, secret bool) {
 }
 
 func (w *world) send(t *tab) {
+	if t.session.Epoch == w.present.Epoch {
+		t.session.Index = len(w.cluster.log) // its feed has told it
+	}
 	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
 		w.network = append(w.network, packet{from: t, sent: sent})
 	}
@@ -218,6 +222,7 @@ func (w *world) step() {
 	i := w.rand.IntN(len(w.tabs))
 	switch t, dice := w.tabs[i], w.rand.IntN(100); {
 	case dice < 10:
+		w.cluster.log = append(w.cluster.log, make([]attempt, dice/3)...) // other people's commands
 		w.write(t, "", w.giveUp && dice == 0)
 	case dice < 35:
 		w.now += w.rand.Int64N(4000)
@@ -242,6 +247,8 @@ func (w *world) movePacket() {
 		w.deliver(i, "E_OLDER_SERVER")
 	case dice == 6 && w.network[i].reply != nil: // the gateway has lost the leader
 		*w.network[i].reply = reply{Class: "CLASS_UNKNOWN", Code: "E_UNAVAILABLE"}
+	case dice == 7 && w.network[i].reply != nil && w.network[i].reply.Class == applied: // a former leader answers from a snapshot
+		w.network[i].reply.Replayed = true
 	default:
 		w.deliver(i, "")
 	}
@@ -260,9 +267,7 @@ func (w *world) fault(t *tab) {
 	case dice == 5:
 		w.backup = w.cluster.clone()
 	case dice == 6 && w.restore:
-		w.cluster = w.backup.clone()
-		w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
-		w.present.Epoch++
+		w.restoreBackup()
 	case dice == 7:
 		w.now -= 3600_000
 	case dice >= 8 && w.giveUp:
@@ -270,6 +275,12 @@ func (w *world) fault(t *tab) {
 			w.tell(w.call("cancel", w.boxes[t.box], open[w.rand.IntN(min(2, len(open)))].Id))
 		}
 	}
+}
+
+func (w *world) restoreBackup() {
+	w.cluster = w.backup.clone()
+	w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
+	w.present.Epoch++
 }
 
 // calm delivers everything, until the tabs have nothing more to send.

@@ -2,7 +2,6 @@ package browser
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -94,26 +93,11 @@ func TestLostStorage(t *testing.T) {
 	ada.shows("same", "same")
 }
 
-// After a restore the page goes on without a new login, and offers what the backup does not have.
-func TestPageGoesOnAfterARestore(t *testing.T) {
+// A damaged address opens the last conversation.
+func TestDamagedAddress(t *testing.T) {
 	onlyWithAll(t)
-	c, backup := startCluster(t, 1), filepath.Join(t.TempDir(), "backup")
-	serveAgain := c.serveAlone()
-	ada := open(t, c.url).signUp("ada")
-	ada.say("kept")
-	ada.shows("kept")
-	run(t, program(t, "parleyd"), "backup", "create", "--data", c.dir(1), backup)
-	ada.say("lost")
-	ada.shows("kept", "lost")
-	ada.allAnswered()
-	c.stop()
-	ada.say("pending")
-	c.data = t.TempDir()
-	run(t, program(t, "parleyd"), "backup", "restore", backup, "--name", "n1", "--data", c.dir(1), "--peers", "n1="+c.addresses[0])
-	serveAgain()
-	ada.sees(".failed", "restored from a backup")
-	ada.click("Send again")
-	ada.shows("kept", "pending", "lost")
+	c := startCluster(t, 1)
+	open(t, c.url+"/#/c/-1").signUp("ada")
 }
 
 const markup = `<img src=x onerror="alert(1)"><script>alert(2)</script>&amp;`

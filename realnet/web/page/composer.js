@@ -4,7 +4,7 @@ import { ask } from './connection.js';
 import { $, button, el, fill, reconcile, speak, toast } from './dom.js';
 import { explain } from './refusals.js';
 import { changeRoom } from './rooms.js';
-import { cancel, discard, post, resend, textsIn } from './sender.js';
+import { aboutMessage, cancel, discard, post, resend, textsIn } from './sender.js';
 import { isRoom, on, state, store, stored } from './state.js';
 import { utf8 } from './text.js';
 import { isWritable, lastEditable, showLatest } from './timeline.js';
@@ -50,14 +50,15 @@ async function submit() {
   if (bytes > maxBody) return toast(`This text has ${bytes.toLocaleString()} bytes. A message can have ${maxBody.toLocaleString()}.`);
 
   const was = context;
+  const send = { to: c.name, toUid: isRoom(c) ? c.id : c.partner, body };
   const command = was?.kind === 'edit'
     ? { edit: { in: { id: c.id }, seq: was.message.seq, body } }
-    : { send: { to: c.name, toUid: isRoom(c) ? c.id : c.partner, body, replyTo: was?.message.seq } };
+    : { send: { ...send, replyTo: was?.message.seq } };
   setText('');
   compose();
   if (command.send) showLatest();
   try {
-    await post(command, body, c.name);
+    await post(command, body, c.name, was && aboutMessage(was.message, { send }));
   } catch (error) {
     compose(was?.kind, was?.message);
     setText(body);

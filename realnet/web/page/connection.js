@@ -110,6 +110,7 @@ function receive({ error, hello, attached = [], pushes = [], replies = [], closi
   if (hello?.epoch < state.hello.epoch) return drop('This server is from before the cluster was restored.');
   if (hello?.epoch > state.hello.epoch) return location.reload(); // nothing on the screen can be relied on
   if (hello) state.hello = hello;
+  for (const part of [...attached, ...pushes, ...replies]) state.index = Math.max(state.index, (part.event ?? part).index);
   for (const a of attached) {
     feed = { n: a.after, since: a.index };
     failures = 0;

@@ -41,11 +41,11 @@ async function awaitSession() {
 
 async function route() {
   const { hash } = location;
-  const [, kind, name, seq] = hash.split('/');
+  const [, id, seq, name] = hash.match(/^#\/(?:c\/(\d{1,15})(?:\/(\d{1,15}))?|to\/(.{1,64}))$/) ?? [];
   let c;
   try {
-    if (kind === 'c') c = await findConversation(Number(name));
-    if (kind === 'to') c = await findPerson(name);
+    if (id) c = await findConversation(Number(id));
+    if (name) c = await findPerson(name);
   } catch (error) {
     showError(error);
   }

@@ -31,7 +31,8 @@ const Outbox = (() => {
     };
   }
 
-  // connected is called with each new connection. session is {device, epoch, ancestors}, the last two as in a server's hello.
+  // connected is called with each new connection. session is {device, epoch, ancestors, index}. epoch and ancestors are from a
+  // server's hello; index is the highest position in the log that the tab has heard of.
   function connected(box, session) {
     if (box.device !== session.device) {
       stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
@@ -40,20 +41,36 @@ const Outbox = (() => {
     if (session.epoch > box.epoch) {
       box.epoch = session.epoch;
       box.next = 0;
+      box.stopped = ''; // the backup may be from before the device's end
+      for (const line of box.lines) line.after = 0;
       checkReceipts(box, session);
     }
     box.due = 0;
   }
 
   // checkReceipts offers those texts again that stood in the log behind the backup from which the cluster was restored.
-  function checkReceipts(box, { epoch, ancestors }) {
-    const kept = (r) => r.epoch >= epoch || ancestors.some((a) => a.epoch === r.epoch && r.index <= a.index);
-    for (const r of box.receipts) if (!kept(r)) box.failed.push({ ...r, code: 'E_RESTORED' });
-    box.receipts = box.receipts.filter(kept);
+  function checkReceipts(box, session) {
+    for (const r of box.receipts) if (!survived(r, session)) box.failed.push({ ...r, code: 'E_RESTORED' });
+    box.receipts = box.receipts.filter((r) => survived(r, session));
+    for (const line of box.failed) detach(line, session);
   }
 
-  // add queues a line: {id, command, text, secret}. No id is used twice. A line with a text is kept if it fails. A secret one needs
-  // a password, which is never stored. Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
+  function survived(at, { epoch, ancestors }) {
+    return at.epoch >= epoch || ancestors.some((a) => a.epoch === at.epoch && at.index <= a.index);
+  }
+
+  // detach replaces a command about a message that a restore has removed, as another message gets that number. It says whether it did.
+  function detach(line, session) {
+    if (!line.about || survived(line.about, session)) return false;
+    line.command = line.about.instead;
+    line.about = null;
+    return true;
+  }
+
+  // add queues a line: {id, command, text, secret, about}. No id is used twice. A line with a text is kept if it fails. A secret one
+  // needs a password, which is never stored. about is {epoch, index, instead}: the position of the message that the command names,
+  // and a command that sends the text without it.
+  // Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
   function add(box, line, now) {
     box.lines.push({ ...line, added: now, dseq: 0, tries: 0, givenUp: '' });
     return box.stopped ? stop(box, box.stopped) : [];
@@ -65,11 +82,13 @@ const Outbox = (() => {
     if (box.next === 0) return begin(box, now, '', { dseq: PROBE, void: {} });
 
     const line = box.lines[0];
+    if (detach(line, session) && !line.givenUp) line.givenUp = 'E_RESTORED';
     if (line.secret && !line.givenUp && !passwords.includes(line.id)) {
       if (Math.abs(now - line.added) < PASSWORD_MS) return null;
       line.givenUp = 'E_CANCELLED';
     }
     if (line.dseq === 0) line.dseq = box.next;
+    if (line.tries === 0) line.after = session.index; // its place in the log can only be a later one
     line.tries++;
     const command = line.givenUp ? { void: {} } : line.command;
     return begin(box, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
@@ -114,8 +133,10 @@ const Outbox = (() => {
     box.waiting = '';
 
     if (sent.call.void) return [settle(box, forgotten || reused ? 'E_UNKNOWN' : line.givenUp)];
-    // A first attempt cannot be a repeat, even if the earlier command had the same text.
-    if (reused || (line.tries === 1 && (forgotten || reply.replayed))) {
+    // Only its position shows that an answer is to an earlier command with the same text: a former leader that catches up by
+    // snapshot calls even a first attempt replayed.
+    const earlier = reply.replayed && reply.index <= line.after;
+    if (reused || earlier || (forgotten && line.tries === 1)) {
       line.dseq = line.tries = 0;
       return line.givenUp ? [settle(box, line.givenUp)] : [];
     }

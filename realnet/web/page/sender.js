@@ -9,7 +9,7 @@ const waiting = new Map(); // by line: {resolve, reject, passwords} of this tab'
 let database = null;
 let timer = 0;
 
-const session = () => ({ device: state.device, epoch: state.hello.epoch, ancestors: state.hello.ancestors });
+const session = () => ({ device: state.device, epoch: state.hello.epoch, ancestors: state.hello.ancestors, index: state.index });
 
 function openDatabase() {
   return new Promise((resolve, reject) => {
@@ -91,15 +91,20 @@ export function startSender() {
   return connected();
 }
 
+// aboutMessage goes with a command that names a message by its number. See Outbox.add.
+export const aboutMessage = ({ index }, instead) => ({ epoch: state.hello.epoch, index, instead });
+
 // post stores a command with the user's text for the conversation named to. The list of pending texts shows what becomes of it.
-export const post = (command, text, to) => update((box) => Outbox.add(box, { id: crypto.randomUUID(), command, text, to }, Date.now()));
+export function post(command, text, to, about) {
+  return update((box) => Outbox.add(box, { id: crypto.randomUUID(), command, text, to, about }, Date.now()));
+}
 
 // run gives a command's reply, or throws its Refusal.
-export function run(command, passwords) {
+export function run(command, passwords, about) {
   return new Promise((resolve, reject) => {
     const id = crypto.randomUUID();
     waiting.set(id, { resolve, reject, passwords });
-    update((box) => Outbox.add(box, { id, command, secret: Boolean(passwords) }, Date.now())).catch(reject);
+    update((box) => Outbox.add(box, { id, command, secret: Boolean(passwords), about }, Date.now())).catch(reject);
   });
 }
 

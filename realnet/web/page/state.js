@@ -4,6 +4,7 @@ export const state = {
   me: null, // the wire's Identity
   hello: null, // the wire's ServerHello
   device: '',
+  index: 0, // the highest position in the log that a server has named
   url: '', // under which others open the page
   online: false, // the feed is attached
   open: null, // the summary of the conversation on the screen; its id is 0 until something is said in it

@@ -3,7 +3,7 @@
 import { ask } from './connection.js';
 import { findConversation, linkTo, messageOf } from './conversations.js';
 import { $, avatar, button, confirm, el, fill, reconcile, speak } from './dom.js';
-import { run } from './sender.js';
+import { aboutMessage, run } from './sender.js';
 import { emit, isRoom, on, sleep, state } from './state.js';
 import { clock, dateAndTime, day, mentions, renderText } from './text.js';
 
@@ -173,7 +173,7 @@ function renderQuote(m) {
 function renderActions(m) {
   const writable = isWritable(state.open) && m.body;
   const unsend = () => confirm('Take this message back?', 'Its text is removed for everybody. It may remain in the servers’ logs and backups.',
-    'Take back', () => run({ unsend: { in: { id: m.conversation }, seq: m.seq } }));
+    'Take back', () => run({ unsend: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)));
   return el('div.actions',
     writable && button('Reply', () => emit('compose', 'reply', m), '.quiet'),
     writable && isEditable(m) && button('Edit', () => emit('compose', 'edit', m), '.quiet'),
@@ -194,7 +194,7 @@ async function markRead() {
   await sleep(400);
   const c = state.open;
   const seq = view === v && !v.keepUnread && !document.hidden && state.online && c.member && lastVisible()?.seq;
-  const moved = seq > c.read && await run({ markRead: { in: { id: c.id }, seq } }).catch(() => false);
+  const moved = seq > c.read && await run({ markRead: { in: { id: c.id }, seq } }, null, aboutMessage(held(seq))).catch(() => false);
   v.marking = false;
   if (moved && view === v) markRead();
 }

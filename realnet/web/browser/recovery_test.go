@@ -1,0 +1,124 @@
+package browser
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/realnet/realnettest"
+)
+
+// operate repeats a command of parleyd on n1 until it works: on a busy machine a server may seem to be down.
+func (c *cluster) operate(args ...string) string {
+	c.t.Helper()
+	var out []byte
+	var refusal string
+	realnettest.Until(c.t, fmt.Sprint("parleyd ", args), func() bool {
+		var err error
+		out, err = exec.Command(program(c.t, "parleyd"), append(args, "--data", c.dir(1))...).Output()
+		if exit, ok := err.(*exec.ExitError); ok && string(exit.Stderr) != refusal {
+			refusal = string(exit.Stderr)
+			c.t.Log(refusal)
+		}
+		return err == nil
+	})
+	return strings.TrimSpace(string(out))
+}
+
+// backUp returns what puts the backup in the place of the stopped n1.
+func (c *cluster) backUp() (restore func()) {
+	file := filepath.Join(c.t.TempDir(), "backup")
+	c.operate("backup", "create", file)
+	return func() {
+		c.data = c.t.TempDir()
+		c.operate("backup", "restore", file, "--name", "n1", "--peers", "n1="+c.addresses[0])
+	}
+}
+
+// After a restore the page goes on without a new login, and offers what the backup does not have.
+func TestPageGoesOnAfterARestore(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada := open(t, c.url).signUp("ada")
+	ada.say("kept")
+	ada.shows("kept")
+	restore := c.backUp()
+	ada.say("lost")
+	ada.shows("kept", "lost")
+	ada.allAnswered()
+	c.stop()
+	ada.say("pending")
+	ada.sees("#pending", "pending")
+	restore()
+	serveAgain()
+	ada.sees(".failed", "restored from a backup")
+	ada.click("Send again")
+	ada.shows("kept", "pending", "lost")
+}
+
+// After a restore, another message gets the number of a lost one. Edits, replies and "Take back" do not reach it.
+func TestRestoreReusesMessageNumbers(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada := open(t, c.url).signUp("ada")
+	ada.say("kept")
+	ada.shows("kept")
+	restore := c.backUp()
+	ada.say("lots")
+	ada.act("lots", "Edit")
+	ada.say("lost")
+	ada.shows("kept", "lost")
+	ada.allAnswered()
+	c.stop()
+	ada.say("another")
+	ada.act("lost", "Reply")
+	ada.say("reply")
+	ada.act("lost", "Take back")
+	ada.click("Take back")
+	ada.click("Close")
+	ada.act("kept", "Edit")
+	ada.say("edited")
+	ada.sees("#pending", "edited")
+	restore()
+	serveAgain()
+	ada.until("texts('.body, .failed p').join() === 'edited,another,lots,lost,reply'")
+	ada.until("all('.failed button:not(.quiet)').slice(1).map((b) => b.click())")
+	ada.click("Discard")
+	ada.shows("edited", "another", "lost", "reply")
+	ada.seesNo(".quote")
+}
+
+// An open page goes on after parleyd recover, and under a leader that has joined since.
+func TestPageGoesOnAfterRecoverAndJoin(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 3)
+	serveAgain := c.serveAlone()
+	second := c.restart(2)
+	ada := open(t, c.url)
+	ada.submit("name", "ada", "password", password)
+	ada.sees("#account", "ada")
+	third := c.restart(3) // rooms need a word from every founder
+	ada.say("before")
+	ada.shows("before")
+	second.stop()
+	third.stop()
+	ada.say("without a majority")
+	ada.sees("#pending", "without a majority")
+	c.stop()
+	c.operate("recover")
+	serveAgain()
+	ada.shows("before", "without a majority")
+
+	var joined string
+	for _, address := range realnettest.FreeAddresses(t, 2) {
+		p := startProcess(t, "join", c.operate("invite", "server"), "--data", filepath.Join(t.TempDir(), "new"), "--listen", address, "--ballast", "0")
+		joined = p.says(`server started" node=(\S+) `)
+	}
+	c.operate("lead", joined)
+	ada.say("after")
+	ada.shows("before", "without a majority", "after")
+}
