@@ -62,7 +62,7 @@ func (b *bag) join(more *bag) {
 
 // knownSeeds reads from the page of the suite which seed found each mutant.
 func knownSeeds(root string) (map[string]uint64, error) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "mutants.md"))
+	page, err := os.ReadFile(filepath.Join(root, "sim", "mutants", "results.md"))
 	if err != nil {
 		return nil, err
 	}

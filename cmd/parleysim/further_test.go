@@ -48,10 +48,10 @@ esac`+"\n"+saysEnd)
 func TestKnownSeedsAreInTheTable(t *testing.T) {
 	root := t.TempDir()
 	page := "| M1 | 5 | 7 |\n<!-- generated table -->\n| id | bug | first |\n| M1 | a | 41 | 1 of 2 |\n| M2 | b | – | 0 of 2 |\n| H1 | c | T |\n<!-- end -->\n| M3 | 1 | 2 |\n"
-	if err := os.MkdirAll(filepath.Join(root, "docs"), 0o777); err != nil {
+	if err := os.MkdirAll(filepath.Join(root, "sim", "mutants"), 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(root, "docs", "mutants.md"), []byte(page), 0o666); err != nil {
+	if err := os.WriteFile(filepath.Join(root, "sim", "mutants", "results.md"), []byte(page), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	known, err := knownSeeds(root)

@@ -53,9 +53,9 @@ func newMutants(s stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "mutants [ID…]", Short: "Plant bugs, and count how many seeds find them",
 		Long: `mutants puts the bugs of sim/mutants back, one at a time, each in a copy of the tree, and has the same
-seeds look for each; where they hardly find it, so does the one that did when docs/mutants.md was last
-written. It prints the first seed that finds it, how many do, which checker failed, and whether unit tests see it,
-too. docs/mutants.md has the method and the last table.
+seeds look for each. If few of them find a bug, it also tries the seed in sim/mutants/results.md.
+It prints the first seed that finds it, how many do, which checker failed, and whether unit tests see it,
+too. docs/mutants.md has the method.
 
 A seed finds a bug if a checker fails, and the seed passes without the bug. Running out of events,
 a crash of the runtime or silence is no verdict. Mutants that break the simulator itself (class
@@ -85,8 +85,8 @@ A bug of your own needs no header and no number: change the code, and
 	f.BoolVar(&c.first, "first", false, "go on to the next when one is found")
 	f.BoolVar(&c.units, "units", true, "also ask the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also make the first world that finds one small")
-	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers are needed to find each, and write that into docs/mutants.md")
-	f.BoolVar(&c.table, "table", false, "write what was measured into docs/mutants.md, each row as soon as it is known; others stay. Implies --survivors")
+	f.BoolVar(&c.ablate, "ablate", false, "also find which faults and checkers are needed to find each, and write that into sim/mutants/results.md")
+	f.BoolVar(&c.table, "table", false, "write what was measured into sim/mutants/results.md, each row as soon as it is known; others stay. Implies --survivors")
 	f.DurationVar(&c.patience, "patience", 3*time.Minute, "time limit for one world")
 	return cmd
 }

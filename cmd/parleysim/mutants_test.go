@@ -96,7 +96,7 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 			t.Errorf("%s does not apply any more; write it anew against the code as it is: %v\n%s", all[i].id, err, out)
 		}
 	}
-	page, err := os.ReadFile("../../docs/mutants.md")
+	page, err := os.ReadFile("../../sim/mutants/results.md")
 	if err != nil {
 		t.Fatal(err)
 	}

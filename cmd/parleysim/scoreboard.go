@@ -18,7 +18,7 @@ import (
 // next "<!-- end -->".
 
 func (c *mutantsCommand) writeTable(trials []trial) error {
-	name := filepath.Join(c.lab.root, "docs", "mutants.md")
+	name := filepath.Join(c.lab.root, "sim", "mutants", "results.md")
 	page, err := os.ReadFile(name)
 	if err != nil {
 		return err
