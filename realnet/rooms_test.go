@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -83,13 +84,20 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	}
 }
 
-// The time from sending 256 bytes until all 1,000 members have them, with three servers and all clients in this process.
+// The time from sending 256 bytes to 1,000 members until all who are connected have them, 20 times a second. Three servers and all
+// clients are in this process.
 func BenchmarkRoomDelivery(b *testing.B) {
+	for _, connected := range []int{200, 1000} {
+		b.Run(fmt.Sprint(connected), func(b *testing.B) { benchmarkRoomDelivery(b, connected) })
+	}
+}
+
+func benchmarkRoomDelivery(b *testing.B, connected int) {
 	settings := realnettest.Settings()
 	settings.OpenAuth = true
 	c := realnettest.Start(b, realnettest.Options{Settings: &settings, Tuning: realnettest.Patient})
 	awaitRooms(c)
-	pool := realnet.NewClientPool(2, 0)
+	pool := realnet.NewClientPool(2, 1)
 	defer pool.Close()
 	must := func(err error) {
 		if err != nil {
@@ -104,11 +112,19 @@ func BenchmarkRoomDelivery(b *testing.B) {
 		defer client.Close()
 		_, err = client.Do(b.Context(), chat.Signup{Name: fmt.Sprint("u", i)})
 		must(err)
+		if i >= connected {
+			client.Close()
+			continue
+		}
 		feed, err := client.Watch(b.Context(), realnet.WatchFrom{Rooms: true})
 		must(err)
 		clients, feeds = append(clients, client), append(feeds, feed)
 	}
+	var took []float64
+	pace := time.Tick(time.Second / 20)
 	for n := 0; b.Loop(); n++ {
+		<-pace
+		begin := time.Now()
 		r, err := clients[n%len(clients)].Do(b.Context(), chat.Send{To: chat.General, Body: fmt.Sprintf("%256d", n)})
 		if must(err); r.Code != "" {
 			b.Fatal(r.Code)
@@ -120,5 +136,9 @@ func BenchmarkRoomDelivery(b *testing.B) {
 			}
 			feed.Ack(p.Event.N)
 		}
+		took = append(took, time.Since(begin).Seconds()*1000)
 	}
+	slices.Sort(took)
+	b.ReportMetric(took[len(took)/2], "p50-ms")
+	b.ReportMetric(took[len(took)*99/100], "p99-ms")
 }
