@@ -186,6 +186,7 @@ func TestClientUnknown(t *testing.T) {
 
 // Without a server nothing is applied, and the client says just that.
 func TestClientNobodyThere(t *testing.T) {
+	t.Parallel()
 	cluster := newFakeCluster(t, 1)
 	cluster.servers[0].kill()
 	c := newTestClient(t, ClientConfig{Servers: cluster.addresses(), Timeout: 2 * time.Second})

@@ -16,6 +16,7 @@ import (
 // A server whose disk has changed what people wrote, in its rows and in its log, says so, serves none of it,
 // and has it all again from the others.
 func TestADamagedServerHealsItself(t *testing.T) {
+	t.Parallel()
 	settings := realnettest.Settings()
 	settings.OpenAuth, settings.MaxQueue = true, 1_000_000
 	c := realnettest.Start(t, realnettest.Options{Settings: &settings, Tuning: realnettest.Patient})

@@ -137,6 +137,7 @@ func TestAnOlderVersionPutBackIsNotForgotten(t *testing.T) {
 
 // Without an answer nobody knows whether the level comes into force, and that is what people are told.
 func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient})
 	c.Leader()
 	c.Until("all to know of each other", func() bool { st := c.Status(0); return st != nil && len(st.GetBehind()) == 0 })

@@ -165,6 +165,10 @@ func (r *roster) tell() *wire.Roster {
 	for i := range c.Servers {
 		c.Servers[i].Key = raft.Key(r.server.keys.of(c.Servers[i].ID))
 	}
+	// Founders may have been given different ways to each other, through proxies for example. These hold until something changes.
+	if h := r.server.home; h.roster == nil && r.server.cfg.Advertise == "" && c.Index == 0 {
+		c.Servers[c.Place(h.ID)].Address = ""
+	}
 	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.voucher()}
 }
 

@@ -49,6 +49,7 @@ func TestNoSeedDrawsWhatIsForHands(t *testing.T) {
 // seen by several, its own replica among them: when it starts again, its peers have seen more than it holds.
 func TestACheckerCanBeLeftOut(t *testing.T) {
 	p := Canary(1)
+	p.Prefer = false // with its handovers, nobody in this world has seen what the disk loses
 	var spoke []string
 	for range 4 {
 		r := RunWith(p, Options{Without: spoke})

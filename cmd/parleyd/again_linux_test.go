@@ -11,6 +11,7 @@ import (
 
 // A disk that does not answer for a while ends no process: the server says what failed, tries again, and goes on.
 func TestADiskThatDoesNotAnswerIsTriedAgain(t *testing.T) {
+	t.Parallel()
 	s := found(t, 1)
 	unreadable := filepath.Join(s.dirs[0], "seen.json")
 	if err := os.Symlink("/proc/self/mem", unreadable); err != nil { // whose first bytes give EIO

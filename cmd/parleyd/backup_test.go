@@ -171,10 +171,10 @@ func TestBackupRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	for what, bad := range map[string][]byte{
-		"cut short":       text[:len(text)-1],
-		"more in the fil": append(append([]byte{}, text...), 'x'),
-		"does not match":  append(append(append([]byte{}, text[:len(text)/2]...), text[len(text)/2]^1), text[len(text)/2+1:]...),
-		"no backup":       append([]byte("x"), text...),
+		"cut short":           text[:len(text)-1],
+		"more in the fil":     append(append([]byte{}, text...), 'x'),
+		"does not match":      append(append(append([]byte{}, text[:len(text)/2]...), text[len(text)/2]^1), text[len(text)/2+1:]...),
+		"not a Parley backup": append([]byte("x"), text...),
 	} {
 		path := filepath.Join(dir, "bad")
 		if err := os.WriteFile(path, bad, 0o600); err != nil {

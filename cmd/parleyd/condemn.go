@@ -65,7 +65,7 @@ func findHeir(h *realnet.Home, v *view, compact raft.Index) (string, error) {
 		case m.ID == realnet.NodeName(h.ID), v.ID != fmt.Sprintf("%x", h.Cluster):
 		case m.State == "down":
 			why = append(why, m.ID+" does not answer")
-		case m.Role != "voter":
+		case m.Role == "learner":
 			why = append(why, m.ID+" cannot lead")
 		case m.Quarantine+m.Mending != "":
 			why = append(why, fmt.Sprintf("%s is %s itself", m.ID, m.State))

@@ -18,6 +18,7 @@ import (
 // Three servers hold three different states, and none is known to be right. A person condemns two of them, and the
 // third fills them again; all of them cannot be condemned.
 func TestAPersonSettlesADraw(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	s.leader()
 	s.level()

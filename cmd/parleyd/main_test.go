@@ -22,13 +22,13 @@ func TestOpenError(t *testing.T) {
 		several, alone string
 	}{
 		{&sqlite.Refused{Reason: sqlite.Damaged, Hint: "leave it"}, exitDisk, "leave it", "there is no other server"},
-		{sqlite.RolledBack("older"), exitDisk, "keep this server off", "parleyd backup create"},
+		{sqlite.RolledBack("older"), exitDisk, "parleyd recover", "parleyd backup create"},
 		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "use the newer one"}, exitConfig, "use the newer one", "use the newer one"},
 		{&sqlite.Refused{Reason: sqlite.Missing, Hint: "init"}, exitConfig, "keep this server off", "backup restore"},
 		{syscall.EROFS, exitConfig, "mount the file system for writing", "mount the file system for writing"},
 		{syscall.EACCES, exitConfig, "chown", "chown"},
 		{syscall.EPERM, exitConfig, "chattr -i", "chattr -i"},
-		{syscall.EADDRINUSE, exitConfig, "--advertise", "--listen"},
+		{syscall.EADDRINUSE, exitConfig, "--advertise", "--advertise"},
 		{syscall.ENOSPC, exitDisk, "make room", "make room"},
 		{syscall.EDQUOT, exitDisk, "raise the quota", "raise the quota"},
 		{syscall.EMFILE, exitDisk, "ulimit -n", "ulimit -n"},

@@ -169,6 +169,7 @@ func (w *writer) compare(t *testing.T) {
 // While people write, a cluster grows, shrinks, gets new machines and addresses, and loses its majority. They were told the first
 // server's address only. With -v it says how long they had to wait in each step.
 func TestMembersChangeUnderLoad(t *testing.T) {
+	t.Parallel()
 	s, token := alone(t)
 	writers := []*writer{newWriter(t, "ada", s.addresses), newWriter(t, "bob", s.addresses)}
 	step := func(what string, do func()) {

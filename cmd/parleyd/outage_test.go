@@ -357,6 +357,7 @@ func filesOf(t testing.TB, dir string) []string {
 // All servers meet a short outage of reads while they start, one after the other, and then their disks are well. Nobody
 // has what a server throws away then: all rows and entries are still there, on each of them.
 func TestReadsFailAtEveryStart(t *testing.T) {
+	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)
 	c := talk(t, s)

@@ -21,6 +21,7 @@ import (
 // Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there once.
 // It passes over the two when they come back.
 func TestRecoverAfterLosingTheMajority(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	ada, err := realnet.NewClient(realnet.ClientConfig{Servers: s.addresses, Device: session.DeviceID{1}, FollowRestore: true})
 	if err != nil {

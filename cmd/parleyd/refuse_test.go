@@ -98,6 +98,7 @@ func (s *servers) refused(i int, why string) {
 // An older copy of a server's directory is put back, and opened until its boot number gives nothing away. The
 // server finds out from the others, ends, and does not start again; the others go on. With its newest directory it is back.
 func TestRestoredDirectoryRefused(t *testing.T) {
+	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.startAll()
 	c := talk(t, s)
@@ -139,6 +140,7 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 
 // A copy of a directory that is started beside the original ends, and the original does not.
 func TestTwinRefused(t *testing.T) {
+	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	twin := filepath.Join(t.TempDir(), "twin")
 	copyTree(t, s.dirs[0], twin)

@@ -15,11 +15,11 @@ import (
 
 // Something runs out while a server starts: it waits, says what is missing, and goes on by itself once there is enough.
 
-// A disk is full to the last byte, and there is no ballast: not even the index of the WAL (-shm) can be made.
+// A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the WAL (-shm) can be made.
 func TestStartOnAFullDisk(t *testing.T) {
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.dirs[0] = onSmallDisk(t, s.dirs[0])
-	bare := func() { s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0")) }
+	bare := func() { s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--no-search")) }
 	bare()
 	s.start(1)
 	s.start(2)

@@ -14,7 +14,7 @@ func TestUpgrade(t *testing.T) {
 	s.startAll()
 	s.leader()
 	for range 2 {
-		if code, out, stderr := outcome(t, "upgrade", "--data", s.dirs[0]); code != exitOK || !strings.Contains(out, "feature level 4 is in force") {
+		if code, out, stderr := outcome(t, "upgrade", "--data", s.dirs[0]); code != exitOK || !strings.Contains(out, "feature level 6 is in force") {
 			t.Errorf("%d %s%s", code, out, stderr)
 		}
 	}

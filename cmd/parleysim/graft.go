@@ -122,11 +122,15 @@ func (l *lab) plant(ctx context.Context, g *graft, m *mutant) error {
 // whoseName tells a program which mutant it goes by the name of.
 const whoseName = `
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 )
 
-var planted = filepath.Base(os.Args[0])
+var planted = cmp.Or(os.Getenv("PARLEY_PLANTED"), filepath.Base(os.Args[0]))
+
+// Tests start their own program again, under other names.
+var _ = os.Setenv("PARLEY_PLANTED", planted)
 `
 
 func packageOf(text string) string {

@@ -15,7 +15,7 @@ import (
 )
 
 // start runs a cluster with pages; by default of one server.
-func start(t *testing.T, cfg Config, o realnettest.Options) *realnettest.Cluster {
+func start(t testing.TB, cfg Config, o realnettest.Options) *realnettest.Cluster {
 	t.Helper()
 	site, err := New(cfg)
 	check(t, err)
@@ -34,13 +34,13 @@ var behindProxy = Config{Proxies: []string{"127.0.0.1"}}
 
 // visitor makes the requests that a page makes.
 type visitor struct {
-	t      *testing.T
+	t      testing.TB
 	url    string
 	header http.Header
 	device string
 }
 
-func visit(t *testing.T, c *realnettest.Cluster, server int) *visitor {
+func visit(t testing.TB, c *realnettest.Cluster, server int) *visitor {
 	v := &visitor{t: t}
 	c.Until("a page", func() bool { v.url = c.Status(server).GetPage(); return v.url != "" })
 	v.header = http.Header{"Origin": {v.url}}
@@ -95,7 +95,7 @@ func (v *visitor) signUp(name string) *visitor {
 
 type testSocket struct {
 	*websocket.Conn
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 }
 
@@ -145,7 +145,7 @@ func (s *testSocket) call(fields string) (answer string) {
 	return answer
 }
 
-func contains(t *testing.T, text string, parts ...string) {
+func contains(t testing.TB, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
