@@ -49,7 +49,7 @@ func TestNoSeedDrawsWhatIsForHands(t *testing.T) {
 // seen by several, its own replica among them: when it starts again, its peers have seen more than it holds.
 func TestACheckerCanBeLeftOut(t *testing.T) {
 	p := Canary(1)
-	p.Prefer = false // with its handovers, nobody in this world has seen what the disk loses
+	p.Faults = append(p.Faults, Fault{ID: 2, Kind: Crash, On: "n2", At: 2 * p.Faults[0].At, For: p.Faults[0].For})
 	var spoke []string
 	for range 4 {
 		r := RunWith(p, Options{Without: spoke})

@@ -38,9 +38,9 @@ const (
 	waitBelow   = 20_000          // … if it lacks fewer entries than this
 	findWithin  = 2 * time.Second
 
-	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time.
-	floodRate  = 10_000
-	floodShare = 20
+	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time, unless a search waits.
+	floodRate  = 2_000
+	floodShare = 50
 )
 
 // Index follows a store while Run runs. It is safe for concurrent use.
@@ -107,8 +107,7 @@ func (x *Index) Run(ctx context.Context) {
 	var (
 		pause, wake = followEvery, x.wake
 		backoff     time.Duration // after the next failure
-		stored      raft.Index
-		storedAt    time.Time
+		log         = growth{at: time.Now()}
 	)
 	for {
 		select {
@@ -126,15 +125,28 @@ func (x *Index) Run(ctx context.Context) {
 			continue
 		case b == nil:
 			continue
+		case log.floods(b.stored, begin) && x.waiting.Load() == 0:
+			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
 		case b.through == b.stored:
 			backoff = 0
-		case b.stored > stored && float64(b.stored-stored) > floodRate*begin.Sub(storedAt).Seconds():
-			pause, wake = (floodShare-1)*time.Since(begin), nil
 		default:
 			pause = 0
 		}
-		stored, storedAt = b.stored, begin
 	}
+}
+
+// growth measures how fast the log grows, over a second at least: rows are stored in batches.
+type growth struct {
+	stored raft.Index
+	at     time.Time
+	flood  bool
+}
+
+func (g *growth) floods(stored raft.Index, now time.Time) bool {
+	if took := now.Sub(g.at); took >= followEvery {
+		*g = growth{stored, now, float64(stored)-float64(g.stored) > floodRate*took.Seconds()}
+	}
+	return g.flood
 }
 
 // step indexes one batch; none, if there is to be no index now.
