@@ -107,7 +107,7 @@ func (a atlas) wouldTell(s *server, boot uint64) bool {
 // right. Where members change, a plan that goes beyond is held to safety alone.
 func (a atlas) excused() bool {
 	differ := func(s *server) bool { return s.up && s.status.Diverged }
-	return slices.ContainsFunc(a.w.astray, a.even) ||
+	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() ||
 		a.w.plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.servers, a.couldServe) || slices.ContainsFunc(a.w.servers, differ))
 }
 
@@ -121,6 +121,22 @@ func (a atlas) even(r row.Row) bool {
 			slices.ContainsFunc(a.w.voting(a.w.servers), func(o *server) bool { return o.disk.holds(r) != s.disk.holds(r) })
 	})
 	return (min(with, without) > 0 || stopped) && 2*max(with, without) <= with+without+len(a.w.voting(a.w.servers))-len(core)
+}
+
+// stoppedByDamage says that writes have stopped for the digest of a damaged disk, and the core has too few voices to outvote it.
+// A store that overwrites a lost row cannot take the old one out of its digest.
+func (a atlas) stoppedByDamage() bool {
+	if !a.w.damagedDigest {
+		return false
+	}
+	core, originals, stopped := a.w.voting(a.w.core()), 0, false
+	for _, s := range core {
+		stopped = stopped || s.up && s.status.Diverged
+		if !s.status.Copy {
+			originals++
+		}
+	}
+	return stopped && max(1, originals) <= len(a.w.voting(a.w.servers))-len(core)
 }
 
 // voices counts those that speak for a row and against it. A replica that has its rows from another has no voice of its

@@ -170,6 +170,10 @@ func (c *client) crash() {
 			continue
 		}
 		c.w.history.unknown(e.op, "crash")
+		if slices.ContainsFunc(c.box.Lines, func(l session.Line) bool { return l.DSeq == e.dseq && l.Void }) {
+			c.w.history.never(e.op) // it was refused, and the crash came before the caller was told
+			continue
+		}
 		kept = append(kept, e)
 	}
 	c.ops = kept

@@ -16,6 +16,7 @@ const (
 	resendChunks     = 500 * time.Millisecond // until the chunks of a snapshot are sent again
 	holdCalls        = time.Second            // a replica keeps a call so long that it cannot serve
 	silence          = 700 * time.Millisecond // … and a client believes one that says nothing to be gone
+	stopLimit        = 5 * time.Second        // a server that resigns ends by then
 )
 
 // preferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.

@@ -356,6 +356,12 @@ func (w *world) handOver() {
 		}
 		return ""
 	})
+	old.later(stopLimit, "stop-limit", func() { // else successors that prefer it could hand back to it for ever
+		if w.living == l && l.leader == 0 {
+			old.crash()
+			old.start()
+		}
+	})
 	w.await(leaderDebt, w.unsettled)
 }
 

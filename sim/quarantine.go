@@ -127,6 +127,9 @@ func (w *world) watchQuarantine(s *server) {
 		if m := &s.out.Sends[i]; m.Chunk != nil && s.status.Quarantine != "" {
 			w.checks.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s", s.id, m.To, s.status.Quarantine)
 		}
+		if s.out.Sends[i].Digests != nil && slices.ContainsFunc(s.disk.scars, func(c scar) bool { return c.row.Table != nil }) {
+			w.damagedDigest = true
+		}
 	}
 	for i := range s.out.Notes {
 		switch s.out.Notes[i].Kind {

@@ -58,6 +58,8 @@ type world struct {
 	aged        time.Duration // by DaysPass
 	calls       uint64        // made by server.ask
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
+
+	damagedDigest bool // a server with a damaged row has told its digest
 }
 
 // event is one thing that will happen. It holds no pointer, so that the heap moves it cheaply; what it
