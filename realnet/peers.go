@@ -36,6 +36,8 @@ type peer struct {
 
 	twinUntil atomic.Int64 // it has just refused this server as a twin, which counts until then
 
+	quietUntil time.Duration // a server that has just joined still makes its directory
+
 	member context.Context // ends when it is none any more, or this server ends
 	drop   context.CancelFunc
 
@@ -70,7 +72,7 @@ func (p *peer) redial() {
 // noLink tells status why there is no link, and once a minute the log.
 func (p *peer) noLink(why string) {
 	p.why.Store(&why)
-	if s := p.server; s.refusals.isNews(NodeName(p.id)+why, s.now()) {
+	if s := p.server; s.now() >= p.quietUntil && s.refusals.isNews(NodeName(p.id)+why, s.now()) {
 		s.log.Warn("no link to peer", "peer", NodeName(p.id), "why", why, "address", p.address())
 	}
 }

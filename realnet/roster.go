@@ -91,6 +91,7 @@ func (r *roster) set(c *raft.Members) {
 		case s.ID == r.server.home.ID:
 		case p == nil:
 			if peers[s.ID] = newPeer(r.server, s.ID); r.dialing {
+				peers[s.ID].quietUntil = r.server.now() + leaderlessFor
 				peers[s.ID].start(&r.senders)
 			}
 		default:

@@ -100,7 +100,7 @@ func (f *founder) foundAlone(io stdio, advertise string, policy *policyFlags) er
 	if err != nil {
 		return notMade(dir, err, initExists)
 	}
-	fmt.Fprintf(io.err, "made %s for n1 of cluster %s, at %s\n", dir, birth.Name, address)
+	fmt.Fprintf(io.err, "made directory %s for server n1 of cluster %s, at %s\n", dir, birth.Name, address)
 	where := "two more machines"
 	if advertise+f.listen == "" {
 		fmt.Fprintln(io.err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")

@@ -108,7 +108,7 @@ func join(ctx context.Context, io stdio, token realnet.JoinToken, data, listen, 
 	case err != nil:
 		return notMade(data, err, "a new member needs an empty directory: choose another --data, or move this one away")
 	}
-	fmt.Fprintf(io.err, "made %s for %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
+	fmt.Fprintf(io.err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
 		data, realnet.NodeName(home.ID), home.Name, address, startCommand(data))
 	return nil
 }

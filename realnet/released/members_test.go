@@ -41,7 +41,7 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 	s.end(2, syscall.SIGKILL)
 	token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.dirs[0])
 	s.dirs[2] = filepath.Join(filepath.Dir(s.dirs[2]), "n4")
-	parleyd("for n4", "join", token, "--no-serve", "--data", s.dirs[2], "--listen", s.addresses[2])
+	parleyd("for server n4", "join", token, "--no-serve", "--data", s.dirs[2], "--listen", s.addresses[2])
 	s.start(2, today)
 	realnettest.Until(t, "n4 to vote", func() bool { return strings.Contains(s.log(2), `"voters [n1 n2 n4]"`) })
 	parleyd("n4 leads", "lead", "n4", "--data", s.dirs[0])

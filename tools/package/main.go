@@ -114,7 +114,8 @@ func (r *release) prepare() error {
 	docs := "share/doc/" + name + "/"
 	r.shared = []file{{"LICENSE", docs + "copyright", 0o644}}
 	pages, _ := filepath.Glob("docs/*.md") // a good pattern
-	for _, page := range append(pages, "README.md", "CHANGELOG.md") {
+	linked, _ := filepath.Glob("docs/*/*")
+	for _, page := range append(append(pages, linked...), "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md") {
 		r.shared = append(r.shared, file{page, docs + page, 0o644})
 	}
 	for _, program := range programs {
