@@ -378,7 +378,6 @@ func (s *Server) Status(ctx context.Context, _ *wire.StatusRequest) (*wire.Statu
 	s.post(happening{ask: answer})
 	select {
 	case reply := <-answer:
-		reply.Page, _ = s.page.Load().(string)
 		return reply, nil
 	case <-s.over:
 		return nil, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))

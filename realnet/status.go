@@ -37,6 +37,7 @@ func (l *loop) status() *wire.StatusReply {
 	if l.cfg.Backups != nil {
 		reply.Backups = l.cfg.Backups()
 	}
+	reply.Page, _ = l.page.Load().(string)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

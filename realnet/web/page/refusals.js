@@ -28,7 +28,7 @@ const TEXTS = {
   E_NOT_ALLOWED: 'You are not allowed to do that.',
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
-  E_OLDER_SERVER: (reply) => `The cluster has to be upgraded first. ${reply.why ?? ''}`,
+  E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why ?? ''}`,
   E_QUEUE_FULL: 'Too many messages wait for this person. Try again when they have been here.',
   E_RATE: (reply) => `That is too much at once. ${reply.afterMs ? again(reply) : ''}`,
   E_RECREATED: 'That account was deleted. Somebody else has its name now.',
