@@ -2,6 +2,7 @@ package chat
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"parley/core/row"
@@ -38,6 +39,7 @@ func (s *State) revise(at Stamp, a *account, c Edit, unsend bool, said *Message,
 	edit := numberRow(editTable, id, msg.Seq, at.Index, msg.Index)
 	edit.Values[4].Str = c.Body
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: edit},
+		row.Effect{Op: row.Put, Row: editedRow(edit)},
 		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, id, msg.Seq)})
 	if unsend {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
@@ -46,6 +48,10 @@ func (s *State) revise(at Stamp, a *account, c Edit, unsend bool, said *Message,
 	}
 	v.thread.edited = true
 	s.tellEdit(v, &msg, out)
+}
+
+func editedRow(edit row.Row) row.Row {
+	return row.Row{Table: editedTable, Values: slices.Clone(edit.Values[:len(editedTable.Columns)])}
 }
 
 func (s *State) refuseEdit(v view, body string) Code {
@@ -126,16 +132,48 @@ func EditRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: editTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }
 
+// EditedRange asks which messages of an EditRange must have a revision.
+func EditedRange(edits row.Range) row.Range {
+	edits.Table = editedTable
+	return edits
+}
+
+// RevisionsOf reads the rows of EditRanges and their EditedRanges, and sorts them by message. It fails if a revision is missing.
+func RevisionsOf(rows []row.Row) ([]Revision, error) {
+	var list, wanted []Revision
+	for _, r := range rows {
+		switch rev, err := RevisionOf(r); {
+		case err != nil:
+			return nil, err
+		case r.Table == editedTable:
+			wanted = append(wanted, rev)
+		default:
+			list = append(list, rev)
+		}
+	}
+	byMessage := func(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
+	slices.SortFunc(list, byMessage)
+	for _, rev := range wanted {
+		if _, found := slices.BinarySearchFunc(list, rev, byMessage); !found {
+			return nil, fmt.Errorf("the edit of message %d of conversation %d is missing", rev.Seq, rev.Conversation)
+		}
+	}
+	return list, nil
+}
+
 // EditLogRange asks for the revisions at the positions from…to, without their bodies.
 func EditLogRange(from, to uint64) row.Range {
 	return row.Range{Table: editLogTable, From: int64(from), To: int64(to)}
 }
 
-// RevisionOf reads a row of an EditRange or an EditLogRange.
+// RevisionOf reads a row of an EditRange, an EditedRange or an EditLogRange.
 func RevisionOf(r row.Row) (Revision, error) {
 	n := func(i int) uint64 { return uint64(r.Values[i].Int) }
 	if r.Table == editLogTable && fits(r, editLogTable) == nil {
 		return Revision{Index: n(0), Message: n(1), Conversation: ConversationID(n(2)), Seq: n(3)}, nil
+	}
+	if r.Table == editedTable && fits(r, editedTable) == nil {
+		return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: n(2), Message: n(3)}, nil
 	}
 	if err := fits(r, editTable); err != nil {
 		return Revision{}, err

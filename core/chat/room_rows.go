@@ -33,6 +33,8 @@ var (
 		Name: "edit", Key: 2, Later: true,
 		Columns: append(numberColumns("conversation", "seq", "index", "message"), row.Column{Name: "body", Kind: row.Text}),
 	}
+	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that one is lost.
+	editedTable = &row.Table{Name: "edited", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "index", "message")}
 	// editLogTable lets the search index find what has changed since a position.
 	editLogTable = &row.Table{
 		Name: "edit_log", Key: 1, Sequential: true, Later: true,

@@ -84,6 +84,9 @@ func (m *mender) roomRows(by map[*row.Table][]row.Row) {
 		if rev, err := RevisionOf(r); err == nil && m.s.threadOf(rev.Conversation) != nil {
 			m.s.threadOf(rev.Conversation).edited = true
 			m.cold = append(m.cold, r)
+			if r.Table == editTable { // made anew: one without its edit would stop readers
+				m.cold = append(m.cold, editedRow(r))
+			}
 			if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
 				msg.Body = "" // the log must not bring back what was taken back
 			}

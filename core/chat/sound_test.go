@@ -177,6 +177,10 @@ func stands(t *rapid.T, rows []row.Row) store {
 
 // mustStand says whether nothing that r depends on is gone.
 func mustStand(r row.Row, gone map[string]bool) bool {
+	if r.Table == editedTable { // it goes with its edit
+		r.Table = editTable
+		return !gone[storeKey(r)]
+	}
 	lacks := func(table string) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(gone)), func(key string) bool { return strings.HasPrefix(key, table+" ") })
 	}

@@ -7,7 +7,7 @@ func Tables() []*row.Table {
 	return []*row.Table{
 		settingTable, accountTable, mailboxTable, deviceTable, conversationTable,
 		messageTable, threadTable, feedTable,
-		roomTable, membershipTable, readMarkTable, unsentTable, editTable, editLogTable,
+		roomTable, membershipTable, readMarkTable, unsentTable, editTable, editLogTable, editedTable,
 	}
 }
 

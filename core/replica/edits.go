@@ -143,6 +143,9 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 			ranges = append(ranges, next)
 		}
 	}
+	for i := range len(ranges) {
+		ranges = append(ranges, chat.EditedRange(ranges[i]))
+	}
 	if f.editing = len(ranges) > 0; f.editing {
 		m.fetch(f, ranges, out)
 	}
@@ -150,15 +153,11 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 }
 
 func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
-	f.edits = make(edits, len(rows))
-	for i, r := range rows {
-		var err error
-		if f.edits[i], err = chat.RevisionOf(r); err != nil {
-			m.stop("read edits: %v; verify the store", err)
-			return
-		}
+	var err error
+	if f.edits, err = chat.RevisionsOf(rows); err != nil {
+		m.stop("read edits: %v; verify the store", err)
+		return
 	}
-	slices.SortFunc(f.edits, func(a, b chat.Revision) int { return cmp.Compare(a.Message, b.Message) })
 	m.found(f, f.got, out)
 }
 

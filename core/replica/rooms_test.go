@@ -251,3 +251,24 @@ func TestHistoryShowsNoEditFromAfterRemoval(t *testing.T) {
 		a.wantBodies(a.replies[0].Thread.Messages, "")
 	}
 }
+
+// A server whose store has lost an edit stops. It does not show the text that was replaced.
+func TestLostEditIsNoticed(t *testing.T) {
+	a, ada, bob := inRoom(t, nil)
+	a.apply(ada, toOps("old"), chat.Edit{In: ops, Seq: 2, Body: "new"})
+	a.wait(5 * time.Second)
+	a.held = new([]replica.Fetch)
+	a.step(replica.Calls{List: []replica.Call{{Conn: 2, ID: 1, Device: bob.dev, Token: bob.tok, Query: replica.History{With: "#ops"}}}})
+	out := replica.Output{Fetches: *a.held}
+	for a.held = nil; len(out.Fetches) > 0; {
+		in := a.perform(&replica.Output{Fetches: out.Fetches})[0].(replica.Fetched)
+		if out.Fetches[0].Ranges[0].Table.Name == "edit" {
+			in.Rows.Sets[0] = nil
+		}
+		out = replica.Output{}
+		a.m.Step(a.now, in, &out)
+	}
+	if !strings.Contains(out.Fatal, "the edit of message 2") || len(out.Replies) > 0 {
+		t.Errorf("fatal %q and %d replies, want the lost edit named and none", out.Fatal, len(out.Replies))
+	}
+}
