@@ -49,7 +49,9 @@ export function choosePerson(title = 'Write to somebody', row = personLink) {
       page.names.length === 0 && el('li.hint', 'No name begins like that.'));
   };
   const onkeydown = (event) => {
-    if (event.key === 'Enter') newest.then(() => list.querySelector('a, button')?.click());
+    if (event.key !== 'Enter') return;
+    event.preventDefault(); // or the key also presses the button that gets the focus back
+    newest.then(() => list.querySelector('a, button')?.click());
   };
   dialog(title, field('Name', 'name', { maxLength: 33, oninput: (event) => load(event.target.value), onkeydown }), list);
   return load('');
