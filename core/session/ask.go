@@ -22,12 +22,29 @@ func (a *ask) flying() bool { return !a.due }
 // wakes says when time matters to a.
 func (a *ask) wakes(c *Client) time.Duration {
 	if a.flying() {
-		return min(a.deadline, a.at+c.cfg.Silence)
+		return min(a.deadline, a.at+c.readSilence())
 	}
 	if wait := max(a.hold, c.route.pause); wait > c.now {
 		return min(a.deadline, wait)
 	}
 	return a.deadline
+}
+
+// maxSlowReads is how often the wait for a read's answer may double.
+const maxSlowReads = 3
+
+// readSilence is how long a read waits for its answer before it is sent again.
+func (c *Client) readSilence() time.Duration { return c.cfg.Silence << c.slowReads }
+
+// adaptSilence learns from the attempt that was answered. A server reads once for every attempt. If it is only slow, the
+// needless attempts delay the next read, which is then repeated more often still.
+func (c *Client) adaptSilence(a *ask, attempt uint64) {
+	switch {
+	case attempt != a.attempts[len(a.attempts)-1]:
+		c.slowReads = min(c.slowReads+1, maxSlowReads)
+	case c.now-a.at < c.cfg.Silence:
+		c.slowReads = 0
+	}
 }
 
 func (c *Client) ask(in Ask) {
@@ -79,6 +96,7 @@ func (c *Client) askAnswered(from int, r Reply, out *ClientOutput) {
 	if r.Class != NotApplied || !passing(r.Code) {
 		if r.Class != NotApplied {
 			c.found(from, out)
+			c.adaptSilence(a, r.ID)
 		}
 		done(out, Outcome{ID: a.id, Reply: r})
 		c.asks = slices.Delete(c.asks, i, i+1)

@@ -34,6 +34,8 @@ type Client struct {
 
 	greeted bool // notes about what was recovered have been given
 
+	slowReads int // how often the wait for a read's answer has doubled; only adaptSilence changes it
+
 	outbox outbox
 	asks   []ask
 	route  route
@@ -200,7 +202,7 @@ func (c *Client) expire(out *ClientOutput) {
 	}
 	c.expireAsks(out)
 	silent := func(n number) bool { return n.flying() && n.at+c.cfg.Silence <= c.now }
-	silentAsk := func(a ask) bool { return a.flying() && a.at+c.cfg.Silence <= c.now }
+	silentAsk := func(a ask) bool { return a.flying() && a.at+c.readSilence() <= c.now }
 	if slices.ContainsFunc(c.numbers, silent) || slices.ContainsFunc(c.asks, silentAsk) {
 		c.lose(c.route.server, out)
 	}

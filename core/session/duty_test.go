@@ -533,6 +533,22 @@ func TestAsk(t *testing.T) {
 	r.want(r.answer(0, NotApplied, string(NoSession)), "done 3: 0 notapplied E_NO_SESSION")
 }
 
+// A server that answers reads late gets more time for the next ones, until it is quick again.
+func TestSlowReadsAreRepeatedLess(t *testing.T) {
+	r := newRig(t, ClientRecovered{}, nil)
+	r.do(Ask{ID: 1})
+	late := r.answer(0, Applied, "")
+	r.pass(time.Second, "send s1 0:; s0 lost, trying [1 2]")
+	r.do(late)
+	for i, takes := range []time.Duration{1500 * time.Millisecond, 1500 * time.Millisecond, time.Millisecond} {
+		r.do(Ask{ID: uint64(2 + i)})
+		r.pass(takes, "")
+		r.do(r.answer(0, Applied, ""))
+	}
+	r.do(Ask{ID: 5})
+	r.pass(time.Second, "send s2 0:; s1 lost, trying [2 0]")
+}
+
 // The person in front is told once: who is lost and who is tried, that nobody is left, who is back.
 func TestNotes(t *testing.T) {
 	r := newRig(t, ClientRecovered{}, nil)
