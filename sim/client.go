@@ -348,6 +348,7 @@ func (c *client) send(s *session.ClientSend) {
 	c.numbers[s.ID] = s.DSeq
 	if _, void := in.Command.(chat.Void); void {
 		c.voids[s.ID] = true
+		c.sentVoid(s)
 	}
 	if c.overconfirms && in.Through+1 == in.DSeq {
 		c.overconfirms, in.Through = false, in.DSeq+s.ID%100

@@ -46,6 +46,9 @@ func (c *client) burnt(v *errand, o *session.Outcome, reply *replica.Reply) {
 	switch o.Reply.Class {
 	case session.Applied, session.Rejected:
 		h.burnt(v.op, o.Reply.Code, o.Reply.Pos.Index)
+		if sent := h.void(c.dev.id, o.DSeq); sent != nil {
+			sent.answered = true
+		}
 	case session.Unknown:
 		h.unknown(v.op, o.Reply.Code)
 		return

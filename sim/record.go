@@ -19,6 +19,7 @@ type recorder struct {
 	closed bool
 
 	abandoned []abandoned
+	voids     []sentVoid
 
 	// A long history goes to a file as it grows, and h holds only its end.
 	out     *lin.Encoder

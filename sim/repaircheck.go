@@ -20,6 +20,7 @@ import (
 type repairCheck struct {
 	rowless [maxMachines + 1]bool       // by replica: its rows were condemned when its life began
 	reached [maxMachines + 1]raft.Index // … and up to where it ever had rows durably
+	gone    [maxMachines + 1]raft.Index // … and the last of those entries that it has called compacted, perhaps before its disk has dropped it
 }
 
 // opened looks at what a store says of itself.
@@ -40,6 +41,11 @@ func (k *checks) kept(s *server) {
 
 // repairing looks at a Save that lets something go.
 func (k *checks) repairing(s *server, save *replica.Save) {
+	for i := range s.out.Sends {
+		if e := s.out.Sends[i].Entries; e != nil && e.Gone && e.From <= s.disk.durable().applied {
+			k.repair.gone[s.id] = max(k.repair.gone[s.id], e.From)
+		}
+	}
 	if save == nil {
 		return
 	}
@@ -100,7 +106,7 @@ func (k *checks) missed(s *server, upTo raft.Index) raft.Index {
 		}
 	}
 	for _, o := range k.w.servers {
-		if o != s && o.disk.compact.Index >= last && s.disk.scarAt(last) != nil {
+		if o != s && max(o.disk.compact.Index, k.repair.gone[o.id]) >= last && s.disk.scarAt(last) != nil {
 			return 0
 		}
 	}

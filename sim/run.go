@@ -287,6 +287,7 @@ func (w *world) close() {
 		c.abandon("the world ended")
 	}
 	w.history.refusals(&w.checks.ledger)
+	w.history.resolveVoids(&w.checks.ledger)
 	w.history.entries(&w.checks)
 	w.history.end()
 }
