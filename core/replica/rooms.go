@@ -80,7 +80,11 @@ func NeedsRooms(cmd chat.Command, q Query) bool {
 func (m *Machine) refuseReading(c *Call, out *Output) {
 	why := m.whoIsBehind(chat.Rooms)
 	if why == "" && max(m.cfg.Level, m.levels.asked) >= chat.Rooms {
-		m.refuseFor(c, Busy, busyAfter, out)
+		if m.leads() {
+			m.refuseFor(c, Busy, busyAfter, out)
+		} else { // the leader may have heard less: then the level does not come, and it says who is missing
+			m.redirect(c, out)
+		}
 		return
 	}
 	why = cmp.Or(why, "this cluster has no rooms and read marks yet: run parleyd upgrade on one of its servers")
