@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"parley/core/replica"
 	"parley/core/row"
@@ -15,6 +16,8 @@ const (
 	walHigh     = 2         // times that, readers are held up to let it be cut
 	walSteps    = 4         // of what the WAL may still take, this part is written before it is looked at again
 	shortestWAL = 128 << 10 // the limit on a disk with little room
+
+	syncPause = 2 * time.Millisecond // SQLite copies about a megabyte in this time
 
 	usualPage = 4096 // bytes: SQLite's own choice, which nobody changes
 	perEntry  = 64   // bytes of an entry or effect besides its data, roughly
@@ -61,10 +64,27 @@ func (s *Store) checkpointIfDue(v replica.Save) {
 	}
 	copied := make(chan error, 1)
 	s.copying = copied
+	go func() { copied <- s.copySteadily() }()
+}
+
+// copySteadily copies the WAL beside saves, and syncs the database again and again meanwhile. SQLite syncs it only at the end of
+// the checkpoint, for which saves wait; and one long sync holds up all others on that disk.
+func (s *Store) copySteadily() error {
+	copied := make(chan error, 1)
 	go func() {
 		_, err := s.copyWAL(s.copier, "PASSIVE")
 		copied <- err
 	}()
+	for {
+		select {
+		case err := <-copied:
+			return errors.Join(err, s.pages.Sync())
+		case <-time.After(syncPause):
+			if err := s.pages.Sync(); err != nil {
+				return errors.Join(err, <-copied)
+			}
+		}
+	}
 }
 
 // roomToCopy says whether the disk takes what is in the WAL: else a checkpoint would fail, and end the life.

@@ -55,7 +55,7 @@ var (
 	writerSettings = append([]setting{
 		{"journal_mode", "wal", "wal"}, {"synchronous", "FULL", "2"}, {"wal_autocheckpoint", "0", "0"},
 		{"fullfsync", "1", "1"}, {"checkpoint_fullfsync", "1", "1"},
-		{"locking_mode", "normal", "normal"}, {"cache_size", "-16384", "-16384"},
+		{"locking_mode", "normal", "normal"}, {"cache_size", "-4096", "-4096"},
 	}, readerSettings...)
 )
 

@@ -29,6 +29,7 @@ type file interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
+	Sync() error
 }
 
 // system is the operating system's.

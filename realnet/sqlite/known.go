@@ -18,8 +18,8 @@ type knownRow struct {
 	hash [2]uint64
 }
 
-// knownMost bounds the memory that known takes to some 20 MB.
-const knownMost = 1 << 16
+// knownMost bounds the memory that known takes to some 2 MB.
+const knownMost = 1 << 13
 
 func newKnown(most int) *known { return &known{most: most, young: map[string]*knownRow{}} }
 

@@ -406,8 +406,8 @@ func (f *platterFile) size() (int64, error) {
 	return int64(len(f.p.state.nodes[f.node].seen)), nil
 }
 
-// sync fails, too, if a sync failed by way of another open file: what this one wrote may be lost. So does Linux since 4.13.
-func (f *platterFile) sync() error {
+// Sync fails, too, if a sync failed by way of another open file: what this one wrote may be lost. So does Linux since 4.13.
+func (f *platterFile) Sync() error {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
 	n := f.p.state.nodes[f.node]

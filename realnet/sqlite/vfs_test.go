@@ -278,7 +278,7 @@ func xTruncate(tls *libc.TLS, address uintptr, size int64) int32 {
 
 func xSync(tls *libc.TLS, address uintptr, _ int32) int32 {
 	f := vfsFileOf(address)
-	if err := f.sync(); err != nil {
+	if err := f.Sync(); err != nil {
 		return f.result(tls, err, lib.SQLITE_IOERR_FSYNC)
 	}
 	if f.dirUnsure {
