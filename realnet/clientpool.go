@@ -202,6 +202,7 @@ func dialServer(key connKey) (*grpc.ClientConn, error) {
 			grpc.MaxCallRecvMsgSize(wire.MaxServerFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)),
 		// Static windows: gRPC would otherwise ping to estimate them.
 		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
+		grpc.WithReadBufferSize(readBuffer), grpc.WithWriteBufferSize(writeBuffer),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
 		grpc.WithNoProxy())
 }

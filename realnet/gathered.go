@@ -6,20 +6,39 @@ import (
 	"parley/core/replica"
 )
 
-// gathered are calls that the machine has not been given yet. Commands wait there while earlier ones are on their way to
-// the disks: they could only follow them, and a hundred in one step cost this server and its followers much less than a
-// hundred steps.
+// gathered are calls that the machine has not been given yet: group commit. A round of replication costs the servers as much
+// processor time as some twenty messages, however many it carries. So commands wait here while earlier ones are on their way to
+// the disks. After a large group they also wait a moment for the clients that have just been answered.
+//
+// To the machine this is only a slower network.
 type gathered struct {
 	list  []replica.Call
 	since time.Duration // when the first of them came
 	reads bool          // one of them is a query, which needs no disk
+
+	open int // commands that were taken since the log was last settled
+
+	// When the log settles, the next group waits until it has so many calls, or until then.
+	expected int
+	until    time.Duration
 }
 
-// What waits no longer, whatever the disks do.
 const (
-	gatheredMost = 512
-	gatheredAge  = 5 * time.Millisecond
+	gatheredMost = 512                  // calls wait no longer when there are so many …
+	gatheredAge  = 5 * time.Millisecond // … or after this time and the linger of the group before them
+
+	smallGroup    = 8   // nobody lingers for fewer commands
+	fullGroup     = 128 // a larger group saves little more, and leaves the processors idle meanwhile
+	lingerPerCall = 100 * time.Microsecond
 )
+
+// linger is about how long it takes to answer a group, and to read as many new calls.
+func linger(commands int) time.Duration {
+	if commands < smallGroup {
+		return 0
+	}
+	return time.Duration(min(commands, fullGroup)) * lingerPerCall
+}
 
 func (g *gathered) add(now time.Duration, calls ...replica.Call) {
 	if len(g.list) == 0 {
@@ -31,12 +50,25 @@ func (g *gathered) add(now time.Duration, calls ...replica.Call) {
 	}
 }
 
-// wait is how long to wait for more; 0: it is time to go on with what there is. settled says that nothing is on its way.
-func (g *gathered) wait(now time.Duration, settled bool) time.Duration {
-	if settled || g.reads || len(g.list) >= gatheredMost {
-		return 0
+// settle notes that all commands that were taken are committed.
+func (g *gathered) settle(now time.Duration) {
+	if g.open > 0 {
+		g.expected, g.until = min(len(g.list)+g.open, fullGroup), now+linger(g.open)
+		g.open = 0
 	}
-	return max(g.since+gatheredAge-now, 0)
+}
+
+// wait is how long to wait for more; 0: it is time to go on with what there is.
+func (g *gathered) wait(now time.Duration) time.Duration {
+	switch {
+	case g.reads || len(g.list) >= gatheredMost:
+		return 0
+	case g.open > 0:
+		return max(g.since+gatheredAge+linger(g.open)-now, 0)
+	case len(g.list) < g.expected:
+		return max(g.until-now, 0)
+	}
+	return 0
 }
 
 // take gives them all, with a date for people to read.
@@ -44,6 +76,9 @@ func (g *gathered) take(date int64) []replica.Call {
 	list := g.list
 	for i := range list {
 		list[i].Date = date
+		if list[i].Command != nil {
+			g.open++
+		}
 	}
 	g.list, g.reads = nil, false
 	return list

@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -8,34 +9,45 @@ import (
 	"parley/core/replica"
 )
 
-func TestCallsWaitOnlyWhileNothingIsLostByIt(t *testing.T) {
-	command, query := replica.Call{Command: chat.Send{}}, replica.Call{Query: replica.Barrier{}}
-	const came = 3 * time.Second
+// Commands wait for the group before them, and after a large one for its clients. Reads and few clients never linger.
+func TestGroupCommit(t *testing.T) {
+	commands := func(n int) []replica.Call { return slices.Repeat([]replica.Call{{Command: chat.Send{}}}, n) }
+	queries := func(n int) []replica.Call { return slices.Repeat([]replica.Call{{Query: replica.Barrier{}}}, n) }
+	const came, ms = 3 * time.Second, time.Millisecond
 	for name, c := range map[string]struct {
-		settled bool
-		calls   []replica.Call
-		after   time.Duration
-		want    time.Duration
+		taken, early, late []replica.Call // late ones come after the commit of those taken; nil: there is none yet
+		after, want        time.Duration
 	}{
-		"nothing is on its way":      {true, []replica.Call{command}, 0, 0},
-		"earlier ones are":           {false, []replica.Call{command, command}, time.Millisecond, gatheredAge - time.Millisecond},
-		"they take too long":         {false, []replica.Call{command}, gatheredAge, 0},
-		"somebody reads":             {false, []replica.Call{command, query, command}, 0, 0},
-		"there are too many of them": {false, make([]replica.Call, gatheredMost), 0, 0},
+		"nothing is on its way":       {early: commands(1)},
+		"earlier ones are":            {taken: commands(1), early: commands(2), after: ms, want: 4 * ms},
+		"they take too long":          {taken: commands(1), early: commands(1), after: 5 * ms},
+		"many may take longer":        {taken: commands(50), early: commands(1), after: 5 * ms, want: 5 * ms},
+		"only reads are on their way": {taken: queries(50), early: commands(1)},
+		"somebody reads":              {taken: commands(1), early: append(queries(1), commands(1)...)},
+		"an earlier read is no hurry": {taken: append(queries(1), commands(1)...), early: commands(1), want: 5 * ms},
+		"there are too many":          {taken: commands(1), early: commands(gatheredMost)},
+		"few were answered":           {taken: commands(7), late: commands(1)},
+		"many were answered":          {taken: commands(50), early: commands(14), late: commands(49), after: ms, want: 4 * ms},
+		"all of them are back":        {taken: commands(50), early: commands(14), late: commands(50)},
+		"they do not come back":       {taken: commands(50), late: commands(1), after: 5 * ms},
+		"the group is full":           {taken: commands(500), late: commands(fullGroup)},
+		"the longest linger":          {taken: commands(500), late: commands(1), want: 12800 * time.Microsecond},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := gathered{}
-			for _, call := range c.calls {
-				g.add(came, call)
+			var g gathered
+			g.add(0, c.taken...)
+			g.take(0)
+			g.add(came, c.early...)
+			if c.late != nil {
+				g.settle(came)
+				g.add(came, c.late...)
+				g.settle(came + c.after) // the loop says so in every round
 			}
-			if got := g.wait(came+c.after, c.settled); got != c.want {
+			if got := g.wait(came + c.after); got != c.want {
 				t.Errorf("they wait %v, want %v", got, c.want)
 			}
-			if list := g.take(7); len(list) != len(c.calls) || list[0].Date != 7 {
-				t.Errorf("%d of %d were taken, with date %d", len(list), len(c.calls), list[0].Date)
-			}
-			if g.add(came, command); g.wait(came, false) == 0 {
-				t.Error("what came earlier still hurries those that come later")
+			if list := g.take(7); len(list) != len(c.early)+len(c.late) || list[0].Date != 7 {
+				t.Errorf("%d were taken, with date %d", len(list), list[0].Date)
 			}
 		})
 	}

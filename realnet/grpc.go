@@ -23,6 +23,13 @@ import (
 
 // gRPC's defaults were made for someone else's network; these are ours. (docs: dependencies)
 
+// Each of a thousand connections holds a buffer to read, and after a commit one to write. Most frames are short, long ones are read
+// past the buffer, and TLS has buffers of its own.
+const (
+	readBuffer  = 1 << 10
+	writeBuffer = 8 << 10
+)
+
 func serverOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.Codec{}),
@@ -31,8 +38,7 @@ func serverOptions() []grpc.ServerOption {
 		grpc.MaxHeaderListSize(16 << 10),
 		// Static windows: gRPC would otherwise ping to estimate them.
 		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
-		// A thousand clients at rest should not hold 64 KiB each.
-		grpc.ReadBufferSize(16 << 10),
+		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 3 * time.Second, MaxConnectionIdle: loginWithin}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: 5 * time.Second, PermitWithoutStream: true,

@@ -245,8 +245,7 @@ func (g *guests) admit(l *linkGuest, conn *guestConn) {
 }
 
 // keepPace waits if more is asked on a connection than may be without a login. It ends with ctx, or when somebody logs in.
-func keepPace(ctx context.Context, now time.Duration, calls int) {
-	c := connOf(ctx)
+func (c *guestConn) keepPace(ctx context.Context, calls int) {
 	if c == nil {
 		return
 	}
@@ -256,7 +255,7 @@ func keepPace(ctx context.Context, now time.Duration, calls int) {
 	default:
 	}
 	c.guests.mu.Lock()
-	wait := c.pace.Take(now, calls)
+	wait := c.pace.Take(c.guests.server.now(), calls)
 	c.guests.mu.Unlock()
 	if wait == 0 {
 		return

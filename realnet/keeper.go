@@ -43,7 +43,9 @@ func (k *storeKeeper) run() {
 			k.server.log.Info("a majority of the servers holds everything: the data from before the repair is removed")
 		}
 		took := time.Since(begin)
-		k.server.lookAtDisk(false) // before the machine takes more
+		if save.Install != nil || !k.server.space.ample() {
+			k.server.lookAtDisk(false) // before the machine takes more
+		}
 		k.server.post(happening{input: in, took: took})
 	}
 }

@@ -71,10 +71,9 @@ const stopLimit = 5 * time.Second
 // loop owns the replica: nobody else touches the machine, or what is here.
 type loop struct {
 	*Server
-	out    replica.Output
-	calls  gathered
-	saving bool            // a save is out
-	again  []replica.Input // answers found while handing out
+	out   replica.Output
+	calls gathered
+	again []replica.Input // answers found while handing out
 
 	keeper    *storeKeeper
 	readers   *storeWorkers
@@ -220,12 +219,11 @@ func (l *loop) takeCalls(h *happening) {
 }
 
 func (l *loop) takeInput(h *happening) {
-	if !l.overtakes(h.input) {
+	if !overtakes(h.input) {
 		l.flushCalls()
 	}
 	switch in := h.input.(type) {
 	case replica.Stored:
-		l.saving = false
 		l.saveTimes.add(h.took)
 	case replica.Attach:
 		if s := l.conns[in.Conn]; s == nil || !s.addSub(in.Sub) {
@@ -241,22 +239,27 @@ func (l *loop) takeInput(h *happening) {
 	l.step(h.input)
 }
 
-// overtakes says what is told to the machine before the calls that have gathered: not what may make it save, as they
-// belong into that save; and not what a connection says after them, but for acks.
-func (l *loop) overtakes(in replica.Input) bool {
+// overtakes says what is told to the machine before the calls that have gathered: what commits the group before them. What a
+// connection says stays behind its calls, but for acks.
+func overtakes(in replica.Input) bool {
 	switch in.(type) {
-	case replica.Peer:
-		return l.saving
-	case replica.Ack:
+	case replica.Peer, replica.Stored, replica.Ack:
 		return true
 	}
 	return false
 }
 
-// patience is how long the calls that have gathered wait for more.
+// patience is how long the calls that have gathered wait for more. They wait only at a leader.
 func (l *loop) patience() time.Duration {
-	log := l.machine.Raft()
-	return l.calls.wait(l.now(), log == nil || log.Settled())
+	log, now := l.machine.Raft(), l.now()
+	if log == nil || !log.Leads() {
+		l.calls.open = 0
+		return 0
+	}
+	if log.Settled() {
+		l.calls.settle(now)
+	}
+	return l.calls.wait(now)
 }
 
 func (l *loop) flushCalls() {
@@ -363,7 +366,6 @@ func (l *loop) handOut() {
 		}
 	}
 	if o.Save != nil {
-		l.saving = true
 		l.keeper.saves <- *o.Save // one is out at a time: there is room
 	}
 	for _, f := range o.Fetches {

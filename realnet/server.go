@@ -373,7 +373,7 @@ func (s *Server) tell(to chan<- happening, h happening) bool {
 // Status answers for operators.
 func (s *Server) Status(ctx context.Context, _ *wire.StatusRequest) (*wire.StatusReply, error) {
 	connOf(ctx).account(func(b *buffered) { b.unread -= messageHead })
-	keepPace(ctx, s.now(), 1)
+	connOf(ctx).keepPace(ctx, 1)
 	answer := make(chan *wire.StatusReply, 1)
 	s.post(happening{ask: answer})
 	select {

@@ -299,7 +299,7 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 	if err := wire.CheckClientFrame(f); err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	keepPace(c.stream.Context(), c.server.now(), len(f.GetCalls())+len(f.GetAttaches())+len(f.GetAcks())+len(f.GetDetaches()))
+	c.socket.keepPace(c.stream.Context(), len(f.GetCalls())+len(f.GetAttaches())+len(f.GetAcks())+len(f.GetDetaches()))
 	if c.socket != nil && c.socket.dismissed.Load() {
 		return status.Error(codes.ResourceExhausted, "the server closes this connection")
 	}

@@ -25,6 +25,7 @@ const ballastName = "ballast"
 const (
 	softSpace  = 64 << 20 // below this commands are refused …
 	ofDisk     = 16       // … or below this part of a disk that is small; the ballast is twice that at most
+	ampleSpace = 1 << 30
 	lookEvery  = time.Second
 	startNeeds = 256 << 10 // with fewer bytes free a start is not worth trying
 )
@@ -108,6 +109,13 @@ func makeBallast(path string, size int64) error {
 func (s *space) free() (free int64, ok bool) {
 	free, _, err := sqlite.DiskSpace(s.dir)
 	return free - s.missing.Load(), err == nil
+}
+
+// ample says that one look a second is enough. A look asks for the size of the WAL. Linux then stamps the next write with a new
+// time, and the next sync has to write the inode as well.
+func (s *space) ample() bool {
+	free, ok := s.free()
+	return ok && free > ampleSpace
 }
 
 // FreeSpace is how much may still be written to the disk that path is on; not ok: this system does not say.

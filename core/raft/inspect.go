@@ -12,6 +12,9 @@ func (m *Machine) Entries(lo Index, maxBytes int) (list []Entry, gone bool) {
 	return m.log.slice(lo, maxBytes), false
 }
 
+// Leads says that this server is the leader of its term.
+func (m *Machine) Leads() bool { return m.role == Leader }
+
 // Settled says that nothing in the log waits to be committed.
 func (m *Machine) Settled() bool { return m.hard.Commit == m.log.last.Index }
 
