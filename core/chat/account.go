@@ -15,7 +15,6 @@ type account struct {
 	key       string // the name, folded: unique among the living
 	recreated int64  // date at which an earlier account of this name was deleted; 0: none
 	ended     uint64 // index of the entry that deleted it; 0: it lives
-	endedDate int64
 
 	// epoch grows with every Login under exclusive, and fences the devices that have an older one.
 	epoch uint64
@@ -32,17 +31,38 @@ type account struct {
 
 	devices       []*device       // open ones, by id
 	conversations []*conversation // by id
-	deferred      []*conversation // those whose messages wait for space in the feed, by id
-	blocked       []*account      // by this one, by uid …
-	blockedBy     []*account      // … and those who have blocked it
-
-	rooms         []*membership // by the room's id
-	roomsDeferred int           // how many of them have something deferred
+	rooms         []*membership   // by the room's id
+	extra         *extras         // nil: all are empty
+	roomsDeferred int32           // how many rooms have something deferred
 
 	admin     bool
 	suspended bool // it has no devices, and gets none
 
 	dirty, busy bool // the account row, the mailbox row differs from what was flushed
+}
+
+// extras are what few accounts have. Without them an account takes 224 bytes instead of 320.
+type extras struct {
+	endedDate int64
+	deferred  []*conversation // those whose messages wait for space in the feed, by id
+	blocked   []*account      // by this one, by uid …
+	blockedBy []*account      // … and those who have blocked it
+}
+
+// extras gives them to be read.
+func (a *account) extras() extras {
+	if a.extra == nil {
+		return extras{}
+	}
+	return *a.extra
+}
+
+// editExtras gives them to be changed.
+func (a *account) editExtras() *extras {
+	if a.extra == nil {
+		a.extra = &extras{}
+	}
+	return a.extra
 }
 
 // device is an open device.

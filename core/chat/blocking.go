@@ -26,7 +26,7 @@ func (s *State) block(d *device, name string, out *Outcome) {
 		out.Result.Code = Yourself
 		return
 	case a.blocks(other):
-	case len(a.blocked) >= maxBlocked:
+	case len(a.extras().blocked) >= maxBlocked:
 		out.Result.Code = TooManyBlocked
 		return
 	default:
@@ -51,32 +51,32 @@ func (s *State) unblock(d *device, name string, out *Outcome) {
 }
 
 func (a *account) blocks(other *account) bool {
-	_, found := slices.BinarySearchFunc(a.blocked, other.uid, compareUID)
+	_, found := slices.BinarySearchFunc(a.extras().blocked, other.uid, compareUID)
 	return found
 }
 
 func compareUID(a *account, uid UID) int { return cmp.Compare(a.uid, uid) }
 
 func (s *State) addBlock(a, other *account) {
-	i, _ := slices.BinarySearchFunc(a.blocked, other.uid, compareUID)
-	a.blocked = slices.Insert(a.blocked, i, other)
-	i, _ = slices.BinarySearchFunc(other.blockedBy, a.uid, compareUID)
-	other.blockedBy = slices.Insert(other.blockedBy, i, a)
+	i, _ := slices.BinarySearchFunc(a.extras().blocked, other.uid, compareUID)
+	a.editExtras().blocked = slices.Insert(a.extras().blocked, i, other)
+	i, _ = slices.BinarySearchFunc(other.extras().blockedBy, a.uid, compareUID)
+	other.editExtras().blockedBy = slices.Insert(other.extras().blockedBy, i, a)
 }
 
 func (s *State) removeBlock(a, other *account) {
 	is := func(it *account) func(*account) bool { return func(b *account) bool { return b == it } }
-	a.blocked = slices.DeleteFunc(a.blocked, is(other))
-	other.blockedBy = slices.DeleteFunc(other.blockedBy, is(a))
+	a.editExtras().blocked = slices.DeleteFunc(a.extras().blocked, is(other))
+	other.editExtras().blockedBy = slices.DeleteFunc(other.extras().blockedBy, is(a))
 	s.changed.blocks = append(s.changed.blocks, [2]UID{a.uid, other.uid})
 }
 
 // forgetBlocks ends all blocks by and against an account: whoever has its name next is somebody else.
 func (s *State) forgetBlocks(a *account) {
-	for _, other := range slices.Clone(a.blocked) {
+	for _, other := range slices.Clone(a.extras().blocked) {
 		s.removeBlock(a, other)
 	}
-	for _, other := range slices.Clone(a.blockedBy) {
+	for _, other := range slices.Clone(a.extras().blockedBy) {
 		s.removeBlock(other, a)
 	}
 }
@@ -87,7 +87,7 @@ func (s *State) Blocked(uid UID) []string {
 	if a == nil {
 		return nil
 	}
-	list := slices.SortedFunc(slices.Values(a.blocked), func(a, b *account) int { return strings.Compare(a.key, b.key) })
+	list := slices.SortedFunc(slices.Values(a.extras().blocked), func(a, b *account) int { return strings.Compare(a.key, b.key) })
 	names := make([]string, len(list))
 	for i, other := range list {
 		names[i] = other.name

@@ -99,11 +99,11 @@ func (s *State) checkAccount(a *account) error {
 		return fmt.Errorf("floor %d beyond cursor %d", a.floor, a.cursor)
 	case a.floor%feedBlock != 0:
 		return fmt.Errorf("floor %d within a block of %d", a.floor, feedBlock)
-	case len(a.deferred) > 0 && a.queued() < s.queueLimit():
-		return fmt.Errorf("%d conversations deferred at %d of %d events", len(a.deferred), a.queued(), s.queueLimit())
+	case len(a.extras().deferred) > 0 && a.queued() < s.queueLimit():
+		return fmt.Errorf("%d conversations deferred at %d of %d events", len(a.extras().deferred), a.queued(), s.queueLimit())
 	}
-	for _, other := range a.blocked {
-		if _, found := slices.BinarySearchFunc(other.blockedBy, a.uid, compareUID); !found || other.ended != 0 || other == a {
+	for _, other := range a.extras().blocked {
+		if _, found := slices.BinarySearchFunc(other.extras().blockedBy, a.uid, compareUID); !found || other.ended != 0 || other == a {
 			return fmt.Errorf("blocks %d, which does not know of it, or is no other living account", other.uid)
 		}
 	}
@@ -116,8 +116,8 @@ func (a *account) checkEnded() error {
 		return fmt.Errorf("ended at %d, before it began", a.ended)
 	case a.epoch != 0 || a.version != 0 || a.hash != "":
 		return fmt.Errorf("ended at %d, but has epoch %d and credential %d", a.ended, a.epoch, a.version)
-	case len(a.blocked)+len(a.blockedBy) != 0:
-		return fmt.Errorf("ended at %d, but blocks %d and is blocked by %d", a.ended, len(a.blocked), len(a.blockedBy))
+	case len(a.extras().blocked)+len(a.extras().blockedBy) != 0:
+		return fmt.Errorf("ended at %d, but blocks %d and is blocked by %d", a.ended, len(a.extras().blocked), len(a.extras().blockedBy))
 	case a.length != 0 || len(a.devices) != 0:
 		return fmt.Errorf("ended at %d, but has a feed of %d and %d devices", a.ended, a.length, len(a.devices))
 	}
@@ -233,7 +233,7 @@ func (s *State) checkConversation(c *conversation) error {
 
 func (c *conversation) checkSide(a *account, side *side) error {
 	_, known := slices.BinarySearchFunc(a.conversations, c.id, compareConversation)
-	_, waits := slices.BinarySearchFunc(a.deferred, c.id, compareConversation)
+	_, waits := slices.BinarySearchFunc(a.extras().deferred, c.id, compareConversation)
 	switch {
 	case side.delivered > c.last:
 		return fmt.Errorf("delivered %d beyond last %d", side.delivered, c.last)

@@ -102,7 +102,7 @@ func renumber(s *State, c *conversation, id ConversationID) {
 func bury(s *State) {
 	c, dead := s.conversations[0], s.accounts[3]
 	c.side(dead).deferred = 1
-	dead.deferred = []*conversation{c}
+	dead.editExtras().deferred = []*conversation{c}
 }
 
 func alone(s *State) {
@@ -183,7 +183,7 @@ func TestHash(t *testing.T) {
 		func(s *State) { s.accounts[0].cursor++ },
 		func(s *State) { s.accounts[0].floor++ },
 		func(s *State) { s.accounts[3].ended++ },
-		func(s *State) { s.accounts[3].endedDate++ },
+		func(s *State) { s.accounts[3].editExtras().endedDate++ },
 		func(s *State) { s.devices[dev("ada")].label = "" },
 		func(s *State) { s.devices[dev("ada")].epoch++ },
 		func(s *State) { s.devices[dev("ada")].since++ },

@@ -19,7 +19,7 @@ func (s *State) Clone() *State {
 		c.byKey = append(c.byKey, c.byUID[a.uid])
 	}
 	for _, a := range s.accounts {
-		for _, other := range a.blocked {
+		for _, other := range a.extras().blocked {
 			c.addBlock(c.byUID[a.uid], c.byUID[other.uid])
 		}
 	}
@@ -45,13 +45,14 @@ func (s *State) Clone() *State {
 
 func (s *State) cloneAccount(a *account) {
 	twin := *a
-	twin.devices, twin.conversations, twin.deferred, twin.blocked, twin.blockedBy = nil, nil, nil, nil, nil
+	twin.devices, twin.conversations, twin.extra = nil, nil, nil
 	twin.rooms, twin.roomsDeferred = nil, 0
 	twin.tail = slices.Clone(a.tail)
 	s.accounts = append(s.accounts, &twin)
 	s.byUID[a.uid] = &twin
 	if a.ended != 0 {
-		s.deleted[a.key] = a.endedDate
+		twin.editExtras().endedDate = a.extras().endedDate
+		s.deleted[a.key] = a.extras().endedDate
 		return
 	}
 	s.names[a.key] = &twin

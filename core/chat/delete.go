@@ -48,7 +48,7 @@ func (s *State) forget(at Stamp, a *account) {
 	s.deleted[a.key] = at.Date
 	*a = account{
 		uid: a.uid, name: a.name, key: a.key, recreated: a.recreated,
-		ended: at.Index, endedDate: at.Date, dirty: a.dirty, busy: a.busy,
+		ended: at.Index, extra: &extras{endedDate: at.Date}, dirty: a.dirty, busy: a.busy,
 	}
 	s.touch(a)
 	s.touchMailbox(a)

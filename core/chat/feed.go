@@ -104,9 +104,9 @@ func (s *State) drop(a *account, n uint64, out *Outcome) {
 
 // catchUp tells what was deferred, one conversation for each place that has become free.
 func (s *State) catchUp(at Stamp, a *account, out *Outcome) {
-	for len(a.deferred) > 0 && a.queued() < s.queueLimit() {
-		c := a.deferred[0]
-		a.deferred = slices.Delete(a.deferred, 0, 1)
+	for len(a.extras().deferred) > 0 && a.queued() < s.queueLimit() {
+		c := a.extras().deferred[0]
+		a.editExtras().deferred = slices.Delete(a.extras().deferred, 0, 1)
 		side := c.side(a)
 		e := Event{Kind: CatchUpEvent, Index: at.Index, Conversation: c.id, From: side.deferred, To: c.last}
 		side.deferred = 0

@@ -134,7 +134,7 @@ func (s *State) accountRow(a *account) row.Row {
 	v := s.cut(len(accountTable.Columns))
 	v[0].Int, v[1].Str, v[2].Int = int64(a.uid), a.name, a.recreated
 	v[3].Int, v[4].Int, v[5].Str = int64(a.epoch), int64(a.version), a.hash
-	v[6].Int, v[7].Int = int64(a.ended), a.endedDate
+	v[6].Int, v[7].Int = int64(a.ended), a.extras().endedDate
 	return row.Row{Table: accountTable, Values: v}
 }
 
@@ -181,7 +181,7 @@ func (s *State) hotRows(f func(row.Row)) {
 		f(levelRow(s.level))
 	}
 	for _, a := range s.accounts {
-		for _, other := range a.blocked {
+		for _, other := range a.extras().blocked {
 			f(blockRow(a.uid, other.uid))
 		}
 		f(s.accountRow(a))

@@ -107,7 +107,10 @@ func (l *loader) account(v []row.Value) error {
 	a := &account{
 		uid: UID(v[0].Int), name: v[1].Str, key: fold(v[1].Str), recreated: v[2].Int,
 		epoch: uint64(v[3].Int), version: uint64(v[4].Int), hash: v[5].Str,
-		ended: uint64(v[6].Int), endedDate: v[7].Int,
+		ended: uint64(v[6].Int),
+	}
+	if v[7].Int != 0 {
+		a.editExtras().endedDate = v[7].Int
 	}
 	s := l.s
 	if other := s.names[a.key]; other != nil && a.ended == 0 {
@@ -117,7 +120,7 @@ func (l *loader) account(v []row.Value) error {
 	s.accounts = append(s.accounts, a)
 	s.byUID[a.uid] = a
 	if a.ended != 0 {
-		s.deleted[a.key] = a.endedDate
+		s.deleted[a.key] = a.extras().endedDate
 		return nil
 	}
 	s.names[a.key] = a

@@ -276,7 +276,7 @@ func (s *State) checkRooms() error {
 		for _, m := range a.rooms {
 			deferred += int(bit(m.deferred != 0))
 		}
-		if ofAccounts += len(a.rooms); deferred != a.roomsDeferred {
+		if ofAccounts += len(a.rooms); deferred != int(a.roomsDeferred) {
 			return fmt.Errorf("account %d has %d rooms deferred, counted were %d", a.uid, deferred, a.roomsDeferred)
 		}
 	}

@@ -165,7 +165,7 @@ func (s *State) addConversation(c *conversation) {
 		}
 		a.conversations = append(a.conversations, c)
 		if c.side(a).deferred != 0 {
-			a.deferred = append(a.deferred, c)
+			a.editExtras().deferred = append(a.extras().deferred, c)
 		}
 	}
 }
@@ -217,6 +217,6 @@ func (s *State) postpone(c *conversation, a *account) {
 		return
 	}
 	side.deferred = c.last
-	i, _ := slices.BinarySearchFunc(a.deferred, c.id, compareConversation)
-	a.deferred = slices.Insert(a.deferred, i, c)
+	i, _ := slices.BinarySearchFunc(a.extras().deferred, c.id, compareConversation)
+	a.editExtras().deferred = slices.Insert(a.extras().deferred, i, c)
 }

@@ -31,11 +31,11 @@ type session struct {
 	device  DeviceID
 	token   Token
 	state   state
+	dirty   bool   // named in Table.dirty
 	ended   int64  // cluster time of a tombstone's end; 0 while open
 	last    uint64 // the highest number decided
 	through uint64 // the device has every answer up to here. Invariant: through < last ≤ through + MaxAhead
 	records []byte // of through+1 … last, as in the row but without the version. Written in place: it is lent to nobody
-	dirty   bool   // named in Table.dirty
 }
 
 type state uint8
