@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"slices"
 	"time"
 
 	"parley/core/replica"
@@ -73,13 +74,14 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 
 // take gives them all, with a date for people to read.
 func (g *gathered) take(date int64) []replica.Call {
-	list := g.list
+	list := slices.Clone(g.list) // the machine may keep it
 	for i := range list {
 		list[i].Date = date
 		if list[i].Command != nil {
 			g.open++
 		}
 	}
-	g.list, g.reads = nil, false
+	clear(g.list)
+	g.list, g.reads = g.list[:0], false
 	return list
 }

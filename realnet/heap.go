@@ -18,9 +18,9 @@ const heapPad = 16 << 20
 // live in a young server it would begin anew several times a second. It counts the pad as live, which takes no
 // memory, as nobody writes to it. Once as much lives without it, it goes.
 //
-// A server that is not busy needs no heap twice as large as what lives in it: see thrift. Nor does a very large heap
+// A server that is not busy needs no heap twice as large as what lives in it: see thrift. Nor does a large heap
 // double: see mostPercent. Whoever sets GOGC decides that alone.
-func paceHeap(ctx context.Context) {
+func paceHeap(ctx context.Context, sessions func() int64) {
 	debug.FreeOSMemory() // what it took to read everything at the start may have been several times what is left of it
 	pad := make([]byte, heapPad)
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/cycles/automatic:gc-cycles"}}
@@ -42,15 +42,24 @@ func paceHeap(ctx context.Context) {
 		if heap[0].Value.Uint64() >= 2*heapPad {
 			pad = nil
 		}
-		if percent := min(thrift.second(heap[1].Value.Uint64()), mostPercent(heap[0].Value.Uint64())); percent != set && !fixed {
+		if percent := min(thrift.second(heap[1].Value.Uint64()), mostPercent(int64(heap[0].Value.Uint64()), sessions())); percent != set && !fixed {
 			set = percent
 			debug.SetGCPercent(percent)
 		}
 	}
 }
 
-// mostPercent lets a heap in which so many bytes live grow by 256 MiB, or by a quarter if that is more.
-func mostPercent(live uint64) int { return int(min(max(100*(256<<20)/(live+1), 25), 100)) }
+// The heap's budget. With the program itself and SQLite, a server that keeps to it takes 150 MB.
+const (
+	heapBudget    = 88 << 20
+	sessionBudget = 64 << 10 // more for each session
+)
+
+// mostPercent lets a heap in which so many bytes live grow up to its budget, or by a fifth if that is more.
+func mostPercent(live, sessions int64) int {
+	room := min(heapBudget+sessions*sessionBudget-live, 256<<20)
+	return int(min(max(100*room/(live+1), 20), 100))
+}
 
 // thrift sets by how many percent of what lives the heap may grow: 100 while collecting is frequent, and down to
 // 25 when it is not. There it costs next to nothing to do it four times as often.

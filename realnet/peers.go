@@ -286,10 +286,15 @@ func (s *sender) drop() {
 }
 
 func (s *sender) send(ctx context.Context, link *peerLink, broken <-chan error) error {
+	var buffer []byte // free again when send returns: the codec has copied it
 	for {
 		select {
 		case m := <-s.queue:
-			f := &wire.PeerFrame{Messages: []*wire.PeerMessage{wire.EncodePeer(&m)}}
+			first := wire.EncodePeerIn(buffer, &m)
+			if entries := first.GetRaft().GetEntries(); entries != nil {
+				buffer = entries
+			}
+			f := &wire.PeerFrame{Messages: []*wire.PeerMessage{first}}
 			s.pack(f, sizeOf(&m))
 			err := link.send(f)
 			s.queued.Add(-int32(len(f.Messages)))

@@ -205,6 +205,7 @@ func (s *Server) recover() error {
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
+		cfg.KeepLog = cmp.Or(cfg.KeepLog, keepLog)
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
@@ -266,7 +267,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { s.keepIndex(dialing) })
-	helpers.Go(func() { paceHeap(dialing) })
+	helpers.Go(func() { paceHeap(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })

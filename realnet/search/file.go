@@ -35,7 +35,7 @@ CREATE TABLE IF NOT EXISTS private(id INTEGER PRIMARY KEY, room INTEGER, seq INT
 CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, through INTEGER);`
 
 	pragmas = "_pragma=busy_timeout(1000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)" +
-		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)"
+		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)&_pragma=cache_size(-1024)"
 
 	// Materialized, so that all work is done in the first step, which a context can interrupt.
 	matchSQL = `

@@ -50,13 +50,15 @@ const (
 type setting struct{ name, value, want string }
 
 var (
-	readerSettings = []setting{{"mmap_size", "0", "0"}, {"trusted_schema", "0", "0"}, {"cell_size_check", "1", "1"}}
+	commonSettings = []setting{{"mmap_size", "0", "0"}, {"trusted_schema", "0", "0"}, {"cell_size_check", "1", "1"}}
 	// A Mac's fsync leaves data in the drive's cache: there SQLite must be told to have that written, too.
 	writerSettings = append([]setting{
 		{"journal_mode", "wal", "wal"}, {"synchronous", "FULL", "2"}, {"wal_autocheckpoint", "0", "0"},
 		{"fullfsync", "1", "1"}, {"checkpoint_fullfsync", "1", "1"},
-		{"locking_mode", "normal", "normal"}, {"cache_size", "-4096", "-4096"},
-	}, readerSettings...)
+		{"locking_mode", "normal", "normal"}, {"cache_size", "-2048", "-2048"},
+	}, commonSettings...)
+	// Each save empties the caches of readers.
+	readerSettings = append([]setting{{"cache_size", "-256", "-256"}}, commonSettings...)
 )
 
 // locksReady is whether SQLite locks files as we need. That holds for the whole process, and can be set only before

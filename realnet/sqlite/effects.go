@@ -59,11 +59,11 @@ func (c *conn) applyTable(t *row.Table, effects []row.Effect, digest *row.Digest
 	if err != nil {
 		return err
 	}
-	prepare := c.prepareNet
+	room := make([]summed, 0, len(nets)) // for what most of them come to
+	prepare, w := c.prepareNet, writes{insert: room}
 	if t.Hot {
-		prepare = c.prepareKnown
+		prepare, w = c.prepareKnown, writes{replace: room}
 	}
-	var w writes
 	for i := range nets {
 		if err := prepare(&nets[i], &w, digest); err != nil {
 			return err

@@ -69,6 +69,9 @@ func roomFor(m proto.Message) int {
 	for _, p := range f.GetMessages() {
 		n += 2*peerHead + len(p.GetRaft().GetEntries()) + len(p.GetChunk().GetData())
 	}
+	if n > largeBuffer {
+		return max(n, appendBuffer)
+	}
 	return n
 }
 
@@ -122,11 +125,12 @@ func readFrame(b []byte, m proto.Message) error {
 
 // bufferPool keeps buffers that may grow: gRPC's own wants to know sizes first. Those for entries are
 // apart, or they would be held for replies.
-type bufferPool struct{ small, large sync.Pool }
+type bufferPool struct{ small, large, appends sync.Pool }
 
 const (
-	smallBuffer = 2 << 10  // more than what gRPC thinks too small to be given back
-	largeBuffer = 64 << 10 // still larger ones are rare, and go
+	smallBuffer  = 2 << 10 // more than what gRPC thinks too small to be given back
+	largeBuffer  = 64 << 10
+	appendBuffer = 320 << 10 // for the longest usual message between servers; other sizes are rare, and go
 )
 
 var buffers = &bufferPool{}
@@ -134,7 +138,10 @@ var buffers = &bufferPool{}
 // Get implements mem.BufferPool, for Marshal: what counts is the room of the buffer, not its length.
 func (p *bufferPool) Get(room int) *[]byte {
 	from, size := &p.small, smallBuffer
-	if room > smallBuffer {
+	switch {
+	case room == appendBuffer:
+		from, size = &p.appends, room
+	case room > smallBuffer:
 		from, size = &p.large, max(room, largeBuffer)
 	}
 	if b, ok := from.Get().(*[]byte); ok && cap(*b) >= room {
@@ -151,5 +158,7 @@ func (p *bufferPool) Put(b *[]byte) {
 		p.small.Put(b)
 	case n == largeBuffer:
 		p.large.Put(b)
+	case n == appendBuffer:
+		p.appends.Put(b)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -67,11 +68,14 @@ func DecodeSeen(w *PeerSeen) (replica.Seen, error) {
 }
 
 // EncodePeer makes a message between replicas ready to be sent.
-func EncodePeer(m *replica.PeerMessage) *PeerMessage {
+func EncodePeer(m *replica.PeerMessage) *PeerMessage { return EncodePeerIn(nil, m) }
+
+// EncodePeerIn is EncodePeer with a buffer for the entries of an append. The result is valid until that is written again.
+func EncodePeerIn(buffer []byte, m *replica.PeerMessage) *PeerMessage {
 	w := &PeerMessage{From: uint64(m.From), To: uint64(m.To)}
 	switch {
 	case m.Raft != nil:
-		w.Part = &PeerMessage_Raft{encodeRaft(m.Raft)}
+		w.Part = &PeerMessage_Raft{encodeRaft(buffer, m.Raft)}
 	case m.Presence != nil:
 		w.Part = &PeerMessage_Presence{encodePresence(m.Presence)}
 	case m.Chunk != nil:
@@ -95,7 +99,7 @@ func EncodePeer(m *replica.PeerMessage) *PeerMessage {
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
-		w.Part = &PeerMessage_Entries{&Entries{From: uint64(m.Entries.From), List: encodeEntries(m.Entries.List), Gone: m.Entries.Gone}}
+		w.Part = &PeerMessage_Entries{&Entries{From: uint64(m.Entries.From), List: encodeEntries(nil, m.Entries.List), Gone: m.Entries.Gone}}
 	}
 	return w
 }
@@ -149,7 +153,7 @@ func decodeOperator(w *OperatorCommand) (*chat.ByOperator, error) {
 	return &c, nil
 }
 
-func encodeRaft(m *raft.Message) *RaftMessage {
+func encodeRaft(buffer []byte, m *raft.Message) *RaftMessage {
 	w := &RaftMessage{
 		Kind: RaftKind(m.Kind), Term: uint64(m.Term),
 		Index: uint64(m.Index), LogTerm: uint64(m.LogTerm), Chain: short(chat.Chain(m.Chain)),
@@ -158,15 +162,15 @@ func encodeRaft(m *raft.Message) *RaftMessage {
 	for _, id := range m.Order {
 		w.Order = append(w.Order, uint64(id))
 	}
-	w.Entries = encodeEntries(m.Entries)
+	w.Entries = encodeEntries(buffer, m.Entries)
 	return w
 }
 
 // entryHead is what an entry has in bytes of fixed number: kind, time, chain.
 const entryHead = 1 + 8 + IDLen
 
-// encodeEntries packs entries: parley.proto says how.
-func encodeEntries(entries []raft.Entry) []byte {
+// encodeEntries packs entries, into buffer if they fit: parley.proto says how.
+func encodeEntries(buffer []byte, entries []raft.Entry) []byte {
 	if len(entries) == 0 {
 		return nil
 	}
@@ -174,7 +178,7 @@ func encodeEntries(entries []raft.Entry) []byte {
 	for i := range entries {
 		size += entryHead + 2*binary.MaxVarintLen64 + len(entries[i].Data)
 	}
-	b := binary.AppendUvarint(make([]byte, 0, size), uint64(len(entries)))
+	b := binary.AppendUvarint(slices.Grow(buffer[:0], size), uint64(len(entries)))
 	for i := range entries {
 		e := &entries[i]
 		b = binary.BigEndian.AppendUint64(append(b, byte(e.Kind)), uint64(e.Time))

@@ -399,7 +399,7 @@ func TestBackupHead(t *testing.T) {
 
 // Entries that are cut short, too many or followed by something are refused.
 func TestHostileEntries(t *testing.T) {
-	good := encodeEntries([]raft.Entry{{Term: 3, Kind: raft.Command, Chain: aChain, Data: []byte("data")}, {Term: 3, Kind: raft.Noop}})
+	good := encodeEntries(nil, []raft.Entry{{Term: 3, Kind: raft.Command, Chain: aChain, Data: []byte("data")}, {Term: 3, Kind: raft.Noop}})
 	if got, err := decodeEntries(7, good); err != nil || len(got) != 2 || got[1].Index != 9 || string(got[0].Data) != "data" {
 		t.Fatalf("got %+v, %v", got, err)
 	}
