@@ -49,16 +49,20 @@ func paceHeap(ctx context.Context, sessions func() int64) {
 	}
 }
 
-// The heap's budget. With the program itself and SQLite, a server that keeps to it takes 150 MB.
+// With the program itself and SQLite, a server whose heap keeps to this budget takes 150 MB.
 const (
 	heapBudget    = 88 << 20
 	sessionBudget = 64 << 10 // more for each session
+
+	mostGrowth = 256 << 20 // or a quarter of what lives, if that is more
 )
 
-// mostPercent lets a heap in which so many bytes live grow up to its budget, or by a fifth if that is more.
+// mostPercent lets a heap in which so many bytes live grow up to its budget, or by an eighth. That costs processor time, so
+// a heap that is over its budget anyway may grow by as much as it is over.
 func mostPercent(live, sessions int64) int {
-	room := min(heapBudget+sessions*sessionBudget-live, 256<<20)
-	return int(min(max(100*room/(live+1), 20), 100))
+	budget := heapBudget + sessions*sessionBudget
+	growth := min(max(budget-live, live-budget, live/8), max(mostGrowth, live/4))
+	return int(min(100*growth/max(live, 1), 100))
 }
 
 // thrift sets by how many percent of what lives the heap may grow: 100 while collecting is frequent, and down to

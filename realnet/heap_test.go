@@ -26,3 +26,17 @@ func TestAQuietServerIsThriftyWithMemory(t *testing.T) {
 		}
 	}
 }
+
+// A heap keeps to its budget as long as it can, and always has room to grow.
+func TestHeapBudget(t *testing.T) {
+	for _, c := range []struct {
+		liveMiB, sessions int64
+		want              int
+	}{
+		{0, 0, 100}, {44, 0, 100}, {64, 0, 37}, {80, 0, 12}, {88, 0, 12}, {76, 1024, 100}, {176, 0, 50}, {512, 0, 50}, {4096, 0, 25},
+	} {
+		if got := mostPercent(c.liveMiB<<20, c.sessions); got != c.want {
+			t.Errorf("%d MiB and %d sessions: %d %%, want %d", c.liveMiB, c.sessions, got, c.want)
+		}
+	}
+}
