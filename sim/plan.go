@@ -79,6 +79,8 @@ type Knobs struct {
 	Hashing    Span `json:"hashing,omitempty"`     // how long it takes to check or hash a password
 	Outbox     Span `json:"outbox,omitempty"`      // a client's save takes up to so long; 0: 3 ms
 	Scrub      Span `json:"scrub,omitempty"`       // the pause of the scrubber; 0: two seconds
+
+	CutWithRows bool `json:"cut_with_rows,omitempty"` // as in production; without, the log is cut at more moments
 }
 
 // Op is one thing that a client does when it has done the one before.

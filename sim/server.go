@@ -138,7 +138,7 @@ func (w *world) config(s *server) replica.Config {
 		Self: s.self, Moved: s.moved && s.joined == nil,
 		Epoch: w.epoch, KeepEntries: w.plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.plan.Knobs.Effects),
 		Chunk: w.plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
-		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(),
+		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.plan.Knobs.CutWithRows && !s.older,
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 	}
 }

@@ -33,6 +33,8 @@ type Config struct {
 
 	Self  raft.Server // Address and Key, which this replica announces
 	Moved bool        // it is a founder, and its address is not the one that the cluster began with
+
+	CutWithRows bool // the log is compacted in the saves that write rows. Input logs before format 4 are replayed without
 }
 
 func (c Config) withDefaults() Config {

@@ -135,16 +135,16 @@ func (l *logSize) add(e *raft.Entry) {
 // caught up, all that waited for it goes.
 const cutAtOnce = 1024
 
-// excess says up to where to compact, if more is kept than asked for: never more than half of it.
-func (l *logSize) excess(keepBytes, keepEntries int, durable raft.Index) raft.Index {
+// excess says up to where to compact, if more is kept than asked for: never more than half of it, or than most entries.
+func (l *logSize) excess(keepBytes, keepEntries int, durable, most raft.Index) raft.Index {
 	entries := int(durable) - int(l.compact)
-	if durable <= l.compact || l.bytes <= keepBytes && entries <= keepEntries {
+	if most == 0 || durable <= l.compact || l.bytes <= keepBytes && entries <= keepEntries {
 		return 0
 	}
 	to, left := l.compact, l.bytes
 	for _, mark := range l.marks {
 		if mark.index > durable || left <= keepBytes/2 && int(durable)-int(mark.index) < keepEntries/2 ||
-			to > l.compact && mark.index > l.compact+cutAtOnce {
+			to > l.compact && mark.index > l.compact+most {
 			break
 		}
 		to, left = mark.index, left-mark.bytes
@@ -163,6 +163,21 @@ func (l *logSize) cut(to raft.Index) {
 	}
 	l.marks = append([]logMark(nil), l.marks[n:]...)
 	l.compact = to
+}
+
+// mayCut is how many entries may go now. With Config.CutWithRows they wait for the next batch, unless none comes, space is short
+// or the log far too long. The batch's rows then fill the pages that the entries leave, so the store writes these once. And replicas
+// take turns with their batches, so a majority goes on meanwhile.
+func (m *Machine) mayCut(now time.Duration) raft.Index {
+	s := &m.store
+	quiet := now >= s.since+2*m.cfg.EffectDelay
+	if !m.cfg.CutWithRows || quiet || m.room.short || m.log.bytes > 2*m.cfg.KeepLog {
+		return cutAtOnce
+	}
+	if saved, _ := m.raft.Stored(); s.out || !m.batchDue(now, saved) {
+		return 0
+	}
+	return s.sealed[0].applied - s.durable + cutAtOnce
 }
 
 // patienceWithLog is how many times the log may outgrow its bounds for the sake of a peer that is
@@ -187,7 +202,7 @@ func (m *Machine) compact(now time.Duration, out *Output) {
 			upTo = min(upTo, m.raft.Behind())
 		}
 	}
-	if to := m.log.excess(bytes, entries, upTo); to != 0 {
+	if to := m.log.excess(bytes, entries, upTo, m.mayCut(now)); to != 0 {
 		m.log.cut(to)
 		m.log.save = m.store.seq
 		m.stepRaft(now, raft.Compact{To: to}, out)

@@ -25,6 +25,7 @@ type trio struct {
 	replies  []replica.Reply // to what was told last
 	cut      [3]raft.Index   // what their stores have dropped …
 	mostCut  raft.Index      // … and the most that one Save did
+	bareCuts int             // Saves that dropped entries, and wrote no rows
 
 	wrote map[raft.Index][]time.Duration  // when stores were given what had been applied up to an index
 	loses func(*replica.PeerMessage) bool // nil: nothing is lost
@@ -81,6 +82,9 @@ func (c *trio) step(at int, in replica.Input) {
 		if out.Save != nil {
 			if to := out.Save.Compact; to != 0 {
 				c.mostCut, c.cut[at] = max(c.mostCut, to-c.cut[at]), to
+				if out.Save.Applied == 0 {
+					c.bareCuts++
+				}
 			}
 			if to := out.Save.Applied; to != 0 {
 				c.wrote[to] = append(c.wrote[to], c.now)
@@ -176,6 +180,25 @@ func TestTheLogIsCutInPieces(t *testing.T) {
 	for i, m := range c.machines {
 		if s := m.Status().Raft; s.Last.Index-s.Compact.Index > 25_000 {
 			t.Errorf("n%d keeps %d to %d", i+1, s.Compact.Index, s.Last.Index)
+		}
+	}
+}
+
+// Under load the log is cut in the saves that write rows, and still keeps to its bound.
+func TestTheLogIsCutWithRows(t *testing.T) {
+	for _, with := range []bool{true, false} {
+		c := newTrio(t, 10_000, func(cfg *replica.Config) { cfg.CutWithRows = with })
+		people := c.signup(100)
+		for range 400 {
+			c.send(people)
+		}
+		if with != (c.bareCuts == 0) {
+			t.Errorf("CutWithRows %t: %d cuts without rows", with, c.bareCuts)
+		}
+		for i, m := range c.machines {
+			if s := m.Status(); s.Durable-s.Raft.Compact.Index > 10_000+4096 {
+				t.Errorf("CutWithRows %t: n%d keeps %d to %d", with, i+1, s.Raft.Compact.Index, s.Durable)
+			}
 		}
 	}
 }

@@ -95,10 +95,10 @@ func (s *Store) carryOut(v replica.Save) (head, error) {
 		return h, fmt.Errorf("%d effects up to %d, but %d is applied", len(v.Effects), to, h.applied)
 	}
 	h.applied = max(h.applied, v.Applied)
-	if err := s.w.apply(s.tables, v.Effects, &h.digest); err != nil {
+	if err := s.w.compactTo(&h, v.Compact); err != nil { // before the rows, which then take the pages that it frees
 		return h, err
 	}
-	if err := s.w.compactTo(&h, v.Compact); err != nil {
+	if err := s.w.apply(s.tables, v.Effects, &h.digest); err != nil {
 		return h, err
 	}
 	return h, h.check()
