@@ -138,11 +138,13 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 // addAccount enters a new account into the indexes; uids only grow.
 func (s *State) addAccount(a *account) {
 	s.accounts = append(s.accounts, a)
-	s.byUID[a.uid] = a
 	s.names[a.key] = a
 	i, _ := slices.BinarySearchFunc(s.byKey, a.key, compareKey)
 	s.byKey = slices.Insert(s.byKey, i, a)
 }
+
+// byUID finds an account, living or deleted; nil: there is none.
+func (s *State) byUID(uid UID) *account { return lookup(s.accounts, uid, compareUID) }
 
 func compareKey(a *account, key string) int { return strings.Compare(a.key, key) }
 

@@ -143,7 +143,7 @@ func (s *State) loadAdminRow(name string, value int64) error {
 	var uid UID
 	_, digits, _ := strings.Cut(name, ":")
 	_, err := fmt.Sscanf(digits, "%16x", &uid)
-	switch a := s.byUID[uid]; {
+	switch a := s.byUID(uid); {
 	case err != nil || a == nil || a.ended != 0:
 		return errors.New("it names no living account")
 	case strings.HasPrefix(name, rolePrefix):

@@ -83,7 +83,7 @@ func EventsOf(r row.Row) ([]Event, error) {
 
 // Tail gives those of the events from…to of an account that are in no block yet.
 func (s *State) Tail(uid UID, from, to uint64) []Event {
-	a := s.byUID[uid]
+	a := s.byUID(uid)
 	after := tailStart(a.length)
 	if to <= after {
 		return nil

@@ -83,7 +83,7 @@ func (s *State) forgetBlocks(a *account) {
 
 // Blocked are the names that an account has blocked, in order.
 func (s *State) Blocked(uid UID) []string {
-	a := s.byUID[uid]
+	a := s.byUID(uid)
 	if a == nil {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (s *State) flushBlocks(eff []row.Effect) []row.Effect {
 	slices.SortFunc(s.changed.blocks, func(a, b [2]UID) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) })
 	for _, pair := range slices.Compact(s.changed.blocks) {
 		e := row.Effect{Op: row.Put, Row: blockRow(pair[0], pair[1])}
-		if !s.byUID[pair[0]].blocks(s.byUID[pair[1]]) {
+		if !s.byUID(pair[0]).blocks(s.byUID(pair[1])) {
 			e.Op, e.Row.Values = row.Delete, e.Row.Values[:settingTable.Key]
 		}
 		eff = append(eff, e)
@@ -139,7 +139,7 @@ func (s *State) loadBlocks(rows []row.Row) error {
 		if _, err := fmt.Sscanf(r.Values[0].Str, blockPrefix+"%16x:%16x", &pair[0], &pair[1]); err != nil {
 			return fmt.Errorf("block %q: %w", r.Values[0].Str, err)
 		}
-		a, other := s.byUID[UID(pair[0])], s.byUID[UID(pair[1])]
+		a, other := s.byUID(UID(pair[0])), s.byUID(UID(pair[1]))
 		switch {
 		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) || i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str:
 			return fmt.Errorf("block %q of %d is not in its form or place", r.Values[0].Str, r.Values[1].Int)

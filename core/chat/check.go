@@ -17,16 +17,10 @@ func (s *State) Check() error {
 		if i > 0 && s.accounts[i-1].uid >= a.uid {
 			return fmt.Errorf("account %d stands behind account %d", a.uid, s.accounts[i-1].uid)
 		}
-		if s.byUID[a.uid] != a {
-			return fmt.Errorf("account %d is not found by its uid", a.uid)
-		}
 		if err := s.checkAccount(a); err != nil {
 			return fmt.Errorf("account %d (%s): %w", a.uid, a.name, err)
 		}
 		devices += len(a.devices)
-	}
-	if len(s.byUID) != len(s.accounts) {
-		return fmt.Errorf("%d accounts by uid, %d in all", len(s.byUID), len(s.accounts))
 	}
 	if len(s.devices) != devices {
 		return fmt.Errorf("%d devices by id, %d with an account", len(s.devices), devices)
@@ -49,7 +43,7 @@ func (s *State) checkInvite(v *invite) error {
 	if v.uses == 0 || v.uses > MaxInviteUses || v.admins > v.uses {
 		return fmt.Errorf("%d uses, %d of them for administrators", v.uses, v.admins)
 	}
-	if a := s.byUID[v.by]; v.by != 0 && (a == nil || !a.admin || a.suspended) {
+	if a := s.byUID(v.by); v.by != 0 && (a == nil || !a.admin || a.suspended) {
 		return fmt.Errorf("made by account %d, which may not invite", v.by)
 	}
 	return nil

@@ -34,8 +34,6 @@ func TestCheckFindsDamage(t *testing.T) {
 		"stands behind \"eve\"":          func(s *State) { slices.Reverse(s.byKey) },
 		"in order is another account's":  func(s *State) { a := *s.byKey[0]; s.byKey[0] = &a },
 		"stands behind account":          func(s *State) { slices.Reverse(s.accounts) },
-		"is not found by its uid":        func(s *State) { delete(s.byUID, s.accounts[0].uid) },
-		"accounts by uid":                func(s *State) { s.byUID[99] = s.accounts[0] },
 		"bad name":                       func(s *State) { s.accounts[0].name = "eda" },
 		"epoch 0":                        func(s *State) { s.accounts[0].epoch = 0 },
 		"before the account":             func(s *State) { s.accounts[0].version = 1 },

@@ -16,11 +16,11 @@ func (s *State) Clone() *State {
 		c.cloneAccount(a)
 	}
 	for _, a := range s.byKey {
-		c.byKey = append(c.byKey, c.byUID[a.uid])
+		c.byKey = append(c.byKey, c.byUID(a.uid))
 	}
 	for _, a := range s.accounts {
 		for _, other := range a.extras().blocked {
-			c.addBlock(c.byUID[a.uid], c.byUID[other.uid])
+			c.addBlock(c.byUID(a.uid), c.byUID(other.uid))
 		}
 	}
 	for d := s.leases.first; d != nil; d = d.lease.next {
@@ -31,7 +31,7 @@ func (s *State) Clone() *State {
 	for _, conv := range s.conversations {
 		twin := *conv
 		twin.places, twin.marks = slices.Clone(conv.places), nil
-		twin.members = [2]*account{c.byUID[conv.members[0].uid], c.byUID[conv.members[1].uid]}
+		twin.members = [2]*account{c.byUID(conv.members[0].uid), c.byUID(conv.members[1].uid)}
 		c.addConversation(&twin)
 	}
 	s.roomRows(func(r row.Row) {
@@ -49,7 +49,6 @@ func (s *State) cloneAccount(a *account) {
 	twin.rooms, twin.roomsDeferred = nil, 0
 	twin.tail = slices.Clone(a.tail)
 	s.accounts = append(s.accounts, &twin)
-	s.byUID[a.uid] = &twin
 	if a.ended != 0 {
 		twin.editExtras().endedDate = a.extras().endedDate
 		s.deleted[a.key] = a.extras().endedDate
@@ -68,10 +67,10 @@ func (s *State) cloneChanges(of *changes) {
 	s.changed.rooms = slices.Clone(of.rooms)
 	s.changed.admin = slices.Clone(of.admin)
 	for _, a := range of.accounts {
-		s.changed.accounts = append(s.changed.accounts, s.byUID[a.uid])
+		s.changed.accounts = append(s.changed.accounts, s.byUID(a.uid))
 	}
 	for _, a := range of.mailboxes {
-		s.changed.mailboxes = append(s.changed.mailboxes, s.byUID[a.uid])
+		s.changed.mailboxes = append(s.changed.mailboxes, s.byUID(a.uid))
 	}
 	s.changed.devices = slices.Clone(of.devices)
 	for _, c := range of.conversations {

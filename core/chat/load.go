@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/row"
 )
@@ -104,8 +105,9 @@ func loadAll(rows []row.Row, t *row.Table, load func([]row.Value) error) error {
 }
 
 func (l *loader) account(v []row.Value) error {
+	name := strings.Clone(v[1].Str) // among the rows' other texts it would keep their memory from the system
 	a := &account{
-		uid: UID(v[0].Int), name: v[1].Str, key: fold(v[1].Str), recreated: v[2].Int,
+		uid: UID(v[0].Int), name: name, key: fold(name), recreated: v[2].Int,
 		epoch: uint64(v[3].Int), version: uint64(v[4].Int), hash: v[5].Str,
 		ended: uint64(v[6].Int),
 	}
@@ -118,7 +120,6 @@ func (l *loader) account(v []row.Value) error {
 	}
 	// As addAccount, but byKey is sorted once, at the end.
 	s.accounts = append(s.accounts, a)
-	s.byUID[a.uid] = a
 	if a.ended != 0 {
 		s.deleted[a.key] = a.extras().endedDate
 		return nil
@@ -146,7 +147,7 @@ func (l *loader) mailbox(v []row.Value) error {
 }
 
 func (l *loader) living(uid int64) (*account, error) {
-	a := l.s.byUID[UID(uid)]
+	a := l.s.byUID(UID(uid))
 	switch {
 	case a == nil:
 		return nil, fmt.Errorf("no account %d", uid)
@@ -165,14 +166,14 @@ func (l *loader) device(v []row.Value) error {
 		return fmt.Errorf("device id of %d bytes", len(v[0].Str))
 	}
 	l.s.addDevice(&device{
-		id: DeviceID([]byte(v[0].Str)), owner: a, label: v[2].Str, epoch: uint64(v[3].Int),
+		id: DeviceID([]byte(v[0].Str)), owner: a, label: strings.Clone(v[2].Str), epoch: uint64(v[3].Int),
 		since: v[4].Int, cursor: uint64(v[5].Int), seen: v[6].Int,
 	})
 	return nil
 }
 
 func (l *loader) conversation(v []row.Value) error {
-	low, high := l.s.byUID[UID(v[1].Int)], l.s.byUID[UID(v[2].Int)]
+	low, high := l.s.byUID(UID(v[1].Int)), l.s.byUID(UID(v[2].Int))
 	if low == nil || high == nil {
 		return fmt.Errorf("members %d and %d: no such account", v[1].Int, v[2].Int)
 	}

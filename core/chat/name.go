@@ -67,7 +67,7 @@ func (s *State) Lookup(name string) (UID, bool) {
 
 // Name is what an account is called, or was until it was deleted; empty if there never was one.
 func (s *State) Name(uid UID) (name string, deleted bool) {
-	if a := s.byUID[uid]; a != nil {
+	if a := s.byUID(uid); a != nil {
 		return a.name, a.ended != 0
 	}
 	return "", false

@@ -47,7 +47,7 @@ func (s *State) Attach(dev DeviceID) (Attachment, Code) {
 
 // Cursor is how far the furthest device of an account has acknowledged its feed.
 func (s *State) Cursor(uid UID) uint64 {
-	if a := s.byUID[uid]; a != nil {
+	if a := s.byUID(uid); a != nil {
 		return a.cursor
 	}
 	return 0
@@ -92,7 +92,7 @@ func (s *State) Members(id ConversationID) ([2]UID, bool) {
 // Recreated is the date that is recorded with the first message of a conversation, as one of its members sees it: see
 // Result.Recreated. 0: there is none.
 func (s *State) Recreated(viewer UID, id ConversationID, seq uint64) int64 {
-	c, a := s.byID[id], s.byUID[viewer]
+	c, a := s.byID[id], s.byUID(viewer)
 	if c == nil || a == nil || !c.has(a) {
 		return 0
 	}
@@ -102,7 +102,7 @@ func (s *State) Recreated(viewer UID, id ConversationID, seq uint64) int64 {
 // Warning is what of it is to be told to that member: only what is about the partner.
 func (s *State) Warning(viewer UID, id ConversationID, seq uint64) int64 {
 	if date := s.Recreated(viewer, id, seq); date != 0 {
-		if p := s.byID[id].partner(s.byUID[viewer]); p.uid != viewer {
+		if p := s.byID[id].partner(s.byUID(viewer)); p.uid != viewer {
 			return p.recreated
 		}
 	}
@@ -111,7 +111,7 @@ func (s *State) Warning(viewer UID, id ConversationID, seq uint64) int64 {
 
 // Delivered is how far the devices of a member have stored a conversation.
 func (s *State) Delivered(member UID, id ConversationID) uint64 {
-	c, a := s.byID[id], s.byUID[member]
+	c, a := s.byID[id], s.byUID(member)
 	if c == nil || a == nil || !c.has(a) {
 		return 0
 	}

@@ -113,11 +113,11 @@ func (s *State) rowAt(k rowKey) (row.Row, bool) {
 	case roomTable:
 		return s.roomByID(ConversationID(k.key[0])).row(), true
 	case membershipTable:
-		if m := lookup(s.byUID[UID(k.key[1])].rooms, ConversationID(k.key[0]), compareJoined); m != nil {
+		if m := lookup(s.byUID(UID(k.key[1])).rooms, ConversationID(k.key[0]), compareJoined); m != nil {
 			return m.row(), true
 		}
 	case readMarkTable:
-		a, id := s.byUID[UID(k.key[0])], ConversationID(k.key[1])
+		a, id := s.byUID(UID(k.key[0])), ConversationID(k.key[1])
 		if c := s.byID[id]; c != nil {
 			return markRow(a, id, c.marks[c.sideOf(a)]), true
 		}
@@ -224,7 +224,7 @@ func roomOf(v []row.Value) *room {
 }
 
 func (s *State) loadMembership(v []row.Value) error {
-	r, a := s.roomByID(ConversationID(v[0].Int)), s.byUID[UID(v[1].Int)]
+	r, a := s.roomByID(ConversationID(v[0].Int)), s.byUID(UID(v[1].Int))
 	if r == nil || a == nil || a.ended != 0 {
 		return fmt.Errorf("no room %d, or no living account %d", v[0].Int, v[1].Int)
 	}
@@ -235,7 +235,7 @@ func (s *State) loadMembership(v []row.Value) error {
 }
 
 func (s *State) loadMark(v []row.Value) error {
-	a, id := s.byUID[UID(v[0].Int)], ConversationID(v[1].Int)
+	a, id := s.byUID(UID(v[0].Int)), ConversationID(v[1].Int)
 	if a == nil {
 		return fmt.Errorf("no account %d", v[0].Int)
 	}

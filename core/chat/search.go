@@ -39,7 +39,7 @@ func AudienceOf(r row.Row) (ConversationID, Audience) {
 
 // PrivateRooms lists what an account may read of private rooms.
 func (s *State) PrivateRooms(uid UID) (list []Span) {
-	for _, m := range s.byUID[uid].rooms {
+	for _, m := range s.byUID(uid).rooms {
 		if m.room.private {
 			list = append(list, Span{m.room.thread.id, m.first()})
 		}
@@ -49,6 +49,6 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 
 // Blocks says whether one account blocks another.
 func (s *State) Blocks(uid, other UID) bool {
-	a, b := s.byUID[uid], s.byUID[other]
+	a, b := s.byUID(uid), s.byUID(other)
 	return a != nil && b != nil && a.blocks(b)
 }

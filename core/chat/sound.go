@@ -256,6 +256,7 @@ func (m *mender) accounts(by map[*row.Table][]row.Row) {
 			_ = l.account(v) // one that has ended is never refused
 		}
 	}
+	slices.SortFunc(m.s.accounts, byUID)
 	for _, id := range m.order {
 		t := m.threads[id]
 		if t.row != nil {
@@ -279,20 +280,18 @@ func (m *mender) accounts(by map[*row.Table][]row.Row) {
 
 // pointed makes up an account that something points at, unless it is there.
 func (m *mender) pointed(uid UID) *account {
-	if a := m.s.byUID[uid]; a != nil {
+	if a := m.s.byUID(uid); a != nil {
 		return a
 	}
 	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.left.Applied, uint64(uid)+1)}
 	a.key = fold(a.name)
-	m.s.accounts = append(m.s.accounts, a)
-	m.s.byUID[uid] = a
+	m.s.accounts = insert(m.s.accounts, a, uid, compareUID)
 	m.lose(Lost{What: LostAccount, Account: a.name})
 	return a
 }
 
 // mailboxes brings in the feeds. One that is not whole begins anew, behind all numbers that it may have had.
 func (m *mender) mailboxes(rows []row.Row) {
-	slices.SortFunc(m.s.accounts, byUID)
 	slices.SortFunc(m.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
 	l, has := loader{s: m.s}, map[UID]bool{}
 	for _, r := range rows {
@@ -382,14 +381,13 @@ func (m *mender) conversation(id ConversationID, t *remainder) {
 	}
 	if len(t.members) == 1 { // nothing says who the other was
 		uid := UID(id) - 1
-		for ; m.s.byUID[uid] != nil; uid-- {
+		for ; m.s.byUID(uid) != nil; uid-- {
 		}
 		t.members = append(t.members, uid)
 		slices.Sort(t.members)
 		m.pointed(uid)
-		slices.SortFunc(m.s.accounts, byUID)
 	}
-	c := &conversation{id: id, members: [2]*account{m.s.byUID[t.members[0]], m.s.byUID[t.members[1]]}, last: t.last}
+	c := &conversation{id: id, members: [2]*account{m.s.byUID(t.members[0]), m.s.byUID(t.members[1])}, last: t.last}
 	if v := t.row; v != nil {
 		c.chain = Chain([]byte(v[4].Str))
 		c.authors, c.edited = t.authors, t.edited

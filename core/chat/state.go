@@ -24,7 +24,6 @@ type State struct {
 
 	// accounts are all that ever were, by uid. The deleted ones keep a name to be shown.
 	accounts []*account
-	byUID    map[UID]*account
 	// names and byKey are those that live, by key; deleted says when a key's last bearer ended.
 	names   map[string]*account
 	byKey   []*account
@@ -67,7 +66,7 @@ func New(settings Settings) *State {
 func (s *State) empty() {
 	*s = State{
 		settings: s.settings,
-		byUID:    map[UID]*account{}, names: map[string]*account{}, deleted: map[string]int64{},
+		names:    map[string]*account{}, deleted: map[string]int64{},
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
 	}

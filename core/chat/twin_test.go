@@ -675,7 +675,7 @@ func (w *twin) differsRows(s *State, rows store) error {
 		if a.gone {
 			continue
 		}
-		got, err := keptEvents(s, rows, s.byUID[a.uid])
+		got, err := keptEvents(s, rows, s.byUID(a.uid))
 		if want := a.feed[a.floor:]; err != nil || !slices.Equal(got, want) {
 			return fmt.Errorf("events of account %d: got %v %v, want %v", a.uid, got, err, want)
 		}

@@ -88,7 +88,7 @@ func (a *account) shownName() string {
 
 // ShownName is an author's name as people see it: "alice", "alice (deleted)", or "system" if there never was such an account.
 func (s *State) ShownName(uid UID) string {
-	if a := s.byUID[uid]; a != nil {
+	if a := s.byUID(uid); a != nil {
 		return a.shownName()
 	}
 	return "system"
@@ -115,7 +115,7 @@ func (s *State) RoomName(id ConversationID) string {
 
 // Find describes a conversation that an account may read.
 func (s *State) Find(uid UID, w Where) (Summary, Code) {
-	a := s.byUID[uid]
+	a := s.byUID(uid)
 	if a == nil {
 		return Summary{}, NoSuchUser
 	}
@@ -129,7 +129,7 @@ func (s *State) Find(uid UID, w Where) (Summary, Code) {
 // Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks are left out.
 // Here and below, the account must exist.
 func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
-	a := s.byUID[uid]
+	a := s.byUID(uid)
 	direct, rooms := following(a.conversations, after, compareConversation), following(a.rooms, after, compareJoined)
 	for len(direct)+len(rooms) > 0 {
 		v := view{viewer: a}
@@ -148,7 +148,7 @@ func (s *State) Conversations(uid UID, after ConversationID, limit int) (list []
 
 // ListRooms gives a page of the rooms that an account may read and that are not archived, by name.
 func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
-	a := s.byUID[uid]
+	a := s.byUID(uid)
 	for _, r := range following(s.rooms.live, fold(after), compareRoomKey) {
 		if !r.readableBy(a) {
 			continue
@@ -172,7 +172,7 @@ func following[T, K any](list []T, key K, compare func(T, K) int) []T {
 
 // RoomMembers describes a room and its members, by name, to an account that may read or manage it.
 func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
-	a, r := s.byUID[uid], s.room(w)
+	a, r := s.byUID(uid), s.room(w)
 	if r == nil || !r.readableBy(a) && !r.managedBy(a) {
 		return Summary{}, nil, NoSuchRoom
 	}

@@ -198,7 +198,7 @@ func (w *world) feed(uid UID) string {
 // events are those kept of an account's feed: whole blocks in the store, then the tail in the state.
 func (w *world) events(uid UID) []Event {
 	w.t.Helper()
-	list, err := keptEvents(w.s, w.store, w.s.byUID[uid])
+	list, err := keptEvents(w.s, w.store, w.s.byUID(uid))
 	if err != nil {
 		w.t.Fatalf("%v", err)
 	}
