@@ -51,7 +51,7 @@ func paceHeap(ctx context.Context, sessions func() int64) {
 
 // With the program itself and SQLite, a server whose heap keeps to this budget takes 150 MB.
 const (
-	heapBudget    = 88 << 20
+	heapBudget    = 84 << 20
 	sessionBudget = 64 << 10 // more for each session
 
 	mostGrowth = 256 << 20 // or a quarter of what lives, if that is more

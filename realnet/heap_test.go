@@ -33,7 +33,7 @@ func TestHeapBudget(t *testing.T) {
 		liveMiB, sessions int64
 		want              int
 	}{
-		{0, 0, 100}, {44, 0, 100}, {64, 0, 37}, {80, 0, 12}, {88, 0, 12}, {76, 1024, 100}, {176, 0, 50}, {512, 0, 50}, {4096, 0, 25},
+		{0, 0, 100}, {42, 0, 100}, {64, 0, 31}, {80, 0, 12}, {88, 0, 12}, {74, 1024, 100}, {168, 0, 50}, {512, 0, 50}, {4096, 0, 25},
 	} {
 		if got := mostPercent(c.liveMiB<<20, c.sessions); got != c.want {
 			t.Errorf("%d MiB and %d sessions: %d %%, want %d", c.liveMiB, c.sessions, got, c.want)

@@ -14,7 +14,7 @@ func decode(t *row.Table, s *stmt) (row.Row, error) {
 	if err != nil {
 		return r, err
 	}
-	if sum, ok := s.column(len(t.Columns), row.Int); !ok || sum.Int != int64(r.Sum()) {
+	if sum, ok := s.column(len(t.Columns), row.Int); !ok || sum.Int != int64(s.conn.summed(r).sum) {
 		return r, badSum(r)
 	}
 	return r, nil
