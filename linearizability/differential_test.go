@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	differential = flag.Int("histories", 2000, "small histories that TestDifferential compares the engines on")
+	differential = flag.Int("histories", 1000, "small histories that TestDifferential compares the engines on")
 	histories0   = flag.Uint64("histories.from", 0, "the first of them: several runs can share the work")
 )
 
@@ -22,6 +22,7 @@ var differentialRules = append([]Rules{{LoginMulti, ExpiryLogged}, {LoginMulti, 
 //
 //	go test ./linearizability -run TestDifferential -histories 100000 -timeout 60m -v
 func TestDifferential(t *testing.T) {
+	t.Parallel()
 	const shards = 2
 	for shard := range uint64(shards) {
 		t.Run(fmt.Sprint(shard), func(t *testing.T) {

@@ -13,6 +13,7 @@ var allRules = []Rules{
 
 // No false alarm: what a correct server shows passes, by both engines.
 func TestLegalWorldsPass(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(1500) {
 		rules := allRules[seed%4]
 		plan := worldPlan{
@@ -63,6 +64,7 @@ var plantedServers = []struct {
 // Every bug planted in a server is found, by the certificate and by the search alone, within a few
 // seeds. Some only the feeds can show, which a search does not see.
 func TestPlantedServers(t *testing.T) {
+	t.Parallel()
 	for _, p := range plantedServers {
 		for _, o := range []Options{{Certificate: true}, {Search: true}} {
 			if o.Search && (p.flaw == "pushes at another position" || p.flaw == "a stream stops" || p.flaw == "pushes after the end") {

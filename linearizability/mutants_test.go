@@ -136,8 +136,7 @@ func (m mutant) run(t *testing.T, source string) {
 	if out, err := exec.Command("go", "test", "-c", "-overlay", overlay, "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("does not build: %v\n%s", err, out)
 	}
-	out, err := exec.Command(binary, "-test.failfast", "-test.skip", "TestMutants", "-histories", "1000",
-		"-test.timeout", "15m").CombinedOutput()
+	out, err := exec.Command(binary, "-test.failfast", "-test.skip", "TestMutants", "-test.timeout", "15m").CombinedOutput()
 	switch {
 	case err == nil:
 		t.Fatal("no test sees it")

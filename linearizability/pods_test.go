@@ -91,6 +91,7 @@ func intoPod(e *Event, pod int, ids uint64) {
 
 // Pods are judged apart, and one that a bad server made is found among all the others.
 func TestPods(t *testing.T) {
+	t.Parallel()
 	found := 0
 	for seed := range uint64(16) {
 		plan := podPlan{pods: 40, worldPlan: worldPlan{clients: 5, ops: 100, unknown: int(seed % 4)}}

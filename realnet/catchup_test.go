@@ -19,6 +19,7 @@ var missed = flag.Int("missed", 3000, "messages that a replica misses in TestCat
 // A replica that was down while many messages passed has all of them soon after it is back: from the
 // log, and from a snapshot in pieces when the others have cut theirs.
 func TestCatchUp(t *testing.T) {
+	t.Parallel()
 	for _, way := range []struct {
 		name string
 		keep int // entries

@@ -232,6 +232,7 @@ func TestClientHungServer(t *testing.T) {
 
 // Many commands in flight, over streams that keep breaking: each once, in order.
 func TestClientPipeline(t *testing.T) {
+	t.Parallel()
 	cluster := newFakeCluster(t, 3)
 	rng := rand.New(rand.NewPCG(1, 2))
 	cluster.setFault(func(_ int, call *replica.Call) fakeFault {
@@ -451,6 +452,7 @@ func TestWhatServersDoNotReadIsNotSent(t *testing.T) {
 
 // A server that reads nothing more takes no goroutine with it: what it does not take waits, for whoever shares its stream.
 func TestStreamNobodyReads(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

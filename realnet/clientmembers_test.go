@@ -21,6 +21,7 @@ func (s *fakeServer) move() {
 
 // A client keeps its cluster while all servers move, one after another, whether it writes or is idle.
 func TestClientFollowsMovingServers(t *testing.T) {
+	t.Parallel()
 	for _, given := range []int{1, 3} {
 		for _, writes := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%d addresses, writes %t", given, writes), func(t *testing.T) {

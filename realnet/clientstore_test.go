@@ -97,6 +97,7 @@ func TestOutboxKeepsLines(t *testing.T) {
 // A crash leaves any prefix of the file: what is found then is what some number of whole saves
 // left, all of those whose bytes are there, and the next save stands behind them.
 func TestOutboxCutAtEveryByte(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := openOutbox(t, dir)
 	path := filepath.Join(dir, "outbox")

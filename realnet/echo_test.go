@@ -23,12 +23,13 @@ import (
 // echoAt is set for a process of BenchmarkEcho: this program again, as the server.
 const echoAt = "PARLEY_ECHO"
 
-func TestMain(m *testing.M) {
-	if os.Getenv(echoAt) != "" {
-		echoServe()
-		return
+// ServeEcho is that process, if this is one.
+func ServeEcho() bool {
+	if os.Getenv(echoAt) == "" {
+		return false
 	}
-	os.Exit(m.Run())
+	echoServe()
+	return true
 }
 
 // BenchmarkEcho is what gRPC alone allows: clients each with one send in flight, on streams of their own or so many on

@@ -12,6 +12,7 @@ import (
 // Somebody asks for far more at once than the server keeps for clients. He gets all of it, as fast as he reads, and
 // meanwhile others are served.
 func TestMoreThanTheServerKeeps(t *testing.T) {
+	t.Parallel()
 	const pages, messages, size = 40, 64, 16 << 10
 	c := realnettest.Start(t, memory(realnettest.Options{Tuning: replica.Config{AnswerBytes: 8 << 20, Share: 100}}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())

@@ -46,6 +46,7 @@ func (l *lines) has(s string) bool {
 // the word of a server that is down counts. Afterwards the old version is refused by the other servers, and by data that
 // has the level, with the way out.
 func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
 	older := []bool{false, true, false}
 	log := &lines{}
 	c := realnettest.Start(t, realnettest.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: realnettest.Patient,

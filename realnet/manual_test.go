@@ -37,6 +37,7 @@ func buildManualClient(t *testing.T) string {
 
 // The client in the manual signs up, and answers each message once.
 func TestManualClient(t *testing.T) {
+	t.Parallel()
 	program := buildManualClient(t)
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	ada := realnettest.NewPerson("ada", "her password", c.Addresses())

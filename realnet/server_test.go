@@ -46,6 +46,7 @@ func memory(o realnettest.Options) realnettest.Options {
 
 // Three servers find each other and agree on a leader; when it goes, another takes over.
 func TestLeader(t *testing.T) {
+	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{Logger: testLogger(t)}))
 	first := c.Leader()
 	c.Stop(first)

@@ -165,6 +165,7 @@ func TestHostileSessions(t *testing.T) {
 
 // A client that does not read loses its feed, is told to resume, and finds everything.
 func TestSlowReader(t *testing.T) {
+	t.Parallel()
 	settings := realnettest.Settings()
 	settings.MaxQueue = 100_000
 	c := realnettest.Start(t, memory(realnettest.Options{Size: 1, Settings: &settings}))
@@ -276,6 +277,7 @@ func cycle(t *testing.T, c *realnettest.Cluster, ada *realnettest.Person, n int)
 // When a server is told to stop, no client sees an error: what it has taken it answers, what it has
 // not it sends elsewhere.
 func TestGracefulStop(t *testing.T) {
+	t.Parallel()
 	c := realnettest.Start(t, memory(realnettest.Options{}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())
 	defer ada.Close()

@@ -357,6 +357,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 
 // No checker sleeps: in a small sweep each has looked.
 func TestEveryCheckerLooks(t *testing.T) {
+	t.Parallel()
 	var all Evaluations
 	for seed := range uint64(len(ran)) {
 		r := runSeed(seed, Lite)

@@ -160,6 +160,7 @@ func TestNoFilesToOpen(t *testing.T) {
 // What rots on a replica is found when it is next opened. Damaged rows and entries are replaced; without its
 // vote it stops, with the reason, and the others go on without it.
 func TestRotIsFound(t *testing.T) {
+	t.Parallel()
 	for i, kind := range rots() {
 		for seed := range uint64(3) {
 			w := underWay(t, seed, nil)

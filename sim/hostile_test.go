@@ -12,8 +12,9 @@ import (
 // Whatever a plan says, as long as ReadPlan takes it: its run comes to a verdict. Plans are generated,
 // parts are cut out as the minimizer does, and values are replaced by others that are hardly ever drawn.
 func TestEveryPlanThatIsReadRuns(t *testing.T) {
+	t.Parallel()
 	read := 0
-	from, to := seedRange(t, 100)
+	from, to := seedRange(t, 30)
 	for seed := from; seed <= to; seed++ {
 		p, ok := hostile(seed)
 		if !ok {

@@ -34,6 +34,7 @@ func secondPhase(exiles []Exile, plant func(w *world)) *world {
 
 // With any of the things that can be wrong for good the core pays what it owes, and then all heals.
 func TestTheCoreLivesWithAnyExile(t *testing.T) {
+	t.Parallel()
 	for _, how := range wrongs() {
 		for _, on := range []Target{TheLeader, "n5"} {
 			w := secondPhase([]Exile{{On: on, How: how}}, nil)

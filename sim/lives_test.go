@@ -46,6 +46,7 @@ func TestWallClocksJump(t *testing.T) {
 
 // What clients see is the same whatever wall clocks show.
 func TestWallClocksDecideNothing(t *testing.T) {
+	t.Parallel()
 	seen := func(p Plan) string {
 		r := Run(p)
 		if r.Failure != nil {
@@ -152,6 +153,7 @@ func TestLivesComeAndGo(t *testing.T) {
 
 // Every moment comes, a fault that waits for it strikes then, and strikes whom the moment is about.
 func TestFaultsWaitForTheirMoment(t *testing.T) {
+	t.Parallel()
 	for _, m := range moments() {
 		hit := false
 		for seed := uint64(0); seed < 60 && !hit; seed++ {

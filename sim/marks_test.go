@@ -16,6 +16,7 @@ const enough, few = 10_000, 40
 //
 //	go test ./sim -run TestMarks -count=1 -v -timeout 1h -seeds=1-10000
 func TestMarks(t *testing.T) {
+	t.Parallel()
 	from, to := seedRange(t, few)
 	in, times := map[Mark]int{}, map[Mark]int{}
 	for seed := from; seed <= to; seed++ {

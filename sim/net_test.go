@@ -228,6 +228,7 @@ func TestDelaysHaveTheirShapes(t *testing.T) {
 // Datagrams overtake each other, packets of streams do not; and of a connection that breaks nothing
 // that was under way arrives.
 func TestStreamsKeepTheirOrder(t *testing.T) {
+	t.Parallel()
 	overtaken := map[bool]int{}
 	for seed := range uint64(12) {
 		for _, streams := range []bool{false, true} {
@@ -341,6 +342,7 @@ func throughTheWire(m *replica.PeerMessage) (*replica.PeerMessage, error) {
 // A run is the same whether messages are copied or encoded and decoded: nothing is shared, and the
 // converters lose nothing.
 func TestTheWireChangesNothing(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(10) {
 		p := Generate(seed, Lite)
 		a, b := runSeed(seed, Lite), RunWith(p, Options{Codec: throughTheWire})

@@ -9,6 +9,7 @@ import (
 
 // A plan that was written and read again is the same plan, and runs the same.
 func TestAPlanSurvivesItsFile(t *testing.T) {
+	t.Parallel()
 	for _, profile := range []Profile{Lite, Std, Long} {
 		for seed := range uint64(20) {
 			p := Generate(seed, profile)
@@ -33,6 +34,7 @@ func TestAPlanSurvivesItsFile(t *testing.T) {
 
 // What struck is a plan of its own, which no longer depends on who leads or on what happens, and runs the same.
 func TestThePinnedPlanRunsTheSame(t *testing.T) {
+	t.Parallel()
 	waited := 0
 	for seed := range uint64(24) {
 		r := runSeed(seed, Lite)

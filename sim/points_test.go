@@ -10,6 +10,7 @@ import (
 //
 //	go test ./sim -run TestEveryCrashPoint -count=1 -v -seeds=1-10
 func TestEveryCrashPoint(t *testing.T) {
+	t.Parallel()
 	from, to := seedRange(t, 3)
 	stride, runs := 47, map[Remains]int{}
 	if *seedFlag+*seedsFlag != "" {

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -54,6 +55,7 @@ func TestPlan(t *testing.T) {
 
 // TestRegressions runs the plans that once showed a bug.
 func TestRegressions(t *testing.T) {
+	t.Parallel()
 	names, err := filepath.Glob("testdata/regress/*.json")
 	if err != nil {
 		t.Fatal(err)
@@ -117,17 +119,18 @@ func TestSeeds(t *testing.T) {
 }
 
 // ran has the first lite worlds, which many tests look at.
-var ran [61]*Result
+var ran [61]struct {
+	sync.Once
+	Result
+}
 
 // runSeed is Run for the plan of a seed. What it gives is not to be changed.
 func runSeed(seed uint64, profile Profile) Result {
 	if profile != Lite || seed >= uint64(len(ran)) {
 		return Run(Generate(seed, profile))
 	}
-	if ran[seed] == nil {
-		ran[seed] = new(Run(Generate(seed, profile)))
-	}
-	return *ran[seed]
+	ran[seed].Do(func() { ran[seed].Result = Run(Generate(seed, profile)) })
+	return ran[seed].Result
 }
 
 // seedRange is the seeds of -seed or -seeds, or else so many.
@@ -170,6 +173,7 @@ func writeHistory(t *testing.T, name string, r *Result) {
 //
 // It takes a quarter of an hour; -seed chooses another.
 func TestLongHistory(t *testing.T) {
+	t.Parallel()
 	name := *fileFlag
 	if name == "" || *seedsFlag != "" {
 		name = filepath.Join(t.TempDir(), "long.jsonl")

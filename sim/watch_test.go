@@ -12,6 +12,7 @@ import (
 
 // A canary fails whatever its seed, and by the checker that guards what a disk acknowledges.
 func TestEveryCanaryDies(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(25) {
 		p := Canary(seed)
 		if err := p.Check(); err != nil {
@@ -68,6 +69,7 @@ func TestACheckerCanBeLeftOut(t *testing.T) {
 
 // A plan without a kind of fault has all others, with their own draws; what does not exist is refused.
 func TestAKindOfFaultCanBeLeftOut(t *testing.T) {
+	t.Parallel()
 	p := Generate(8, Lite)
 	for _, f := range slices.CompactFunc(slices.Clone(p.Faults), func(a, b Fault) bool { return a.Kind == b.Kind }) {
 		less, err := p.Without(string(f.Kind), "loss")

@@ -22,6 +22,7 @@ import (
 // 1,000 messages for an offline user, two failovers by kill -9, login: exactly 1,000, in order (T4,
 // C14, C27, C31, C32).
 func TestT4OfflineUser(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: it kills processes; .ci/run runs it")
 	}
@@ -231,6 +232,7 @@ func TestWatchSignalsAndLock(t *testing.T) {
 
 // The demo holds, says so in the lines of the manual, and leaves nothing behind.
 func TestDemo(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: it kills processes; .ci/run runs it")
 	}

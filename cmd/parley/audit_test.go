@@ -42,6 +42,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 
 // After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.
 func TestDevicesGoOnAfterRestore(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s, err := startServers(dir, 1, true, nil)
 	if err != nil {

@@ -45,6 +45,7 @@ func startCuts(t *testing.T) *cuts {
 // of the client, then retried: the same result, and one effect (T11, C08, C15). The simulator cuts
 // between any two steps; this is the same on real files and sockets.
 func TestT11Cuts(t *testing.T) {
+	t.Parallel()
 	c := startCuts(t)
 	c.must("sink", "signup", "sink")
 	for _, cut := range []struct {
@@ -229,6 +230,7 @@ func TestOutboxVoid(t *testing.T) {
 // \delete while the leader goes and its reply is lost, retried with the next one: Account deleted.
 // (T10, C40–C44).
 func TestT10DeleteDuringFailover(t *testing.T) {
+	t.Parallel()
 	var nets []*proxy
 	dir := t.TempDir()
 	s, err := startServers(dir, 3, true, func(address string) string {

@@ -72,6 +72,7 @@ func TestInboxKeepsWhatWasNotShown(t *testing.T) {
 // A crash leaves any prefix of the file. What is found then was stored in order, and the cursor says
 // how far.
 func TestInboxAfterACrash(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)
 	ok(t, in.begin(7, 0))

@@ -4,6 +4,8 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"parley/realnet/realnettest"
 )
 
 // beParley in the environment makes the test binary be parley: the real main, in a process of its own.
@@ -14,7 +16,7 @@ func TestMain(m *testing.M) {
 	if replica || os.Getenv("PARLEY_TEST_BE_PARLEY") != "" {
 		main()
 	}
-	os.Exit(m.Run())
+	os.Exit(realnettest.Main(m))
 }
 
 // parley is the program as another process, with directories of its own.

@@ -30,6 +30,7 @@ import (
 //
 // Files stand at the end, after lines "-- name --".
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	paths, err := filepath.Glob("testdata/script/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no scripts: %v", err)

@@ -29,6 +29,7 @@ const catchUpMemory = 300 << 20
 //
 //	go test ./cmd/parleyd -run TestCatchUp -count=1 -v -timeout 1h -missed 1000000
 func TestCatchUp(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	leader := s.leader()
 	late := (leader + 1) % 3
@@ -40,8 +41,8 @@ func TestCatchUp(t *testing.T) {
 		talkers = append(talkers, newTalker(t, s, i))
 	}
 	begun := time.Now()
-	// Short ones if they are many: the log keeps 16 MiB.
-	flood(t, talkers, *missed, max(250, (24<<20) / *missed))
+	// Short ones if they are many: the log keeps 6 MiB.
+	flood(t, talkers, *missed, max(250, (12<<20) / *missed))
 	t.Logf("%d messages in %v", *missed, time.Since(begun).Round(time.Millisecond))
 	s.reportMemory("before")
 

@@ -105,6 +105,7 @@ func (c *conversation) listen(n int) (*realnettest.Feed, <-chan error) {
 // T1, C10–C14: the leader ends by SIGKILL, SIGTERM or SIGINT while feeds are open: another leads and
 // acknowledges within 3 s, and nothing acknowledged is missing, doubled or out of place.
 func TestT01LeaderEnds(t *testing.T) {
+	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGINT} {
 		t.Run(sig.String(), func(t *testing.T) {
 			s := cluster(t, 3)
@@ -136,6 +137,7 @@ func TestT01LeaderEnds(t *testing.T) {
 
 // T2, C10: followers end the same ways, and no client of the leader sees an error.
 func TestT02FollowerEnds(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(5)
@@ -210,6 +212,7 @@ var elected = regexp.MustCompile(`msg="leader elected" node=(n\d) leader=(n\d) t
 // T3, C02–C04: three servers started at the same instant, again and again (-rounds; the requirement is
 // 100): never two leaders in a term.
 func TestT03StartedTogether(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	for range *rounds {
 		s.leader()
@@ -240,6 +243,7 @@ func TestT03StartedTogether(t *testing.T) {
 // T4, C14, C27, C31, C32: 1,000 messages for somebody who is away, two failovers, then they log in:
 // exactly 1,000, in order.
 func TestT04AwayDuringFailovers(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.bob.Close()
@@ -261,6 +265,7 @@ func TestT04AwayDuringFailovers(t *testing.T) {
 
 // T5, C09, C17, C18: stop all, start all: the digest is the same, and so is all that was said.
 func TestT05StopAllStartAll(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
 	c.say(50)

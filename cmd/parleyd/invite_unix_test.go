@@ -48,6 +48,7 @@ func TestInitPrintsAnInvite(t *testing.T) {
 
 // Whatever the umask, nobody else can read what a server keeps, or its backup.
 func TestFilesArePrivate(t *testing.T) {
+	t.Parallel()
 	root := filepath.Join(t.TempDir(), "made")
 	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), running: make([]*server, 1)}
 	t.Cleanup(s.close)

@@ -67,6 +67,7 @@ func (f *failsOnce) Write(b []byte) (int, error) {
 
 // A server serves, and ends when it is told to, while nobody reads its log, and after whoever did has gone.
 func TestServerWithoutAReaderOfItsLog(t *testing.T) {
+	t.Parallel()
 	for _, gone := range []bool{false, true} {
 		s := found(t, 1, "--auth", "open")
 		r, w, err := os.Pipe()

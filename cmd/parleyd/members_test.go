@@ -292,6 +292,7 @@ func TestServerThatWasAway(t *testing.T) {
 
 // A directory that is copied while its server runs, and started elsewhere, does not displace that server.
 func TestCopyOfRunningServer(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	c := talk(t, s)
 	s.level()

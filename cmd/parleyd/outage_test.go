@@ -73,6 +73,7 @@ func (s span) String() string { return [...]string{"once", "for a stretch", "for
 // System calls on the files of a server fail, while it starts or while it runs: the others go on, and so does the server,
 // by itself, once its disk is well. It names the cause. Nothing acknowledged is lost, and nothing is called damaged.
 func TestFailingCalls(t *testing.T) {
+	t.Parallel()
 	mayTrace(t)
 	s := cluster(t, 3)
 	c := talk(t, s)

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("PARLEYD_TEST") == "1" {
 		main()
 	}
-	os.Exit(m.Run())
+	os.Exit(realnettest.Main(m))
 }
 
 func parleyd(args ...string) *exec.Cmd {

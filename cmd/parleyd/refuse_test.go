@@ -22,6 +22,7 @@ func says(t *testing.T, code int, text string, args ...string) {
 
 // What is dangerous or makes no sense is refused, with the reason and what to do.
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	s := found(t, 3)
 	other := found(t, 3)
 	empty := t.TempDir()
@@ -63,6 +64,7 @@ func TestRefusals(t *testing.T) {
 // A server whose directory was wiped and made again under its old name has forgotten what it
 // promised: the others do not listen to it, and go on without it.
 func TestWipedDirectoryRefused(t *testing.T) {
+	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.startAll()
 	c := talk(t, s)
@@ -156,6 +158,7 @@ func TestTwinRefused(t *testing.T) {
 
 // A server of another cluster at a member's address is not listened to, and not listening.
 func TestForeignPeerRefused(t *testing.T) {
+	t.Parallel()
 	s := found(t, 3, "--auth", "open")
 	other := found(t, 3, "--auth", "open")
 	s.start(0)

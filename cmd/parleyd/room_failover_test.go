@@ -94,6 +94,7 @@ func talkThroughKill(s *servers, round int, ann *roomMember, others ...*roomMemb
 // Three people talk in a private room while three leaders are killed. Cat comes late and Bob is removed early. Each gets just
 // the messages of their time, in the same order, and the judge passes the history with its positions and without.
 func TestRoomWhileLeadersAreKilled(t *testing.T) {
+	t.Parallel()
 	var file bytes.Buffer
 	s, record, ops := cluster(t, 3), recording.New(inMemory{&file}, lin.LoginExclusive, ""), chat.Where{Name: "#ops"}
 	ann, bob, cat := newRoomMember(t, s, "ann", record), newRoomMember(t, s, "bob", record), newRoomMember(t, s, "cat", record)

@@ -32,6 +32,7 @@ func (o operator) sees(command string, code int, want string) {
 
 // Settings and accounts are changed through a follower, twice each, and the other servers follow.
 func TestSetAndUserThroughAFollower(t *testing.T) {
+	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()
 	c.Until("the newest level", func() bool { return c.Status((leader+1)%3).GetLevel() == uint32(chat.NewestLevel) })

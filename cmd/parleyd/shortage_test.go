@@ -17,6 +17,7 @@ import (
 
 // A disk is full to the last byte, and there is no ballast and no search index to give up: not even the index of the WAL (-shm) can be made.
 func TestStartOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	s := found(t, 3, "--auth", "open", "--send-rate", "0")
 	s.dirs[0] = onSmallDisk(t, s.dirs[0])
 	bare := func() { s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--no-search")) }

@@ -12,6 +12,7 @@ import (
 
 // status exits with 0 when all is well, 1 when something is wrong, 2 without a majority.
 func TestStatus(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	s.leader()
 	s.level()

@@ -18,6 +18,7 @@ import (
 // A server that was stopped or killed right after its last answer has acknowledged more than its rows hold, and more than
 // it knew to be committed. A backup of it has all of that, and changes nothing in its directory.
 func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
+	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		s := cluster(t, 1)
 		ada := realnettest.NewPerson("ada", "", s.addresses)
@@ -51,6 +52,7 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 
 // One of several servers may be behind the others. Its backup says where it ends and who has more.
 func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	s.leader()
 	s.level()

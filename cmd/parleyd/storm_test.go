@@ -28,6 +28,7 @@ type ledger struct {
 //
 //	go test ./cmd/parleyd -run TestKillAllUnderLoad -rounds 100 -timeout 1h -v
 func TestKillAllUnderLoad(t *testing.T) {
+	t.Parallel()
 	s := cluster(t, 3)
 	saw := witness(t)
 	var books []*ledger

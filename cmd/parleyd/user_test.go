@@ -12,6 +12,7 @@ import (
 // An operator gives a role. The log shows it, the rows follow from the log, and a restored cluster has the roles, the
 // invites and the registration of its backup.
 func TestUserRoleSurvivesRestore(t *testing.T) {
+	t.Parallel()
 	settings := realnettest.Settings()
 	settings.InviteOnly, settings.OpenAuth = true, true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings})

@@ -22,10 +22,13 @@ import (
 	"parley/sim"
 )
 
-func main() {
+func init() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(800) // a world is small and soon gone
 	}
+}
+
+func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl+C ends at once
 	os.Exit(run(ctx, os.Args[1:], stdio{os.Stdin, os.Stdout, os.Stderr}))

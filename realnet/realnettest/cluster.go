@@ -4,12 +4,14 @@ package realnettest
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -286,13 +288,19 @@ func (c *Cluster) Until(what string, fact func() bool) {
 // Until looks every few milliseconds whether something has become true.
 func Until(t testing.TB, what string, fact func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(Patience)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !fact() {
-		if time.Now().After(deadline) {
+	for begin := time.Now(); !fact(); {
+		waited := time.Since(begin)
+		if waited > Patience {
 			t.Fatalf("waited %v in vain for %s", Patience, what)
 		}
-		<-tick.C
+		time.Sleep(min(5*time.Millisecond+waited/4, 100*time.Millisecond)) // most facts cost a connection to each server
 	}
+}
+
+// Main runs tests that mostly wait for servers: twice as many at once as there are processors, unless -parallel says otherwise.
+func Main(m *testing.M) int {
+	if err := flag.Set("test.parallel", fmt.Sprint(2*runtime.GOMAXPROCS(0))); err != nil {
+		panic(err)
+	}
+	return m.Run() // which parses the command line
 }

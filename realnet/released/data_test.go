@@ -51,6 +51,7 @@ func reserve(t *testing.T) {
 
 // Servers and people of 0423539 go on with today's commands where they were killed: nothing is missing, twice or out of order.
 func TestReleasedServersAndPeople(t *testing.T) {
+	t.Parallel()
 	reserve(t)
 	promised(t, dataOpens)
 	dir := unpack(t)
@@ -140,6 +141,7 @@ func sameObjects(t *testing.T, got, want, last string) {
 
 // A backup of 0423539 verifies, and a new cluster begins with all that is in it.
 func TestReleasedBackup(t *testing.T) {
+	t.Parallel()
 	promised(t, dataOpens)
 	backup := filepath.Join(unpack(t), "backup.parley")
 	r := finish(t, today.parleyd("backup", "verify", backup))

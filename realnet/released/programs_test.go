@@ -10,9 +10,10 @@ import (
 
 // Programs that were written against the packages of 0423539 compile and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
+	t.Parallel()
 	promised(t, programsWork)
 	dir := t.TempDir()
-	out, err := exec.Command("go", "build", "-o", dir+string(filepath.Separator), "./testdata/0423539/programs/...").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+string(filepath.Separator), "./testdata/0423539/programs/...").CombinedOutput()
 	if err != nil {
 		t.Fatalf("they do not compile any more: %v\n%s", err, out)
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"testing"
 
 	"parley/core/replica"
@@ -19,6 +20,7 @@ const childEnv = "PARLEY_SQLITE_KILL_ME"
 func TestMain(m *testing.M) {
 	dir := os.Getenv(childEnv)
 	if dir == "" {
+		debug.SetGCPercent(400) // a disk in memory is soon gone
 		os.Exit(m.Run())
 	}
 	if err := saveForever(dir); err != nil {
@@ -55,6 +57,7 @@ func tryOpen(dir string) (replica.Store, *life, error) {
 
 // A process killed at any moment leaves a prefix of its saves, with all that it said were durable.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	if s, _ := opened(t, dir); s.Close() != nil {
 		t.Fatal("close")

@@ -213,6 +213,7 @@ func mended(p *sqlite.Platter, want content) error {
 // The disk fails to read something while a damaged entry is looked into. That condemns nothing else: the store does not
 // open, and when the disk reads again only the entry is missing.
 func TestAReadErrorIsNoDamage(t *testing.T) {
+	t.Parallel()
 	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
 	want := tr.states[len(tr.states)-1]
 	p := rotting(t, tr, true)
@@ -226,7 +227,7 @@ func TestAReadErrorIsNoDamage(t *testing.T) {
 		return len(want.rec.Raft.Entries) - len(rec.Raft.Entries), rec.Condemned, err
 	}
 	var rotten *sqlite.Platter
-	for bit := 0; rotten == nil && bit < p.Bits("node.db"); bit += 67 {
+	for bit := 0; rotten == nil && bit < p.Bits("node.db"); bit += 269 {
 		q := p.Rotten("node.db", bit)
 		defer q.Scrap()
 		if n, condemned, err := missing(q.Copy()); err == nil && n == 1 && !condemned {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -63,7 +64,7 @@ func (c content) differs(want content) string {
 			got.Raft.Hard, got.Raft.Applied, got.Raft.Compact, rec.Raft.Hard, rec.Raft.Applied, rec.Raft.Compact)
 	case len(got.Raft.Entries) != len(rec.Raft.Entries):
 		return fmt.Sprintf("recovered %d entries, want %d", len(got.Raft.Entries), len(rec.Raft.Entries))
-	case fmt.Sprint(got.Raft.Entries) != fmt.Sprint(rec.Raft.Entries):
+	case !slices.EqualFunc(got.Raft.Entries, rec.Raft.Entries, sameEntry):
 		return "recovered other entries"
 	case got.Digest != rec.Digest, len(got.Hot) != len(rec.Hot), len(got.Hot) > 0 && !reflect.DeepEqual(got.Hot, rec.Hot):
 		return "recovered other hot rows"
@@ -71,6 +72,10 @@ func (c content) differs(want content) string {
 		return "exported other rows"
 	}
 	return ""
+}
+
+func sameEntry(a, b raft.Entry) bool {
+	return a.Index == b.Index && a.Term == b.Term && a.Kind == b.Kind && a.Time == b.Time && a.Chain == b.Chain && bytes.Equal(a.Data, b.Data)
 }
 
 // truthOf carries saves out on the reference, each made from what was there before.
@@ -305,7 +310,7 @@ func (f *findings) say(to *string, format string, args ...any) {
 	}
 }
 
-// sweep judges every stride-th disk.
+// sweep judges every stride-th disk, until one has lost something.
 func sweep(tr *truth, r *sqlite.Record, each, stride int) *findings {
 	f := &findings{}
 	begin, n := time.Now(), 0
@@ -313,7 +318,7 @@ func sweep(tr *truth, r *sqlite.Record, each, stride int) *findings {
 		if n++; n%stride == 0 {
 			f.judge(tr, c, rand.New(rand.NewPCG(*crashSeed, uint64(n))))
 		}
-		return true
+		return f.lost == 0
 	})
 	f.took = time.Since(begin)
 	return f

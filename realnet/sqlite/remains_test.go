@@ -14,11 +14,12 @@ import (
 // Whatever bit of a store rots, closed or killed, and whatever block of it cannot be read, all that is sound is had from it but
 // what was in that place, and nothing else.
 func TestWhatIsLeftOfADamagedStore(t *testing.T) {
+	t.Parallel()
 	tr := truthOf(t, 12, func(_ int, l *life) replica.Save { return l.next(3, 2000) })
 	want := map[string]bool{}
 	last := tr.states[7]
 	err := replica.ReadSnapshot(last.snap.Of, last.snap.Load, tables, func(r row.Row) error {
-		want[fmt.Sprint(r.Table.Name, r.Values)] = true
+		want[string(r.Append([]byte(r.Table.Name)))] = true
 		return nil
 	})
 	if err != nil {
@@ -35,7 +36,7 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 			t.Errorf("%s: %d rows and entries are missing, and said is %q", what, missing, left.Damage)
 		}
 		for _, r := range left.Rows {
-			if !want[fmt.Sprint(r.Table.Name, r.Values)] {
+			if !want[string(r.Append([]byte(r.Table.Name)))] {
 				t.Errorf("%s: %s %v is not what was saved", what, r.Table.Name, r.Values[0])
 			}
 		}

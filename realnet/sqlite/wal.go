@@ -84,7 +84,7 @@ func readWAL(f io.ReaderAt, size int64, kept walHead) (w wal, err error) {
 	}
 	// Frames are read many at a time.
 	frameSize := frameHeaderSize + pageSize
-	buf := make([]byte, max(1, (1<<20)/frameSize)*frameSize)
+	buf := make([]byte, max(1, min(size, 1<<20)/frameSize)*frameSize)
 	bad, ended := -1, false // the first bad frame; whether a transaction ends behind it
 	var pending []byte      // page 1 of a transaction that has not ended yet
 	for at := int64(walHeaderSize); at+frameSize <= size; {

@@ -89,7 +89,7 @@ func TestWALIsShortOnASmallDisk(t *testing.T) {
 		save(t, s, l.next(16, 2000))
 		most = max(most, walSize(t, dir))
 	}
-	if most > ballast/2 {
+	if most > ballast/4+320<<10 { // its limit, and the largest of these saves
 		t.Errorf("the WAL grew to %d bytes", most)
 	}
 }

@@ -293,16 +293,13 @@ func TestPlantedBugs(t *testing.T) {
 				plant(p)
 				return p
 			}
-			var found []string
 			for _, c := range tests() {
 				if fails(t, c, f) {
-					found = append(found, c.name)
+					t.Logf("found by %q", c.name)
+					return
 				}
 			}
-			t.Logf("found by %d tests: %q", len(found), found)
-			if len(found) == 0 {
-				t.Error("not found")
-			}
+			t.Error("not found")
 		})
 	}
 	if fails(t, durableTests[0], memory) {
