@@ -17,7 +17,8 @@ type gathered struct {
 	since time.Duration // when the first of them came
 	reads bool          // one of them is a query, which needs no disk
 
-	open int // commands that were taken since the log was last settled
+	open int // commands that were proposed since the log was last settled …
+	last int // … and in the last group
 
 	// When the log settles, the next group waits until it has so many calls, or until then.
 	expected int
@@ -51,7 +52,14 @@ func (g *gathered) add(now time.Duration, calls ...replica.Call) {
 	}
 }
 
-// settle notes that all commands that were taken are committed.
+// proposed notes how many of the calls just taken went into the log.
+func (g *gathered) proposed(commands int) {
+	if commands > 0 {
+		g.open, g.last = g.open+commands, commands
+	}
+}
+
+// settle notes that nothing waits for its commit any more.
 func (g *gathered) settle(now time.Duration) {
 	if g.open > 0 {
 		g.expected, g.until = min(len(g.list)+g.open, fullGroup), now+linger(g.open)
@@ -65,7 +73,7 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 	case g.reads || len(g.list) >= gatheredMost:
 		return 0
 	case g.open > 0:
-		return max(g.since+gatheredAge+linger(g.open)-now, 0)
+		return max(g.since+gatheredAge+linger(g.last)-now, 0)
 	case len(g.list) < g.expected:
 		return max(g.until-now, 0)
 	}
@@ -77,9 +85,6 @@ func (g *gathered) take(date int64) []replica.Call {
 	list := slices.Clone(g.list) // the machine may keep it
 	for i := range list {
 		list[i].Date = date
-		if list[i].Command != nil {
-			g.open++
-		}
 	}
 	clear(g.list)
 	g.list, g.reads = g.list[:0], false

@@ -15,28 +15,32 @@ func TestGroupCommit(t *testing.T) {
 	queries := func(n int) []replica.Call { return slices.Repeat([]replica.Call{{Query: replica.Barrier{}}}, n) }
 	const came, ms = 3 * time.Second, time.Millisecond
 	for name, c := range map[string]struct {
-		taken, early, late []replica.Call // late ones come after the commit of those taken; nil: there is none yet
-		after, want        time.Duration
+		before      []int          // the groups that were proposed
+		early, late []replica.Call // late ones come after their commit; nil: there is none yet
+		after, want time.Duration
 	}{
-		"nothing is on its way":       {early: commands(1)},
-		"earlier ones are":            {taken: commands(1), early: commands(2), after: ms, want: 4 * ms},
-		"they take too long":          {taken: commands(1), early: commands(1), after: 5 * ms},
-		"many may take longer":        {taken: commands(50), early: commands(1), after: 5 * ms, want: 5 * ms},
-		"only reads are on their way": {taken: queries(50), early: commands(1)},
-		"somebody reads":              {taken: commands(1), early: append(queries(1), commands(1)...)},
-		"an earlier read is no hurry": {taken: append(queries(1), commands(1)...), early: commands(1), want: 5 * ms},
-		"there are too many":          {taken: commands(1), early: commands(gatheredMost)},
-		"few were answered":           {taken: commands(7), late: commands(1)},
-		"many were answered":          {taken: commands(50), early: commands(14), late: commands(49), after: ms, want: 4 * ms},
-		"all of them are back":        {taken: commands(50), early: commands(14), late: commands(50)},
-		"they do not come back":       {taken: commands(50), late: commands(1), after: 5 * ms},
-		"the group is full":           {taken: commands(500), late: commands(fullGroup)},
-		"the longest linger":          {taken: commands(500), late: commands(1), want: 12800 * time.Microsecond},
+		"nothing is on its way":          {early: commands(1)},
+		"earlier ones are":               {before: []int{1}, early: commands(2), after: ms, want: 4 * ms},
+		"they take too long":             {before: []int{1}, early: commands(1), after: 5 * ms},
+		"many may take longer":           {before: []int{50}, early: commands(1), after: 5 * ms, want: 5 * ms},
+		"all were refused":               {before: []int{0}, early: commands(1)},
+		"small groups on a slow network": {before: slices.Repeat([]int{2}, 100), early: commands(1), want: 5 * ms},
+		"somebody reads":                 {before: []int{1}, early: append(queries(1), commands(1)...)},
+		"there are too many":             {before: []int{1}, early: commands(gatheredMost)},
+		"few were answered":              {before: []int{7}, late: commands(1)},
+		"many were answered":             {before: []int{50}, early: commands(14), late: commands(49), after: ms, want: 4 * ms},
+		"all of them are back":           {before: []int{50}, early: commands(14), late: commands(50)},
+		"they do not come back":          {before: []int{50}, late: commands(1), after: 5 * ms},
+		"the group is full":              {before: []int{500}, late: commands(fullGroup)},
+		"the longest linger":             {before: []int{500}, late: commands(1), want: 12800 * time.Microsecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var g gathered
-			g.add(0, c.taken...)
-			g.take(0)
+			for _, n := range c.before {
+				g.add(0, queries(1)...) // it hurries only its own group
+				g.take(0)
+				g.proposed(n)
+			}
 			g.add(came, c.early...)
 			if c.late != nil {
 				g.settle(came)

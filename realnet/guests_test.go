@@ -57,7 +57,6 @@ func TestStrangersKeepNobodyOut(t *testing.T) {
 // If all for whom there is room have logged in, the next one is told so, and that nothing was applied. Other servers and
 // parleyd status get in.
 func TestFullServer(t *testing.T) {
-	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Limits: realnet.Limits{Connections: 2, OfOne: 2}})
 	leader := c.Leader()
 	address := c.Addresses()[leader]

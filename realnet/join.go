@@ -225,7 +225,7 @@ const mostJoining = 16
 // Join implements the wire's Peers.
 func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
 	conn := connOf(ctx)
-	connOf(ctx).keepPace(ctx, 1)
+	conn.keepPace(ctx, 1)
 	if !conn.shown().known() {
 		return nil, status.Error(codes.FailedPrecondition, "a server joins with TLS, and shows its key")
 	}

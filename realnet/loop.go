@@ -144,6 +144,7 @@ func (l *loop) run(ctx context.Context) error {
 		case <-stopping:
 			l.log.Info("stopping: handing over", "reason", context.Cause(ctx))
 			stopping, timeUp = nil, time.After(stopLimit)
+			l.flushCalls()
 			l.step(replica.Resign{})
 		case err := <-l.fatal:
 			return err
@@ -156,7 +157,7 @@ func (l *loop) run(ctx context.Context) error {
 		if err := l.finish(); err != nil {
 			return err
 		}
-		if timeUp != nil && l.idle {
+		if timeUp != nil && l.idle && len(l.calls.list) == 0 {
 			return nil
 		}
 		timer.Reset(l.wake())
@@ -249,22 +250,26 @@ func overtakes(in replica.Input) bool {
 	return false
 }
 
-// patience is how long the calls that have gathered wait for more. They wait only at a leader.
+// patience is how long the calls that have gathered wait for more.
 func (l *loop) patience() time.Duration {
-	log, now := l.machine.Raft(), l.now()
-	if log == nil || !log.Leads() {
-		l.calls.open = 0
-		return 0
+	if l.pending() == 0 {
+		l.calls.settle(l.now())
 	}
-	if log.Settled() {
-		l.calls.settle(now)
+	return l.calls.wait(l.now())
+}
+
+func (l *loop) pending() int {
+	if log := l.machine.Raft(); log != nil {
+		return log.Pending()
 	}
-	return l.calls.wait(now)
+	return 0
 }
 
 func (l *loop) flushCalls() {
 	if len(l.calls.list) > 0 {
+		before := l.pending()
 		l.step(replica.Calls{List: l.calls.take(l.cfg.WallDate())})
+		l.calls.proposed(l.pending() - before)
 	}
 }
 

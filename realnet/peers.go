@@ -286,7 +286,7 @@ func (s *sender) drop() {
 }
 
 func (s *sender) send(ctx context.Context, link *peerLink, broken <-chan error) error {
-	var buffer []byte // free again when send returns: the codec has copied it
+	var buffer []byte // free again when link.send returns: the codec has copied it
 	for {
 		select {
 		case m := <-s.queue:

@@ -205,7 +205,7 @@ func (s *Server) recover() error {
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
-		cfg.KeepLog, cfg.CutWithRows = cmp.Or(cfg.KeepLog, keepLog), true
+		cfg.KeepLog, cfg.LogGrowth, cfg.CutWithRows = cmp.Or(cfg.KeepLog, keepLog), cmp.Or(cfg.LogGrowth, logGrowth), true
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()

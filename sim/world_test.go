@@ -20,7 +20,6 @@ import (
 
 // One plan, one trace: twice in a row, after other worlds, and whatever the runtime does meanwhile.
 func TestARunIsTheSameEveryTime(t *testing.T) {
-	t.Parallel()
 	seeds := []uint64{3, 11, 29}
 	first := map[uint64]uint64{}
 	for _, seed := range seeds {

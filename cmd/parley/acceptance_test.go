@@ -232,7 +232,6 @@ func TestWatchSignalsAndLock(t *testing.T) {
 
 // The demo holds, says so in the lines of the manual, and leaves nothing behind.
 func TestDemo(t *testing.T) {
-	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: it kills processes; .ci/run runs it")
 	}

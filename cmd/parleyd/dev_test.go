@@ -71,7 +71,6 @@ var startedAs = regexp.MustCompile(`msg="server started" node=(n\d).* pid=(\d+)`
 // dev starts three real processes, tells when one is killed, stops them in order, keeps its data, and
 // takes its children along even when it is killed itself.
 func TestDev(t *testing.T) {
-	t.Parallel()
 	data, addresses := filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 3)
 	d := startDev(t, data, addresses, "--auth", "open")
 	d.says("chat with  parley --server " + strings.Join(addresses, ",") + "   (try 1|ada)")
@@ -120,7 +119,6 @@ func TestDev(t *testing.T) {
 
 // An earlier dev was ended while it made the servers' directories: the next one makes the rest.
 func TestDevGoesOnMakingDirectories(t *testing.T) {
-	t.Parallel()
 	s := found(t, 3)
 	if err := errors.Join(os.RemoveAll(s.dirs[1]), os.Rename(filepath.Join(s.dirs[2], "node.json"), filepath.Join(s.dirs[2], "store", "node.json")),
 		os.Rename(filepath.Join(s.dirs[2], "store"), filepath.Join(s.dirs[2], ".init")),

@@ -12,8 +12,13 @@ func (m *Machine) Entries(lo Index, maxBytes int) (list []Entry, gone bool) {
 	return m.log.slice(lo, maxBytes), false
 }
 
-// Leads says that this server is the leader of its term.
-func (m *Machine) Leads() bool { return m.role == Leader }
+// Pending is how many entries this server has yet to commit as the leader; 0 on any other.
+func (m *Machine) Pending() int {
+	if m.role != Leader {
+		return 0
+	}
+	return int(m.log.last.Index - m.hard.Commit)
+}
 
 // Settled says that nothing in the log waits to be committed.
 func (m *Machine) Settled() bool { return m.hard.Commit == m.log.last.Index }

@@ -11,7 +11,7 @@ import (
 type Config struct {
 	Raft        raft.Config
 	Epoch       uint64
-	KeepLog     int           // bytes of entries kept behind the applied index, 0: 16 MiB; up to 4 times as many for who catches up
+	KeepLog     int           // bytes of entries kept behind the applied index, 0: 16 MiB
 	KeepEntries int           // and at most so many, 0: 1,000,000
 	EffectDelay time.Duration // effects wait so long for company, or for 4,096 entries, and then for their turn; 0: 500 ms
 	Chunk       int           // bytes of a snapshot in one message, 0: 256 KiB
@@ -35,12 +35,14 @@ type Config struct {
 	Moved bool        // it is a founder, and its address is not the one that the cluster began with
 
 	CutWithRows bool // the log is compacted in the saves that write rows. Input logs before format 4 are replayed without
+	LogGrowth   int  // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
 }
 
 func (c Config) withDefaults() Config {
 	c.DigestEvery = cmp.Or(c.DigestEvery, digestEvery)
 	c.ScrubEvery = cmp.Or(c.ScrubEvery, 10*time.Second)
 	c.KeepLog = cmp.Or(c.KeepLog, 16<<20)
+	c.LogGrowth = cmp.Or(c.LogGrowth, 4)
 	c.KeepEntries = cmp.Or(c.KeepEntries, 1_000_000)
 	c.Chunk = cmp.Or(c.Chunk, 256<<10)
 	c.EffectDelay = cmp.Or(c.EffectDelay, 500*time.Millisecond)

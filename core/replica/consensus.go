@@ -130,7 +130,7 @@ func (l *logSize) add(e *raft.Entry) {
 	last.index, last.bytes = e.Index, last.bytes+n
 }
 
-// cutAtOnce is how many entries go at a time. Each costs the store 2 µs, and everybody waits: half of a
+// cutAtOnce is how many entries go in a Save without rows. Each costs the store 2 µs, and everybody waits: half of a
 // full log in one Save was a pause of 0.2 s every 90,000 messages, on all replicas together. And when a peer has
 // caught up, all that waited for it goes.
 const cutAtOnce = 1024
@@ -171,7 +171,8 @@ func (l *logSize) cut(to raft.Index) {
 func (m *Machine) mayCut(now time.Duration) raft.Index {
 	s := &m.store
 	quiet := now >= s.since+2*m.cfg.EffectDelay
-	if !m.cfg.CutWithRows || quiet || m.room.short || m.log.bytes > 2*m.cfg.KeepLog {
+	long := m.log.bytes > 2*m.cfg.KeepLog || int(s.durable)-int(m.log.compact) > 2*m.cfg.KeepEntries
+	if !m.cfg.CutWithRows || quiet || m.room.short || long {
 		return cutAtOnce
 	}
 	if saved, _ := m.raft.Stored(); s.out || !m.batchDue(now, saved) {
@@ -179,10 +180,6 @@ func (m *Machine) mayCut(now time.Duration) raft.Index {
 	}
 	return s.sealed[0].applied - s.durable + cutAtOnce
 }
-
-// patienceWithLog is how many times the log may outgrow its bounds for the sake of a peer that is
-// catching up.
-const patienceWithLog = 4
 
 // compact drops old entries from the log, whoever still waits for them: they get a snapshot. A peer
 // that a snapshot is under way to would need the next one at once, and a live one that reads the log
@@ -196,9 +193,9 @@ func (m *Machine) compact(now time.Duration, out *Output) {
 	if m.room.short {
 		bytes, entries = bytes/shortLog, entries/shortLog
 	}
-	if m.log.bytes < patienceWithLog*bytes {
+	if m.log.bytes < m.cfg.LogGrowth*bytes {
 		upTo = min(upTo, m.carried(now))
-		if int(upTo)-int(m.log.compact) < patienceWithLog*entries {
+		if int(upTo)-int(m.log.compact) < m.cfg.LogGrowth*entries {
 			upTo = min(upTo, m.raft.Behind())
 		}
 	}

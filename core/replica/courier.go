@@ -283,7 +283,7 @@ func (m *Machine) takesMore(t *transfer) bool {
 // pause is how long the piece after one of n bytes waits: not at all in a cluster at rest, nor when the log has become
 // so long that it may not wait until the snapshot is there.
 func (m *Machine) pause(now time.Duration, n int) time.Duration {
-	if now >= m.clockedAt+atRestAfter || m.log.bytes >= patienceWithLog/2*m.cfg.KeepLog {
+	if now >= m.clockedAt+atRestAfter || m.log.bytes >= m.cfg.LogGrowth/2*m.cfg.KeepLog {
 		return 0
 	}
 	return time.Duration(n) * pausePerByte

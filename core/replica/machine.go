@@ -222,6 +222,9 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.takeTurns(now, out)
 	m.forwardOperations(now, out)
 	m.tickChanges(out)
+	if m.cfg.CutWithRows {
+		m.sealIfDue(now) // so that compact sees the batch
+	}
 	m.compact(now, out)
 	m.dropRotten(now, out)
 	m.dropUnwanted(out)

@@ -48,7 +48,7 @@ func (m *Machine) quarantine(now time.Duration, at raft.Index, why string, out *
 
 // bearLog looks at how long the log has become.
 func (m *Machine) bearLog(now time.Duration, out *Output) {
-	if q := &m.quarantined; m.unfit() && !q.laden && m.raft.Bytes() >= patienceWithLog*m.cfg.KeepLog {
+	if q := &m.quarantined; m.unfit() && !q.laden && m.raft.Bytes() >= m.cfg.LogGrowth*m.cfg.KeepLog {
 		q.laden = true
 	}
 	m.tellRoom(now, out)

@@ -125,15 +125,20 @@ func (m *Machine) seal(now time.Duration) {
 	s.cold, s.dirty, s.bytes, s.usual = nil, false, 0, len(effects)
 }
 
+// sealIfDue closes a batch that has waited long enough for company.
+func (m *Machine) sealIfDue(now time.Duration) {
+	if s := &m.store; !s.out && len(s.sealed) == 0 && now >= s.since+m.cfg.EffectDelay {
+		m.seal(now)
+	}
+}
+
 // save emits the next Save if the store is free and there is reason.
 func (m *Machine) save(now time.Duration, out *Output) {
 	s := &m.store
 	if s.out {
 		return
 	}
-	if len(s.sealed) == 0 && s.dirty && now >= s.since+m.cfg.EffectDelay {
-		m.seal(now)
-	}
+	m.sealIfDue(now)
 	saved, written := m.raft.Stored()
 	if s.raft.Seq == 0 && !s.condemn && !s.release && s.drop == 0 && !m.batchDue(now, saved) {
 		return

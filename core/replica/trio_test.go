@@ -186,18 +186,22 @@ func TestTheLogIsCutInPieces(t *testing.T) {
 
 // Under load the log is cut in the saves that write rows, and still keeps to its bound.
 func TestTheLogIsCutWithRows(t *testing.T) {
-	for _, with := range []bool{true, false} {
-		c := newTrio(t, 10_000, func(cfg *replica.Config) { cfg.CutWithRows = with })
+	for _, load := range []struct {
+		with  bool
+		pause time.Duration // between a hundred sends
+	}{{true, 0}, {true, 100 * time.Millisecond}, {false, 0}} {
+		c := newTrio(t, 8000, func(cfg *replica.Config) { cfg.CutWithRows = load.with })
 		people := c.signup(100)
-		for range 400 {
+		for range 250 {
+			c.pass(load.pause)
 			c.send(people)
 		}
-		if with != (c.bareCuts == 0) {
-			t.Errorf("CutWithRows %t: %d cuts without rows", with, c.bareCuts)
+		if load.with != (c.bareCuts == 0) {
+			t.Errorf("%+v: %d cuts without rows", load, c.bareCuts)
 		}
 		for i, m := range c.machines {
-			if s := m.Status(); s.Durable-s.Raft.Compact.Index > 10_000+4096 {
-				t.Errorf("CutWithRows %t: n%d keeps %d to %d", with, i+1, s.Raft.Compact.Index, s.Durable)
+			if s := m.Status(); s.Durable-s.Raft.Compact.Index > 8000+4096 {
+				t.Errorf("%+v: n%d keeps %d to %d", load, i+1, s.Raft.Compact.Index, s.Durable)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 // title is the first line of a diary. When a type that goes into one gets another field, formerly says how many it
-// had; the format is raised once for each release.
+// had, and the format is raised.
 func (f format) title() string { return fmt.Sprintf("parley diary %d\n", f) }
 
 // begin is the first frame.

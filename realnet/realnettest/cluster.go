@@ -285,7 +285,7 @@ func (c *Cluster) Until(what string, fact func() bool) {
 	Until(c.t, what, fact)
 }
 
-// Until looks every few milliseconds whether something has become true.
+// Until looks, ever less often, whether something has become true.
 func Until(t testing.TB, what string, fact func() bool) {
 	t.Helper()
 	for begin := time.Now(); !fact(); {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"parley/core/replica"
@@ -75,6 +76,9 @@ func (s *Store) copySteadily() error {
 		_, err := s.copyWAL(s.copier, "PASSIVE")
 		copied <- err
 	}()
+	if runtime.GOOS != "linux" { // elsewhere a sync of ours could take an error that SQLite must see
+		return <-copied
+	}
 	for {
 		select {
 		case err := <-copied:

@@ -36,6 +36,6 @@
 // All files are reached through disk, SQLite's too: tests put a store on a Platter, a disk in memory
 // that forgets what was not synced.
 //
-// Nothing here opens node.db other than through SQLite while it is open: closing any descriptor of a
+// Nothing here closes node.db while SQLite has it open: closing any descriptor of a
 // file drops all POSIX locks the process has on it.
 package sqlite

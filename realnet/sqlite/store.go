@@ -24,7 +24,7 @@ type Store struct {
 	// end of a checkpoint.
 	w          *conn
 	kept       walHead // the WAL's head, as it is kept on the disk
-	pages      file    // the database, as it was read at the start
+	pages      file    // the database, to be read and synced beside SQLite
 	head       head
 	found      replica.Recovered // until Recover hands it over
 	recovered  bool
