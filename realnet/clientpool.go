@@ -166,7 +166,11 @@ func (p *ClientPool) find(key connKey, fits func(*sharedConn) bool) (*sharedConn
 	if p.conns == nil {
 		return nil, ErrClosed
 	}
-	cc, err := dialServer(key)
+	var buffers []grpc.DialOption
+	if p.perConn == 1 { // clients that share a stream make long frames
+		buffers = append(buffers, grpc.WithReadBufferSize(readBuffer), grpc.WithWriteBufferSize(writeBuffer))
+	}
+	cc, err := dialServer(key, buffers...)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +181,7 @@ func (p *ClientPool) find(key connKey, fits func(*sharedConn) bool) (*sharedConn
 
 // dialServer makes a connection by the rules of docs: quick to notice, quick to try again, and no
 // retries behind the session's back.
-func dialServer(key connKey) (*grpc.ClientConn, error) {
+func dialServer(key connKey, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if key.tls != nil || !key.insecure && !isLoopback(key.address) { // a proxy may want to see the scheme https
 		creds = credentials.NewTLS(key.tls)
@@ -189,7 +193,7 @@ func dialServer(key connKey) (*grpc.ClientConn, error) {
 			return key.keys.dial(ctx, address, key.insecure)
 		})
 	}
-	return grpc.NewClient("passthrough:///"+key.address,
+	return grpc.NewClient("passthrough:///"+key.address, append(more,
 		grpc.WithTransportCredentials(creds), dialer,
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{
@@ -202,9 +206,8 @@ func dialServer(key connKey) (*grpc.ClientConn, error) {
 			grpc.MaxCallRecvMsgSize(wire.MaxServerFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)),
 		// Static windows: gRPC would otherwise ping to estimate them.
 		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
-		grpc.WithReadBufferSize(readBuffer), grpc.WithWriteBufferSize(writeBuffer),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
-		grpc.WithNoProxy())
+		grpc.WithNoProxy())...)
 }
 
 // isLoopback says whether an address stays on this machine, by its form: names are not resolved,

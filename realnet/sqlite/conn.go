@@ -55,7 +55,8 @@ var (
 	writerSettings = append([]setting{
 		{"journal_mode", "wal", "wal"}, {"synchronous", "FULL", "2"}, {"wal_autocheckpoint", "0", "0"},
 		{"fullfsync", "1", "1"}, {"checkpoint_fullfsync", "1", "1"},
-		{"locking_mode", "normal", "normal"}, {"cache_size", "-2048", "-2048"},
+		{"locking_mode", "normal", "normal"},
+		{"cache_size", "-3072", "-3072"}, // KiB: the pages that one batch of rows changes
 	}, commonSettings...)
 	// Each save empties the caches of readers.
 	readerSettings = append([]setting{{"cache_size", "-256", "-256"}}, commonSettings...)
