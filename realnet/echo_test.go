@@ -158,7 +158,7 @@ func benchmarkEcho(b *testing.B, address string, connections, each int) {
 type echoStream = grpc.BidiStreamingClient[wire.ClientFrame, wire.ServerFrame]
 
 func openEcho(b *testing.B, pool *ClientPool, address string) echoStream {
-	cc, free, err := pool.trunkConn(connKey{address: address})
+	cc, free, err := pool.trunkConn(connKey{address: address, keys: pool.keyring(nil, false)})
 	if err != nil {
 		b.Fatal(err)
 	}
