@@ -65,27 +65,29 @@ func (s *Store) checkpointIfDue(v replica.Save) {
 	}
 	copied := make(chan error, 1)
 	s.copying = copied
-	go func() { copied <- s.copySteadily() }()
+	go func() {
+		copied <- steadily(s.pages.Sync, func() error {
+			_, err := s.copyWAL(s.copier, "PASSIVE")
+			return err
+		})
+	}()
 }
 
-// copySteadily copies the WAL beside saves, and syncs the database again and again meanwhile. SQLite syncs it only at the end of
-// the checkpoint, for which saves wait; and one long sync holds up all others on that disk.
-func (s *Store) copySteadily() error {
-	copied := make(chan error, 1)
-	go func() {
-		_, err := s.copyWAL(s.copier, "PASSIVE")
-		copied <- err
-	}()
+// steadily does work that writes much to a file, and syncs the file again and again meanwhile. SQLite syncs only at the end, and one
+// long sync holds up all others on that disk.
+func steadily(sync, work func() error) error {
 	if runtime.GOOS != "linux" { // elsewhere a sync of ours could take an error that SQLite must see
-		return <-copied
+		return work()
 	}
+	done := make(chan error, 1)
+	go func() { done <- work() }()
 	for {
 		select {
-		case err := <-copied:
-			return errors.Join(err, s.pages.Sync())
+		case err := <-done:
+			return errors.Join(err, sync())
 		case <-time.After(syncPause):
-			if err := s.pages.Sync(); err != nil {
-				return errors.Join(err, <-copied)
+			if err := sync(); err != nil {
+				return errors.Join(err, <-done)
 			}
 		}
 	}

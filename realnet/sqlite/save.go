@@ -17,13 +17,27 @@ func (s *Store) Save(v replica.Save) (replica.Saved, error) {
 	if err := s.settle(); err != nil {
 		return replica.Saved{}, err
 	}
-	saved, err := s.save(v)
+	save := s.save
+	if v.Install != nil {
+		save = s.saveSteadily
+	}
+	saved, err := save(v)
 	if err != nil {
 		return replica.Saved{}, s.poison(fmt.Errorf("save %d: %w", v.Seq, err))
 	}
 	s.saves.Add(1)
 	s.checkpointIfDue(v)
 	return saved, nil
+}
+
+// saveSteadily is for a save that may write the whole database to the WAL.
+func (s *Store) saveSteadily(v replica.Save) (saved replica.Saved, err error) {
+	syncWAL := func() error { return s.disk.sync(s.path + walSuffix) }
+	err = steadily(syncWAL, func() (err error) {
+		saved, err = s.save(v)
+		return err
+	})
+	return saved, err
 }
 
 func (s *Store) save(v replica.Save) (replica.Saved, error) {
