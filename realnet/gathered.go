@@ -23,6 +23,7 @@ type gathered struct {
 	// When the log settles, the next group waits until it has so many calls, or until then.
 	expected int
 	until    time.Duration
+	doubt    int // groups that do not linger, because one did in vain
 }
 
 const (
@@ -31,6 +32,7 @@ const (
 
 	smallGroup    = 8   // nobody lingers for fewer commands
 	fullGroup     = 128 // a larger group saves little more, and leaves the processors idle meanwhile
+	doubtFor      = 2   // groups. Else, if clients send at their own pace, each linger would make the next one longer
 	lingerPerCall = 100 * time.Microsecond
 )
 
@@ -61,10 +63,14 @@ func (g *gathered) proposed(commands int) {
 
 // settle notes that nothing waits for its commit any more.
 func (g *gathered) settle(now time.Duration) {
-	if g.open > 0 {
+	switch {
+	case g.open == 0:
+	case g.doubt > 0:
+		g.doubt--
+	case g.open >= smallGroup:
 		g.expected, g.until = min(len(g.list)+g.open, fullGroup), now+linger(g.open)
-		g.open = 0
 	}
+	g.open = 0
 }
 
 // wait is how long to wait for more; 0: it is time to go on with what there is.
@@ -86,7 +92,10 @@ func (g *gathered) take(date int64) []replica.Call {
 	for i := range list {
 		list[i].Date = date
 	}
+	if len(list) < g.expected {
+		g.doubt = doubtFor
+	}
 	clear(g.list)
-	g.list, g.reads = g.list[:0], false
+	g.list, g.reads, g.expected = g.list[:0], false, 0
 	return list
 }

@@ -56,3 +56,23 @@ func TestGroupCommit(t *testing.T) {
 		})
 	}
 }
+
+// Clients that send at their own pace are not waited for ever longer.
+func TestGroupsStaySmallAtASteadyRate(t *testing.T) {
+	const every, commit = 125 * time.Microsecond, 2 * time.Millisecond
+	var g gathered
+	var committed time.Duration
+	for now := every; now < time.Second; now += every {
+		if g.add(now, replica.Call{Command: chat.Send{}}); now >= committed {
+			g.settle(now)
+		}
+		if g.wait(now) == 0 {
+			n := len(g.take(0))
+			if n > 2*int(commit/every) {
+				t.Fatalf("a group of %d after %v", n, now)
+			}
+			g.proposed(n)
+			committed = now + commit
+		}
+	}
+}
