@@ -18,9 +18,7 @@ const (
 	mostConnections = 16384
 	loginWithin     = 2 * time.Minute
 	bufferBytes     = 64 << 20
-	keepLog         = 6 << 20 // replica.Config.KeepLog; all of it is also in memory
-	logGrowth       = 10      // replica.Config.LogGrowth
-	timeShare       = 10      // replica.Config.Share
+	timeShare       = 10 // replica.Config.Share
 	callsASecond    = 100
 	callsAtOnce     = 4096 // a program that serves many people may bring them all in one frame
 

@@ -205,7 +205,7 @@ func (s *Server) recover() error {
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
-		cfg.KeepLog, cfg.LogGrowth, cfg.CutWithRows = cmp.Or(cfg.KeepLog, keepLog), cmp.Or(cfg.LogGrowth, logGrowth), true
+		tuneLog(&cfg)
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
@@ -239,6 +239,14 @@ func (s *Server) recover() error {
 	s.logIgnored()
 	s.index = s.newIndex(&rec)
 	return nil
+}
+
+// tuneLog keeps the log short, unless it is given bounds: all of it is also in memory. It may grow for a peer that restarts.
+func tuneLog(cfg *replica.Config) {
+	cfg.CutWithRows = true
+	if cfg.KeepLog == 0 && cfg.KeepEntries == 0 {
+		cfg.KeepLog, cfg.LogGrowth, cfg.KeepAway = 6<<20, cmp.Or(cfg.LogGrowth, 10), cmp.Or(cfg.KeepAway, 5*time.Second)
+	}
 }
 
 // now is the time the machine knows: monotonic, from the start of this life.

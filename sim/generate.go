@@ -28,6 +28,9 @@ func Generate(seed uint64, profile Profile) Plan {
 	p.Failovers = profile != Lite || d.roll(dicePlan, hashText("failovers")).ppm(250_000)
 	p.Spares, p.Prefer = drawSpares(d.roll(dicePlan, hashText("spares"))), true
 	p.Knobs.CutWithRows = d.roll(dicePlan, hashText("cut with rows")).ppm(500_000)
+	if d.roll(dicePlan, hashText("keep away")).ppm(250_000) {
+		p.Knobs.KeepAway = Span(time.Second)
+	}
 	p.addFaults(d, 0, size.faults)
 	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == RotExport || f.Kind == RotInstall }) {
 		p.Knobs.Scrub = Span(200 * time.Millisecond) // few lives are long enough to wait for more

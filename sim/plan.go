@@ -81,6 +81,7 @@ type Knobs struct {
 	Scrub      Span `json:"scrub,omitempty"`       // the pause of the scrubber; 0: two seconds
 
 	CutWithRows bool `json:"cut_with_rows,omitempty"` // as in production; without, the log is cut at more moments
+	KeepAway    Span `json:"keep_away,omitempty"`     // how long the log is kept for a silent peer
 }
 
 // Op is one thing that a client does when it has done the one before.

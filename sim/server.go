@@ -140,6 +140,7 @@ func (w *world) config(s *server) replica.Config {
 		Chunk: w.plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.plan.Knobs.CutWithRows && !s.older,
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
+		KeepAway: time.Duration(w.plan.Knobs.KeepAway),
 	}
 }
 

@@ -47,6 +47,10 @@ func TestCatchUp(t *testing.T) {
 	s.reportMemory("before")
 
 	before := measure(t, talkers, func(answered int64) bool { return answered >= min(8000, int64(*missed)/10) })
+	realnettest.Until(t, "both others to cut their logs", func() bool {
+		cut := func(i int) bool { return strings.Contains(s.running[i%3].log.String(), "log compacted") }
+		return cut(late+1) && cut(late+2)
+	})
 	begun = time.Now()
 	s.start(late)
 	during := measure(t, talkers, s.caughtUp(late))

@@ -360,13 +360,16 @@ func (m *Machine) alive(p *peer) bool { return m.now-p.heard < m.patience(&m.sil
 
 // Behind is the lowest index that a live peer, fed from this leader's log, has saved. Whoever compacts
 // further makes it need a snapshot.
-func (m *Machine) Behind() Index {
+func (m *Machine) Behind() Index { return m.BehindWithin(0) }
+
+// BehindWithin is Behind, and also counts peers that have been silent for less than away.
+func (m *Machine) BehindWithin(away time.Duration) Index {
 	low := m.log.last.Index
 	if m.role != Leader {
 		return low
 	}
 	for i := range m.leading.peers {
-		if p := &m.leading.peers[i]; p.state != snapshot && m.alive(p) {
+		if p := &m.leading.peers[i]; p.state != snapshot && (m.alive(p) || m.now-p.heard < away) {
 			low = min(low, p.match)
 		}
 	}

@@ -34,8 +34,9 @@ type Config struct {
 	Self  raft.Server // Address and Key, which this replica announces
 	Moved bool        // it is a founder, and its address is not the one that the cluster began with
 
-	CutWithRows bool // the log is compacted in the saves that write rows. Input logs before format 4 are replayed without
-	LogGrowth   int  // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
+	CutWithRows bool          // the log is compacted in the saves that write rows. Input logs before format 4 are replayed without
+	LogGrowth   int           // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
+	KeepAway    time.Duration // … or that has been silent for less than this: it may be restarting
 }
 
 func (c Config) withDefaults() Config {

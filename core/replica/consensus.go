@@ -196,7 +196,7 @@ func (m *Machine) compact(now time.Duration, out *Output) {
 	if m.log.bytes < m.cfg.LogGrowth*bytes {
 		upTo = min(upTo, m.carried(now))
 		if int(upTo)-int(m.log.compact) < m.cfg.LogGrowth*entries {
-			upTo = min(upTo, m.raft.Behind())
+			upTo = min(upTo, m.raft.BehindWithin(m.cfg.KeepAway))
 		}
 	}
 	if to := m.log.excess(bytes, entries, upTo, m.mayCut(now)); to != 0 {

@@ -207,6 +207,23 @@ func TestTheLogIsCutWithRows(t *testing.T) {
 	}
 }
 
+// A leader keeps its log for a peer that may be restarting, but not for one that stays away.
+func TestTheLogIsKeptForAPeerThatRestarts(t *testing.T) {
+	c := newTrio(t, 500, func(cfg *replica.Config) { cfg.KeepAway = 5 * time.Second })
+	people := c.signup(100)
+	away := raft.ID((people.leader+1)%3 + 1)
+	c.loses = func(m *replica.PeerMessage) bool { return m.From == away || m.To == away }
+	for _, want := range []bool{false, true} {
+		for range 8 {
+			c.send(people)
+			c.pass(500 * time.Millisecond)
+		}
+		if cut := c.cut[people.leader]; cut > 0 != want {
+			t.Errorf("after %v the log is cut up to %d", c.now, cut)
+		}
+	}
+}
+
 // Thousands of rows take a store as long as many saves. Replicas write them in turn, so that two of three always
 // acknowledge what is new.
 func TestReplicasTakeTurnsToWriteWhatWasApplied(t *testing.T) {
