@@ -6,7 +6,9 @@ import "testing"
 // room at the follower must not be told for ever that the level is about to come.
 func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	t.Parallel()
-	if r := Run(Generate(1340645488, Std)); r.Failure != nil {
+	p := Generate(1340645488, Std)
+	p.Knobs.CutWithRows, p.Knobs.KeepAway = false, 0 // they would make it another world
+	if r := Run(p); r.Failure != nil {
 		t.Error(r.Failure)
 	}
 }
