@@ -329,7 +329,11 @@ func (p *Platter) vfs() string { return vfsName() }
 func (p *Platter) open(path string, flag int) (file, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.openIn(p.life, path, flag)
+	f, err := p.openIn(p.life, path, flag)
+	if err != nil {
+		return nil, err // as the system does: a nil pointer would be a file
+	}
+	return f, nil
 }
 
 func (p *Platter) openIn(life int, path string, flag int) (*platterFile, error) {
