@@ -191,6 +191,9 @@ func TestSnapshotBetweenVersions(t *testing.T) {
 			if r := finish(t, load); r.code != 0 {
 				t.Fatalf("parleybench: exit code %d\n%s%s", r.code, r.out, r.errors)
 			}
+			realnettest.Until(t, "both to cut their logs", func() bool { // a leader keeps it a while for a peer that is away
+				return strings.Contains(s.log(0), "log compacted") && strings.Contains(s.log(1), "log compacted")
+			})
 			s.start(2, c.receiver)
 			s.level(today, 3)
 			if log := s.log(2); !strings.Contains(log, "snapshot installed") {
