@@ -23,7 +23,7 @@ import (
 // echoAt is set for a process of BenchmarkEcho: this program again, as the server.
 const echoAt = "PARLEY_ECHO"
 
-// ServeEcho is that process, if this is one.
+// ServeEcho runs the server of BenchmarkEcho if echoAt is set, and says whether it did.
 func ServeEcho() bool {
 	if os.Getenv(echoAt) == "" {
 		return false

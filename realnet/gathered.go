@@ -7,8 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// gathered are calls that the machine has not been given yet: group commit. A round of replication costs the servers as much
-// processor time as some twenty messages, however many it carries. So commands wait here while earlier ones are on their way to
+// gathered are calls that the machine has not been given yet: group commit. A round of replication costs each server a sync,
+// however many commands it carries. So commands wait here while earlier ones are on their way to
 // the disks. After a large group they also wait a moment for the clients that have just been answered.
 //
 // To the machine this is only a slower network.

@@ -18,7 +18,7 @@ const (
 	walSteps    = 4         // of what the WAL may still take, this part is written before it is looked at again
 	shortestWAL = 128 << 10 // the limit on a disk with little room
 
-	syncPause = 2 * time.Millisecond // SQLite copies about a megabyte in this time
+	syncPause = 2 * time.Millisecond // between two syncs of steadily
 
 	usualPage = 4096 // bytes: SQLite's own choice, which nobody changes
 	perEntry  = 64   // bytes of an entry or effect besides its data, roughly
