@@ -30,7 +30,18 @@ func (h *hanging) Save(s replica.Save) (replica.Saved, error) {
 	return h.Store.Save(s)
 }
 
-// A server whose disk does not answer ends without it.
+// comeBack lets the disk answer, and waits until the server has closed the store.
+func (h *hanging) comeBack(t *testing.T) {
+	t.Helper()
+	close(h.well)
+	select {
+	case <-h.closed:
+	case <-time.After(time.Minute):
+		t.Error("the store is not closed")
+	}
+}
+
+// A server whose disk does not answer ends without it. Should the disk come back, the store is closed.
 func TestHungSaveIsAbandoned(t *testing.T) {
 	server, h := openHanging(t)
 	ended := make(chan error, 1)
@@ -41,10 +52,7 @@ func TestHungSaveIsAbandoned(t *testing.T) {
 	if err := <-ended; !errors.As(err, &fatal) || !strings.Contains(err.Error(), "has not answered") {
 		t.Errorf("it ended with %v", err)
 	}
-	close(h.well) // or the store would outlive its directory
-	if err := h.Close(); err != nil {
-		t.Error(err)
-	}
+	h.comeBack(t)
 }
 
 // So does one that was told to stop before anybody noticed.
@@ -64,8 +72,7 @@ func TestStopWhileASaveHangs(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("it does not end")
 	}
-	close(h.well)
-	<-h.closed
+	h.comeBack(t)
 }
 
 func openHanging(t *testing.T) (*Server, *hanging) {

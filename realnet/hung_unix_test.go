@@ -77,10 +77,10 @@ func TestHungDiskWithAPeer(t *testing.T) {
 	}
 	stop()
 	<-other
-	close(h.well) // the disk is well again, or what waits for it would outlive the directory
 	fifo, err := os.OpenFile(filepath.Join(first.cfg.Dir, witnessName+".new"), os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err = errors.Join(err, h.Close()); err != nil {
-		t.Error(err)
+	if err != nil {
+		t.Fatal(err)
 	}
-	fifo.Close()
+	defer fifo.Close()
+	h.comeBack(t)
 }

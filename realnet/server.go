@@ -287,9 +287,10 @@ func (s *Server) Serve(ctx context.Context) error {
 	l := newLoop(s)
 	err := l.run(ctx)
 	close(s.over)
+	gentle := err == nil
 	end := func() error {
 		l.close()
-		s.hangUp(err == nil && s.aborted.Err() == nil)
+		s.hangUp(gentle && s.aborted.Err() == nil)
 		if s.admin != nil {
 			s.admin.grpc.Stop()
 		}
@@ -317,13 +318,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	return err
 }
 
-// unlessHung has the server end in order, unless a call to the disk does not come back, or has not for so long.
+// unlessHung has the server end in order, and waits for that unless a call to the disk is overdue.
 func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
-	select {
-	case <-s.hung:
-		return nil, false
-	default:
-	}
 	done := make(chan error, 1)
 	go func() { done <- end() }() // ends, or waits for the disk as long as the process lives
 	overdue := time.AfterFunc(replica.SaveLimit, func() { s.abandon(replica.CloseOverdue()) })
