@@ -69,6 +69,7 @@ var rooms = []room{
 	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/encoding/unicode", tests: goCmp + " " + rapid},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
+	{name: "realnet/loopback"},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests: goCmp},
@@ -79,28 +80,28 @@ var rooms = []room{
 	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
 	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
-		tests:   "core/replica/storagetest realnet/realnettest " + goCmp},
+		tests:   "core/replica/storagetest realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
 		tests: "core/raft"},
 	{name: "realnet/web", ours: "core/replica core/session realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
-	{name: "realnet/realnettest", ours: machines + " realnet realnet/wire", modules: "google.golang.org/grpc"},
+	{name: "realnet/realnettest", ours: machines + " realnet realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/realnettest"},
 
-	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/recording realnet/wire realnet/progress",
+	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/loopback realnet/recording realnet/wire realnet/progress",
 		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
 		tests:   "realnet/backup realnet/realnettest " + goCmp},
 	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term golang.org/x/text", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
-	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/recording"},
+	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/loopback realnet/recording"},
 	// It measures others, too, and knows nothing of ours.
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }

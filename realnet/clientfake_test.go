@@ -15,6 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/realnet/loopback"
 	"parley/realnet/wire"
 )
 
@@ -88,7 +89,7 @@ func newFakeCluster(t *testing.T, n int) *fakeCluster {
 	c := &fakeCluster{t: t, devices: map[session.DeviceID]*fakeDevice{}, streams: map[*fakeStream]*fakeServer{}}
 	for i := range n {
 		s := &fakeServer{cluster: c, id: i}
-		s.listen("127.0.0.1:0")
+		s.listen(c.freeAddress())
 		c.servers = append(c.servers, s)
 	}
 	t.Cleanup(func() {
@@ -97,6 +98,16 @@ func newFakeCluster(t *testing.T, n int) *fakeCluster {
 		}
 	})
 	return c
+}
+
+// freeAddress stays this cluster's while its server is down.
+func (c *fakeCluster) freeAddress() string {
+	addresses, release, err := loopback.Reserve(1)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(release)
+	return addresses[0]
 }
 
 func (s *fakeServer) listen(address string) {

@@ -12,7 +12,7 @@ func (s *fakeServer) move() {
 	c := s.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.listen("127.0.0.1:0")
+	s.listen(c.freeAddress())
 	c.moves++
 	for stream, server := range c.streams {
 		server.greet(stream)

@@ -128,7 +128,7 @@ func checkMessages(t *testing.T, out []byte, n int) {
 // 1,000 sign up under one name at the same time: one gets it (T7, C22).
 func TestT7OneNameOneWinner(t *testing.T) {
 	t.Parallel()
-	s, err := startServers(t.TempDir(), 3, true, nil)
+	s, err := startServers(t, t.TempDir(), 3, true, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

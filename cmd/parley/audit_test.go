@@ -44,7 +44,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 func TestDevicesGoOnAfterRestore(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, err := startServers(dir, 1, true, nil)
+	s, err := startServers(t, dir, 1, true, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func startCuts(t *testing.T) *cuts {
 	t.Helper()
 	var net *proxy
 	dir := t.TempDir()
-	s, err := startServers(dir, 1, true, func(address string) string {
+	s, err := startServers(t, dir, 1, true, func(address string) string {
 		net = newProxy(t, address, dir, 1)
 		return net.listener.Addr().String()
 	})
@@ -233,7 +233,7 @@ func TestT10DeleteDuringFailover(t *testing.T) {
 	t.Parallel()
 	var nets []*proxy
 	dir := t.TempDir()
-	s, err := startServers(dir, 3, true, func(address string) string {
+	s, err := startServers(t, dir, 3, true, func(address string) string {
 		nets = append(nets, newProxy(t, address, dir, uint64(len(nets)+1)))
 		return nets[len(nets)-1].listener.Addr().String()
 	})

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/loopback"
 )
 
 // replicaCommand is a server of the demo: this binary, run again. It ends with its standard input,
@@ -47,6 +47,7 @@ type demoCluster struct {
 	dir     string
 	nodes   []*demoNode
 	visitor *realnet.Client // asks them how they are
+	release func()          // their ports
 
 	started    time.Time
 	killed     time.Time
@@ -66,15 +67,20 @@ type demoNode struct {
 
 // newDemoCluster makes the directories of three servers on free ports, open to everybody and without
 // a limit on the rate.
-func newDemoCluster(dir string) (*demoCluster, error) {
-	c := &demoCluster{dir: dir}
-	var members []realnet.Member
-	for i := range 3 {
-		id := raft.ID(i + 1)
-		address, err := freeAddress()
+func newDemoCluster(dir string) (_ *demoCluster, err error) {
+	addresses, release, err := loopback.Reserve(3)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
 		if err != nil {
-			return nil, err
+			release()
 		}
+	}()
+	c := &demoCluster{dir: dir, release: release}
+	var members []realnet.Member
+	for i, address := range addresses {
+		id := raft.ID(i + 1)
 		name := realnet.NodeName(id)
 		c.nodes = append(c.nodes, &demoNode{name: name, id: uint64(id), address: address, dir: filepath.Join(dir, name)})
 		members = append(members, realnet.Member{ID: id, Address: address})
@@ -92,15 +98,6 @@ func newDemoCluster(dir string) (*demoCluster, error) {
 	}
 	c.visitor, err = realnet.NewClient(realnet.ClientConfig{Servers: c.servers(), Agent: "parley demo"})
 	return c, err
-}
-
-// freeAddress finds a port that nobody listens on.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
 }
 
 func (c *demoCluster) servers() []string {
@@ -192,6 +189,7 @@ func (c *demoCluster) close() {
 	if c.visitor != nil {
 		c.visitor.Close()
 	}
+	c.release()
 }
 
 // leadership is who leads, and in which term.

@@ -23,7 +23,7 @@ func newRemote(t *testing.T, size int, open bool) *remote {
 	t.Parallel()
 	r := &remote{T: t, dir: t.TempDir()}
 	var err error
-	if r.servers, err = startServers(r.dir, size, open, far); err != nil {
+	if r.servers, err = startServers(t, r.dir, size, open, far); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.stop)

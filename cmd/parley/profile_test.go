@@ -12,7 +12,7 @@ import (
 // Two processes share a profile whatever their environments: cron has no XDG_RUNTIME_DIR, a terminal has one.
 func TestProfileInTwoEnvironments(t *testing.T) {
 	dir := t.TempDir()
-	s, err := startServers(dir, 1, true, nil)
+	s, err := startServers(t, dir, 1, true, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -147,7 +147,7 @@ func newRoom(t *testing.T, open bool) *room {
 	t.Parallel()
 	r := &room{T: t, dir: t.TempDir()}
 	var err error
-	if r.servers, err = startServers(t.TempDir(), 1, open, nil); err != nil {
+	if r.servers, err = startServers(t, t.TempDir(), 1, open, nil); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.servers.stop)

@@ -83,7 +83,7 @@ func newInProcess(t *testing.T) *inProcess {
 	t.Parallel()
 	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c cluster) cluster { return c }}
 	var err error
-	p.servers, err = startServers(p.dir, 1, true, nil)
+	p.servers, err = startServers(t, p.dir, 1, true, nil)
 	ok(t, err)
 	t.Cleanup(p.servers.stop)
 	p.as("ada", 0, "signup ada")

@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/realnettest"
 )
 
 // servers are real replicas in this process, on free ports.
@@ -30,14 +31,10 @@ type testNode struct {
 
 // startServers makes and starts n replicas. via, if not nil, gives the address under which others
 // reach the one that listens at the given address.
-func startServers(dir string, n int, open bool, via func(string) string) (*servers, error) {
+func startServers(t testing.TB, dir string, n int, open bool, via func(string) string) (*servers, error) {
 	s := &servers{}
 	var members []realnet.Member
-	for i := range n {
-		address, err := freeAddress()
-		if err != nil {
-			return nil, err
-		}
+	for i, address := range realnettest.FreeAddresses(t, n) {
 		node := &testNode{member: realnet.Member{ID: raft.ID(i + 1), Address: address}, listen: address}
 		if via != nil {
 			node.member.Address = via(address)

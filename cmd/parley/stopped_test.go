@@ -21,7 +21,7 @@ func TestLocalTroubleIsNoRefusal(t *testing.T) {
 	}
 	defer full.Close()
 	dir := t.TempDir()
-	s, err := startServers(dir, 1, true, nil)
+	s, err := startServers(t, dir, 1, true, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestLocalTroubleIsNoRefusal(t *testing.T) {
 // Whoever stops a command learns from its exit code and its words whether something of it is left.
 func TestStoppedBySignal(t *testing.T) {
 	dir := t.TempDir()
-	s, err := startServers(dir, 1, true, nil)
+	s, err := startServers(t, dir, 1, true, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

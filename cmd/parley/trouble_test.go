@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/realnettest"
 )
 
 // far spells an address on loopback so that parley takes it for another machine's.
@@ -22,16 +22,11 @@ func far(address string) string { return strings.Replace(address, "127.0.0.1", "
 func TestTroubles(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
 	for address, want := range map[string]string{
-		web.Listener.Addr().String():      "something other than Parley answers there",
-		closed.Addr().String():            "nobody listens there",
-		"no..host:2056":                   "there is no such host",
-		far(web.Listener.Addr().String()): "it speaks without TLS",
+		web.Listener.Addr().String():       "something other than Parley answers there",
+		realnettest.FreeAddresses(t, 1)[0]: "nobody listens there",
+		"no..host:2056":                    "there is no such host",
+		far(web.Listener.Addr().String()):  "it speaks without TLS",
 	} {
 		cfg := realnet.ClientConfig{Servers: []string{address}, Timeout: 10 * time.Second}
 		c, err := realnet.NewClient(cfg)

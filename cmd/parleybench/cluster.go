@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/loopback"
 )
 
 // cluster is one that this program started, each replica a process of its own.
@@ -19,6 +19,7 @@ type cluster struct {
 	dir      string
 	keep     bool
 	replicas []*process
+	release  func() // their ports
 }
 
 // startCluster makes a fresh cluster without passwords and rates, and with long queues, and waits
@@ -35,8 +36,8 @@ func startCluster(o *options) (_ *cluster, err error) {
 			err = errors.Join(err, c.close())
 		}
 	}()
-	addresses, err := freeAddresses(o.start)
-	if err != nil {
+	var addresses []string
+	if addresses, c.release, err = loopback.Reserve(o.start); err != nil {
 		return nil, err
 	}
 	var members []realnet.Member
@@ -66,19 +67,6 @@ func startCluster(o *options) (_ *cluster, err error) {
 	return c, nil
 }
 
-// freeAddresses finds ports that nobody uses now.
-func freeAddresses(n int) (list []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		list = append(list, l.Addr().String())
-	}
-	return list, nil
-}
-
 // close ends all. Data that are kept get a proper end.
 func (c *cluster) close() error {
 	if c == nil {
@@ -96,6 +84,9 @@ func (c *cluster) close() error {
 		}
 	}
 	wait.Wait()
+	if c.release != nil {
+		c.release()
+	}
 	if !c.keep {
 		errs = append(errs, os.RemoveAll(c.dir))
 	}

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -21,6 +19,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/loopback"
 	"parley/realnet/wire"
 )
 
@@ -117,33 +116,15 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// FreeAddresses finds ports that nobody listens on, and that nobody takes until the test ends: they lie between those of pages and those that the system
-// hands out, and other tests see that the UDP port of that number is held.
+// FreeAddresses finds ports that nobody listens on, and that no other test takes until this one ends.
 func FreeAddresses(t testing.TB, n int) []string {
 	t.Helper()
-	var addresses []string
-	for tries := 0; len(addresses) < n; tries++ {
-		address := fmt.Sprint("127.0.0.1:", 27000+rand.IntN(5000))
-		if err := hold(t, address); err == nil {
-			addresses = append(addresses, address)
-		} else if tries > 1000 {
-			t.Fatal(err)
-		}
+	addresses, release, err := loopback.Reserve(n)
+	if err != nil {
+		t.Fatal(err)
 	}
+	t.Cleanup(release)
 	return addresses
-}
-
-func hold(t testing.TB, address string) error {
-	sign, err := net.ListenPacket("udp", address)
-	if err != nil {
-		return err
-	}
-	t.Cleanup(func() { _ = sign.Close() })
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return err
-	}
-	return l.Close()
 }
 
 // Dir is the directory of a server.
