@@ -109,6 +109,24 @@ func TestReleasedDiary(t *testing.T) {
 	}
 }
 
+// So are input logs of formats 2, 3 and 4, each written at the commit in its name. A leader compacts its log while a peer is away,
+// and sends it a snapshot. A new field fails here until it has a new format.
+func TestStoredFormats(t *testing.T) {
+	for _, commit := range []string{"636dd8f", "df8fe1a", "b6e3092"} {
+		file, err := os.ReadFile("testdata/" + commit + ".diary")
+		if err != nil {
+			t.Fatal(err)
+		}
+		sent := false
+		_, err = relive(file, func(p *Player) {
+			sent = sent || slices.ContainsFunc(p.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.SnapshotSent })
+		})
+		if err != io.EOF || !sent {
+			t.Errorf("%s: %v, snapshot sent: %t; want the end, after a snapshot", commit, err, sent)
+		}
+	}
+}
+
 // What may stand behind an interface is known, and whatever can be reached from there can be written.
 func TestAllIsKnown(t *testing.T) {
 	var names []string
