@@ -69,9 +69,15 @@ func (g *gathered) settle(now time.Duration) {
 		g.doubt--
 	case g.open >= smallGroup:
 		g.expected, g.until = min(len(g.list)+g.open, fullGroup), now+linger(g.open)
+		if len(g.list) > 0 {
+			g.until = min(g.until, g.latest())
+		}
 	}
 	g.open = 0
 }
+
+// latest is when the first of the calls has waited long enough.
+func (g *gathered) latest() time.Duration { return g.since + gatheredAge + linger(g.last) }
 
 // wait is how long to wait for more; 0: it is time to go on with what there is.
 func (g *gathered) wait(now time.Duration) time.Duration {
@@ -79,7 +85,7 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 	case g.reads || len(g.list) >= gatheredMost:
 		return 0
 	case g.open > 0:
-		return max(g.since+gatheredAge+linger(g.last)-now, 0)
+		return max(g.latest()-now, 0)
 	case len(g.list) < g.expected:
 		return max(g.until-now, 0)
 	}
@@ -87,12 +93,12 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 }
 
 // take gives them all, with a date for people to read.
-func (g *gathered) take(date int64) []replica.Call {
+func (g *gathered) take(now time.Duration, date int64) []replica.Call {
 	list := slices.Clone(g.list) // the machine may keep it
 	for i := range list {
 		list[i].Date = date
 	}
-	if len(list) < g.expected {
+	if len(list) < g.expected && now >= g.until {
 		g.doubt = doubtFor
 	}
 	clear(g.list)

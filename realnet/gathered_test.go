@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -38,7 +39,7 @@ func TestGroupCommit(t *testing.T) {
 			var g gathered
 			for _, n := range c.before {
 				g.add(0, queries(1)...) // it hurries only its own group
-				g.take(0)
+				g.take(0, 0)
 				g.proposed(n)
 			}
 			g.add(came, c.early...)
@@ -50,7 +51,7 @@ func TestGroupCommit(t *testing.T) {
 			if got := g.wait(came + c.after); got != c.want {
 				t.Errorf("they wait %v, want %v", got, c.want)
 			}
-			if list := g.take(7); len(list) != len(c.early)+len(c.late) || list[0].Date != 7 {
+			if list := g.take(came+c.after, 7); len(list) != len(c.early)+len(c.late) || list[0].Date != 7 {
 				t.Errorf("%d were taken, with date %d", len(list), list[0].Date)
 			}
 		})
@@ -67,12 +68,60 @@ func TestGroupsStaySmallAtASteadyRate(t *testing.T) {
 			g.settle(now)
 		}
 		if g.wait(now) == 0 {
-			n := len(g.take(0))
+			n := len(g.take(now, 0))
 			if n > 2*int(commit/every) {
 				t.Fatalf("a group of %d after %v", n, now)
 			}
 			g.proposed(n)
 			committed = now + commit
 		}
+	}
+}
+
+// Whatever comes and commits, no call waits longer than the manual says, and all go on in their order.
+func TestCallsWaitABoundedTime(t *testing.T) {
+	const step, most = 100 * time.Microsecond, 18 * time.Millisecond
+	rng := rand.New(rand.NewPCG(1, 2))
+	var g gathered
+	var came []time.Duration // by id
+	next := uint64(0)
+	for now := step; now < 20*time.Second; now += step {
+		if rng.IntN(100) == 0 {
+			for range rng.IntN(150) {
+				g.add(now, replica.Call{ID: uint64(len(came))})
+				came = append(came, now)
+			}
+		}
+		if rng.IntN(150) == 0 {
+			g.settle(now)
+		}
+		if len(g.list) == 0 || g.wait(now) > 0 {
+			continue
+		}
+		group := g.take(now, 0)
+		g.proposed(len(group))
+		for _, c := range group {
+			if c.ID != next || now-came[c.ID] > most {
+				t.Fatalf("call %d after %v, want %d within %v", c.ID, now-came[c.ID], next, most)
+			}
+			next++
+		}
+	}
+	if next == 0 {
+		t.Error("no call went on")
+	}
+}
+
+// A linger that a read cuts short does not count as one in vain.
+func TestLingerGoesOnAfterARead(t *testing.T) {
+	var g gathered
+	g.proposed(50)
+	g.settle(0)
+	g.add(0, replica.Call{Query: replica.Barrier{}})
+	g.take(0, 0)
+	g.proposed(50)
+	g.settle(0)
+	if g.add(0, replica.Call{}); g.wait(0) == 0 {
+		t.Error("the next group does not linger")
 	}
 }

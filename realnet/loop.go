@@ -268,7 +268,7 @@ func (l *loop) pending() int {
 func (l *loop) flushCalls() {
 	if len(l.calls.list) > 0 {
 		before := l.pending()
-		l.step(replica.Calls{List: l.calls.take(l.cfg.WallDate())})
+		l.step(replica.Calls{List: l.calls.take(l.now(), l.cfg.WallDate())})
 		l.calls.proposed(l.pending() - before)
 	}
 }
