@@ -302,6 +302,9 @@ func TestCopyOfRunningServer(t *testing.T) {
 	twin := s.machine()
 	_ = os.Remove(filepath.Join(s.dirs[2], "admin.sock")) // which cannot be copied
 	s.signal(2, syscall.SIGSTOP)
+	if _, err := syscall.Wait4(s.running[2].cmd.Process.Pid, nil, syscall.WUNTRACED, nil); err != nil { // until all threads stand still
+		t.Fatal(err)
+	}
 	copyTree(t, s.dirs[2], s.dirs[twin])
 	s.signal(2, syscall.SIGCONT)
 	s.launch(twin, parleyd("serve", "--data", s.dirs[twin], "--advertise", s.addresses[twin]))

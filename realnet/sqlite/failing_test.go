@@ -49,6 +49,25 @@ func TestFailingDisk(t *testing.T) {
 	t.Logf("%d failures, %d noticed, %d disks looked at afterwards", runs, noticed, used.disks)
 }
 
+// Each sync fails while a snapshot is installed, also those that run beside the transaction.
+func TestFailingSyncDuringInstall(t *testing.T) {
+	t.Parallel()
+	used := used{t: t, tr: truthOf(t, 14, func(step int, l *life) replica.Save {
+		if step == 5 {
+			return l.install(t, birth)
+		}
+		return l.next(1, 300)
+	})}
+	base := sqlite.NewPlatter()
+	t.Cleanup(base.Scrap)
+	used.first(base)
+	healthy := base.Copy()
+	used.again(healthy)
+	for nth := range healthy.Done(sqlite.Syncing) {
+		used.failing(base.Copy(), sqlite.Failure{Kind: sqlite.Syncing, Nth: nth + 1})
+	}
+}
+
 // failures are the ways in which operations of a kind fail.
 var failures = map[sqlite.Kind][]sqlite.Failure{
 	sqlite.Reading:    {{}, {More: 20}, {Ever: true}, {Errno: syscall.ENOMEM}},
@@ -115,7 +134,7 @@ func (u *used) run(p *sqlite.Platter, until int, end bool) (*sqlite.Store, error
 	}
 	for next := int(rec.Seq); next < until; next++ {
 		u.note.Begun = uint64(next + 1)
-		if _, err := s.Save(u.tr.saves[next]); err != nil {
+		if err := u.tr.save(s, u.tr.saves[next]); err != nil {
 			if _, again := s.Save(u.tr.saves[next]); again == nil {
 				u.t.Errorf("saved after %v", err)
 			}
