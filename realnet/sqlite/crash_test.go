@@ -76,16 +76,18 @@ func (c Crash) String() string {
 }
 
 // Crashes gives disks that a power cut at each moment may leave, several of each kind of loss that has
-// something to lose. No two at a moment are the same.
+// something to lose. No two with the same Note are the same.
 func (r *Record) Crashes(seed uint64, each int, yield func(Crash) bool) {
 	s, known := r.base.clone(), Note{}
+	had := map[uint64]bool{}
 	for at := 0; at <= len(r.changes); at++ {
 		if at < len(r.changes) && r.changes[at].note != nil {
 			r.changes[at].note(&known)
+			clear(had)
 			continue
 		}
 		random := rand.New(rand.NewPCG(seed, uint64(at)))
-		for _, c := range s.crashes(random, each) {
+		for _, c := range s.crashes(random, each, had) {
 			c.At, c.Note = at, known
 			if !yield(c) {
 				return
@@ -113,12 +115,11 @@ func (r *Record) One(random *rand.Rand) Crash {
 	return Crash{At: at, Loss: loss, Note: known, Disk: s.crash(loss, random)}
 }
 
-func (s *platterState) crashes(random *rand.Rand, each int) (list []Crash) {
+func (s *platterState) crashes(random *rand.Rand, each int, had map[uint64]bool) (list []Crash) {
 	pending := 0
 	for _, n := range s.nodes {
 		pending += len(n.pending)
 	}
-	had := map[uint64]bool{}
 	for loss := range Losses {
 		times := 1
 		if loss >= Prefix {
