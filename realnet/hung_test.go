@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -71,6 +72,22 @@ func TestStopWhileASaveHangs(t *testing.T) {
 		}
 	case <-time.After(time.Minute):
 		t.Error("it does not end")
+	}
+	h.comeBack(t)
+}
+
+// A server that ends for an I/O error and then hangs is not started again beside its open store.
+func TestHangAfterAnIOErrorIsFinal(t *testing.T) {
+	server, h := openHanging(t)
+	ended := make(chan error, 1)
+	go func() { ended <- server.Serve(context.Background()) }()
+	<-h.asked
+	server.fail("read rows", syscall.EIO)
+	<-server.over
+	server.abandon(replica.CloseOverdue())
+	err := Judged(<-ended)
+	if replica.EndingOf(err) != replica.StayOff || !errors.Is(err, ErrHung) || !strings.Contains(err.Error(), "read rows") {
+		t.Errorf("it ended with %v, ending %d", err, replica.EndingOf(err))
 	}
 	h.comeBack(t)
 }

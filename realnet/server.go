@@ -75,6 +75,10 @@ type FatalError struct {
 func (e *FatalError) Error() string { return fmt.Sprintf("%s: %v", e.Doing, e.Err) }
 func (e *FatalError) Unwrap() error { return e.Err }
 
+// ErrHung is in the FatalError of a server that could not close its store, because a call to the disk does not come back. The
+// process should exit without touching that disk again.
+var ErrHung = errors.New("the disk hangs")
+
 // Server is one replica with its sockets, its store and its goroutines.
 type Server struct {
 	wire.UnimplementedPeersServer
@@ -259,8 +263,7 @@ func (s *Server) Addr() string { return s.listener.Addr().String() }
 func (s *Server) ID() raft.ID { return s.home.ID }
 
 // Serve runs until ctx ends, then hands over and closes; or until Abort, or a *FatalError. When it
-// returns, all goroutines have ended and the store is closed, unless the disk hangs: then the process
-// should end.
+// returns, all goroutines have ended and the store is closed, unless the error is ErrHung.
 func (s *Server) Serve(ctx context.Context) error {
 	defer s.abort()
 	s.grpc = grpc.NewServer(append(serverOptions(), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
@@ -309,6 +312,9 @@ func (s *Server) Serve(ctx context.Context) error {
 		go s.grpc.Stop() // it waits for those who wait for the disk, and the process ends
 		if err == nil {
 			err = <-s.fatal
+		}
+		if first, ok := errors.AsType[*FatalError](err); ok { // its cause is not wrapped: that might ask for another start
+			err = &FatalError{first.Doing, fmt.Errorf("%w: %v", ErrHung, first.Err)}
 		}
 	case err == nil && failed != nil:
 		err = &FatalError{"close the store", failed}

@@ -52,6 +52,9 @@ func refuse(dir string, err error) error {
 	if err == nil || errors.As(err, new(*exitError)) {
 		return err
 	}
+	if errors.Is(err, realnet.ErrHung) {
+		return &exitError{exitDisk, err, "check the disk (see dmesg), then start the server again. If the disk is lost: docs/recovery.md"}
+	}
 	home, unknown := realnet.LoadHome(dir)
 	alone := unknown == nil && home.Alone()
 	path, owner, us := realnet.NotOurs(dir)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -200,4 +201,18 @@ func tokenOf(t *testing.T, dir string) string {
 		t.Fatal(err)
 	}
 	return home.Token()
+}
+
+// After a disk has hung, the exit code is found without a look at it.
+func TestHungDiskIsNotReadAgain(t *testing.T) {
+	dir := t.TempDir()
+	if err := syscall.Mkfifo(filepath.Join(dir, "node.json"), 0o600); err != nil { // to open it takes for ever
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- refuse(dir, &realnet.FatalError{Doing: "save", Err: realnet.ErrHung}) }()
+	realnettest.Until(t, "the exit code", func() bool { return len(ended) > 0 })
+	if exit, ok := errors.AsType[*exitError](<-ended); !ok || exit.code != exitDisk {
+		t.Errorf("it ends with %v, want exit code %d", exit, exitDisk)
+	}
 }
