@@ -69,9 +69,6 @@ func (g *gathered) settle(now time.Duration) {
 		g.doubt--
 	case g.open >= smallGroup:
 		g.expected, g.until = min(len(g.list)+g.open, fullGroup), now+linger(g.open)
-		if len(g.list) > 0 {
-			g.until = min(g.until, g.latest())
-		}
 	}
 	g.open = 0
 }
@@ -87,7 +84,7 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 	case g.open > 0:
 		return max(g.latest()-now, 0)
 	case len(g.list) < g.expected:
-		return max(g.until-now, 0)
+		return max(min(g.until, g.latest())-now, 0)
 	}
 	return 0
 }
