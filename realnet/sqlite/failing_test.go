@@ -49,7 +49,7 @@ func TestFailingDisk(t *testing.T) {
 	t.Logf("%d failures, %d noticed, %d disks looked at afterwards", runs, noticed, used.disks)
 }
 
-// Each sync fails while a snapshot is installed, also those that run beside the transaction.
+// Each sync fails while a snapshot is installed, and no acknowledged save is lost.
 func TestFailingSyncDuringInstall(t *testing.T) {
 	t.Parallel()
 	used := used{t: t, tr: truthOf(t, 14, func(step int, l *life) replica.Save {
