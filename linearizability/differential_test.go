@@ -135,6 +135,8 @@ func (a *agreement) compare(t *testing.T, seed uint64, tr trial) {
 	if got, _ := ev.search(DefaultBudget, &r.Stats); got != gaveUp {
 		votes = append(votes, vote{"the engine", got == foundOrder})
 		a.engine++
+	} else if tr.brute && r.Stats.Search < DefaultBudget {
+		t.Fatalf("seed %d, %+v: the engine gives up after %d configurations\n%s", seed, tr, r.Stats.Search, dump(h))
 	}
 	if tr.porcupine {
 		if got := ev.oracle(); got != gaveUp {
