@@ -57,7 +57,8 @@ func TestStrangersKeepNobodyOut(t *testing.T) {
 // If all for whom there is room have logged in, the next one is told so, and that nothing was applied. Other servers and
 // parleyd status get in.
 func TestFullServer(t *testing.T) {
-	c := realnettest.Start(t, realnettest.Options{Limits: realnet.Limits{Connections: 2, OfOne: 2}})
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Tuning: realnettest.Patient, Limits: realnet.Limits{Connections: 2, OfOne: 2}})
 	leader := c.Leader()
 	address := c.Addresses()[leader]
 	for _, name := range []string{"ada", "bob"} {

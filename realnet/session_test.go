@@ -351,7 +351,8 @@ func TestPasswordQueue(t *testing.T) {
 func TestThousandFeeds(t *testing.T) {
 	settings := realnettest.Settings()
 	settings.OpenAuth = true
-	c := realnettest.Start(t, realnettest.Options{Settings: &settings, Tuning: realnettest.Patient})
+	// Under the race detector SQLite takes seconds to save so many accounts, and a leader with such a disk steps down.
+	c := realnettest.Start(t, memory(realnettest.Options{Settings: &settings, Tuning: realnettest.Patient}))
 	leader := c.Leader()
 	const n = 1000
 	talking := dial(t, c.Addresses()[leader])
