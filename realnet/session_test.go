@@ -97,6 +97,9 @@ func TestHostileSessions(t *testing.T) {
 	c.Leader()
 	address := c.Addresses()[0]
 	polite := dial(t, address)
+	ada := realnettest.NewPerson("ada", "pass", c.Addresses()) // a stranger's feed would not stay open
+	defer ada.Close()
+	ada.Signup(t)
 
 	hello := &wire.ClientHello{Protocol: wire.Protocol}
 	call := func(spoil func(*wire.Call)) *wire.Call {
@@ -109,7 +112,7 @@ func TestHostileSessions(t *testing.T) {
 	}
 	attaches := func(subs ...uint64) (list []*wire.Attach) {
 		for _, sub := range subs {
-			list = append(list, wire.EncodeAttach(&replica.Attach{Sub: sub, After: 1}, [32]byte{}))
+			list = append(list, wire.EncodeAttach(&replica.Attach{Sub: sub, Device: ada.Device}, ada.Secrets.Device))
 		}
 		return list
 	}
