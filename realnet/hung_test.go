@@ -17,12 +17,14 @@ import (
 // hanging is a store whose disk does not answer.
 type hanging struct {
 	replica.Store
-	asked, well, closed chan struct{}
+	asked, well chan struct{}
+	closed      chan error
 }
 
 func (h *hanging) Close() error {
-	defer close(h.closed)
-	return h.Store.Close()
+	err := h.Store.Close()
+	h.closed <- err
+	return err
 }
 
 func (h *hanging) Save(s replica.Save) (replica.Saved, error) {
@@ -36,7 +38,10 @@ func (h *hanging) comeBack(t *testing.T) {
 	t.Helper()
 	close(h.well)
 	select {
-	case <-h.closed:
+	case err := <-h.closed:
+		if err != nil {
+			t.Error(err)
+		}
 	case <-time.After(time.Minute):
 		t.Error("the store is not closed")
 	}
@@ -102,7 +107,7 @@ func openHanging(t *testing.T) (*Server, *hanging) {
 	if err := CreateHome(dir, Home{Birth: birth, ID: 1, Listen: "127.0.0.1:0"}, nil); err != nil {
 		t.Fatal(err)
 	}
-	h := &hanging{asked: make(chan struct{}, 9), well: make(chan struct{}), closed: make(chan struct{})}
+	h := &hanging{asked: make(chan struct{}, 9), well: make(chan struct{}), closed: make(chan error, 1)}
 	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler),
 		OpenStore: func(dir string, home *Home) (s replica.Store, err error) {
 			h.Store, err = openStore(dir, home)

@@ -33,7 +33,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan struct{})}
+	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan error, 1)}
 	var servers []*Server
 	for i, m := range members {
 		dir := filepath.Join(t.TempDir(), NodeName(m.ID))

@@ -63,8 +63,12 @@ func TestFailingSyncDuringInstall(t *testing.T) {
 	used.first(base)
 	healthy := base.Copy()
 	used.again(healthy)
+	noticed := false
 	for nth := range healthy.Done(sqlite.Syncing) {
-		used.failing(base.Copy(), sqlite.Failure{Kind: sqlite.Syncing, Nth: nth + 1})
+		noticed = used.failing(base.Copy(), sqlite.Failure{Kind: sqlite.Syncing, Nth: nth + 1}) || noticed
+	}
+	if !noticed {
+		t.Error("the store noticed no failed sync")
 	}
 }
 
