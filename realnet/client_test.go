@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,7 +41,7 @@ func send(body string) chat.Send { return chat.Send{To: "bob", Body: body} }
 // mustDo has a command decided, within the patience of a test.
 func mustDo(t *testing.T, c *Client, cmd chat.Command) replica.Reply {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	r, err := c.Do(ctx, cmd)
 	if err != nil {
@@ -156,8 +157,17 @@ func TestClientUnknown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cluster := newFakeCluster(t, 1)
 			c := newTestClient(t, ClientConfig{Servers: cluster.addresses(), Timeout: 50 * time.Millisecond})
-			cluster.setFault(once(fault))
+			var arrived atomic.Bool
+			cluster.setFault(func(int, *replica.Call) fakeFault {
+				if arrived.Swap(true) {
+					return honest
+				}
+				return fault
+			})
 			_, err := c.Do(t.Context(), send("one"))
+			for errors.As(err, new(*NotAppliedError)) && !arrived.Load() { // the connection took longer
+				_, err = c.Do(t.Context(), send("one"))
+			}
 			unknown := (*UnknownError)(nil)
 			if !errors.As(err, &unknown) || unknown.DSeq != 1 {
 				t.Fatalf("got %v, want an UnknownError about 1", err)
@@ -199,11 +209,28 @@ func TestClientNobodyThere(t *testing.T) {
 	}
 }
 
+// A command whose time ends while its connection is being made is not applied, and does not leave when the connection is there.
+func TestClientTimeoutWhileConnecting(t *testing.T) {
+	cluster := newFakeCluster(t, 1)
+	late, port := grpc.NewServer(serverOptions()...), listen(t)
+	wire.RegisterChatServer(late, cluster.servers[0])
+	defer late.Stop()
+	c := newTestClient(t, ClientConfig{Servers: []string{port.Addr().String()}})
+	done := make(chan Outcome, 1)
+	c.Start(Request{Command: send("one"), Timeout: time.Millisecond, Done: func(o Outcome) { done <- o }})
+	if o := <-done; !errors.As(o.Err, new(*NotAppliedError)) {
+		t.Errorf("got %v, want a NotAppliedError", o.Err)
+	}
+	go late.Serve(port)
+	mustDo(t, c, send("two"))
+	wantSaid(t, cluster, "two")
+}
+
 // What a server of an older version keeps from being done is told with the name of that server.
 func TestClientSaysWhoIsBehind(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	cluster.setFault(func(int, *replica.Call) fakeFault { return tooOld })
-	c := newTestClient(t, ClientConfig{Servers: cluster.addresses(), Timeout: 200 * time.Millisecond})
+	c := newTestClient(t, ClientConfig{Servers: cluster.addresses()})
 	_, err := c.Do(t.Context(), send("one"))
 	if e := (*NotAppliedError)(nil); !errors.As(err, &e) || e.Code != string(replica.OlderServer) || e.Cause == nil ||
 		e.Cause.Error() != "n2 runs an older version: upgrade it first" {

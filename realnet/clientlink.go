@@ -83,9 +83,37 @@ func (l *clientLink) close() (unsent []uint64) {
 		}
 	}
 	for _, w := range l.trunk.leave(l) {
-		unsent = append(unsent, l.sent[w.Id>>laneBits-l.base-1].id)
+		unsent = append(unsent, l.attempt(w))
 	}
 	return unsent
+}
+
+// recall drops those of the machine's attempts that still wait in a trunk.
+func (c *Client) recall(attempts []uint64) (in session.Recalled) {
+	for i := range c.servers {
+		l := c.servers[i].link
+		if l == nil || len(attempts) == 0 {
+			continue
+		}
+		l.trunk.calls = slices.DeleteFunc(l.trunk.calls, func(w *wire.Call) bool {
+			if l.trunk.link(w.Id) != l || !slices.Contains(attempts, l.attempt(w)) {
+				return false
+			}
+			in.Attempts = append(in.Attempts, l.attempt(w))
+			_, _, _ = l.answered(w.Id) // no reply will come
+			l.trunk.touch()            // calls behind it may go now
+			return true
+		})
+	}
+	return in
+}
+
+// attempt is the machine's name for a call that has not left; 0: a faulty server has answered it already.
+func (l *clientLink) attempt(w *wire.Call) uint64 {
+	if n := w.Id >> laneBits; n > l.base {
+		return l.sent[n-l.base-1].id
+	}
+	return 0
 }
 
 // call queues a call for the next flush.

@@ -210,7 +210,7 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 func (c *Client) tick(now time.Duration) {
 	c.redial(now)
 	if at := c.machine.Deadline(); at <= now {
-		c.step(session.Tick{})
+		c.step(c.recall(c.machine.Overdue(now)))
 	}
 	for i := len(c.feeds) - 1; i >= 0; i-- { // a feed may end while it is ticked
 		c.feeds[i].tick(now)

@@ -1,6 +1,10 @@
 package session
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // Codes of other rooms that mean something to the client. (Those of the door are replica's, the
 // rest chat's.)
@@ -196,6 +200,30 @@ func (c *Client) unknown(n *number, r Reply, out *ClientOutput) {
 	if n.Secret && n.voidFrom == 0 && !n.asleep {
 		n.asleep = true
 		out.Notes = append(out.Notes, ClientNote{Kind: NeedsSecret, DSeq: n.DSeq})
+	}
+}
+
+// Overdue lists the unanswered attempts of commands whose time is up. A shell that still holds some, for want of a connection,
+// drops them and steps Recalled: then the caller may be told NotApplied instead of Unknown.
+func (c *Client) Overdue(now time.Duration) (attempts []uint64) {
+	for i := range c.numbers {
+		if n := &c.numbers[i]; n.deadline <= now {
+			for _, a := range n.open {
+				attempts = append(attempts, a.id)
+			}
+		}
+	}
+	return attempts
+}
+
+func (c *Client) recalled(attempts []uint64) {
+	for i := range c.numbers {
+		n := &c.numbers[i]
+		for _, id := range attempts {
+			if _, open := n.answered(id); open {
+				n.code, n.due = cmp.Or(n.code, unavailable), n.due || id == n.newest
+			}
+		}
 	}
 }
 

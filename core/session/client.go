@@ -112,6 +112,8 @@ func (c *Client) Step(now time.Duration, in ClientInput, out *ClientOutput) {
 		c.serverDown(in, out)
 	case ServerUp:
 		c.serverUp(in.Server)
+	case Recalled:
+		c.recalled(in.Attempts)
 	}
 	if !c.outbox.crossed || c.outbox.saving { // the Save that changes the epoch gives nothing up: its shell could not tell
 		c.expire(out)

@@ -637,3 +637,19 @@ func TestUnsentInTheLastMoment(t *testing.T) {
 		}
 	}
 }
+
+// A recalled command is not applied, unless an earlier attempt may have arrived. Then it is sent again.
+func TestRecalled(t *testing.T) {
+	r := newRig(t, ClientRecovered{}, nil)
+	r.do(Submit{ID: 1, Command: []byte("a"), Timeout: time.Second})
+	if early := r.c.Overdue(r.now); len(early) > 0 {
+		t.Errorf("overdue before their time: %v", early)
+	}
+	r.now += time.Second
+	r.want(Recalled{r.c.Overdue(r.now)}, "done 1: 1 notapplied E_UNAVAILABLE")
+
+	r.do(Submit{ID: 2, Command: []byte("b"), Timeout: time.Second})
+	r.do(ServerDown{Server: 0})
+	r.now += time.Second
+	r.want(Recalled{r.c.Overdue(r.now)[1:]}, "done 2: 1 unknown E_TIMEOUT; send s1 1:b")
+}

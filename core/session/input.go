@@ -81,6 +81,9 @@ type (
 		Unsent []uint64 // attempts that never left
 	}
 	ServerUp struct{ Server int }
+
+	// Recalled is a Tick which says that attempts never left, and never will. See Client.Overdue.
+	Recalled struct{ Attempts []uint64 }
 )
 
 func (Tick) isClientInput()         {}
@@ -93,6 +96,7 @@ func (StoredOutbox) isClientInput() {}
 func (Answered) isClientInput()     {}
 func (ServerDown) isClientInput()   {}
 func (ServerUp) isClientInput()     {}
+func (Recalled) isClientInput()     {}
 
 // ClientConfig is fixed for the life of a Client.
 type ClientConfig struct {

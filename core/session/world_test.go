@@ -40,8 +40,9 @@ type world struct {
 	life    int
 	journal Journal
 	writing *Save
-	backup  Journal // of a time when nothing was pending
-	since   int     // the first life after it was restored. What earlier ones sent is gone by then
+	held    map[uint64]bool // the attempts of this life that are not recalled; true: it waits for its connection
+	backup  Journal         // of a time when nothing was pending
+	since   int             // the first life after it was restored. What earlier ones sent is gone by then
 	asked   []*asked
 	byID    map[uint64]*asked
 	nextID  uint64
@@ -425,7 +426,7 @@ func (w *world) restart() {
 		Silence: 200 * time.Millisecond, BackoffMax: 500 * time.Millisecond, FollowRestore: w.faults.epochs > 0,
 	}
 	w.client = NewClient(cfg, w.journal.Recovered(), w.now)
-	w.writing = nil
+	w.writing, w.held = nil, map[uint64]bool{}
 	w.step(Tick{})
 	if w.client.next == 1 {
 		w.submit("signup") // nothing is left of the first one
@@ -526,7 +527,7 @@ func (w *world) step(in ClientInput) {
 	if at := w.client.Deadline(); at != Never {
 		w.after(max(0, at-w.now), func() {
 			if life == w.life && w.client.Deadline() <= w.now {
-				w.step(Tick{})
+				w.step(w.recall())
 			}
 		})
 	}
@@ -541,9 +542,28 @@ func (w *world) send(s ClientSend) {
 		times = 2
 	}
 	life := w.life
+	held := w.held
+	held[s.ID] = w.faults.timeouts && s.ID%2 == 0
 	for range times {
-		w.after(w.delay(30*time.Millisecond), func() { w.arrive(life, s) })
+		w.after(w.delay(30*time.Millisecond), func() {
+			if _, there := held[s.ID]; there {
+				held[s.ID] = false
+				w.arrive(life, s)
+			}
+		})
 	}
+}
+
+// recall drops the overdue attempts that still wait for their connection.
+func (w *world) recall() (in Recalled) {
+	for _, id := range w.client.Overdue(w.now) {
+		if w.held[id] {
+			w.log("  recall attempt %d", id)
+			delete(w.held, id)
+			in.Attempts = append(in.Attempts, id)
+		}
+	}
+	return in
 }
 
 func (w *world) answered(o Outcome) {
