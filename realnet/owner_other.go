@@ -2,7 +2,11 @@
 
 package realnet
 
+import "os"
+
 func giveToOwner(dir, part string) error { return nil }
+
+func inheritOwner(*os.File) {}
 
 // NotOurs says nothing: this system has other rights.
 func NotOurs(string) (path, owner, us string) { return "", "", "" }

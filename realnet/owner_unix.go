@@ -33,6 +33,13 @@ func giveToOwner(dir, part string) error {
 	})
 }
 
+// inheritOwner does the same for one new file. If that fails, giveToOwner says so when the server ends.
+func inheritOwner(f *os.File) {
+	if owner, err := statOf(filepath.Dir(f.Name())); err == nil && os.Geteuid() == 0 && owner.Uid != 0 {
+		_ = f.Chown(int(owner.Uid), int(owner.Gid))
+	}
+}
+
 // NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name of
 // its owner, and ours. Nothing, if there is none.
 func NotOurs(dir string) (path, owner, us string) {

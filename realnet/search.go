@@ -17,6 +17,7 @@ const searchName = "search"
 func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 	return search.New(search.Config{
 		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()), Rows: s.store.Rows, Log: s.log,
+		Opened: s.giveToOwner,
 		Spare: func() int64 { // the index goes well before messages are refused
 			if free, ok := s.space.free(); ok {
 				return free - 2*s.space.soft

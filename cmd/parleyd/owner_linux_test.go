@@ -67,10 +67,16 @@ func TestRootLeavesADirectoryToItsOwner(t *testing.T) {
 		says(t, exitOK, "", append(args, "--data", data)...)
 		belongs(strings.Join(args, " "))
 	}
+	s.launch(0, as(0, program, "serve", "--data", data, "--ballast", "0"))
+	realnettest.Until(t, "the last file of the search index to be the owner's", func() bool {
+		info, err := os.Stat(filepath.Join(data, "search", "index.db-wal"))
+		return err == nil && info.Sys().(*syscall.Stat_t).Uid == nobody
+	})
+	s.kill(0)
+	belongs("kill -9")
 	for _, user := range []uint32{0, nobody} {
 		s.launch(0, as(user, program, "serve", "--data", data, "--ballast", "0"))
 		s.leader()
-		belongs("serve")
 		s.signal(0, syscall.SIGTERM)
 		if code := s.wait(0); code != 0 {
 			t.Errorf("as user %d it ended with %d: %s", user, code, s.running[0].log.tail())

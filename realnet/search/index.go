@@ -27,6 +27,7 @@ type Config struct {
 	Rows    Rows
 	Spare   func() int64 // bytes of the disk that the index may still take; below 0 it has to go
 	Log     *slog.Logger
+	Opened  func() // if not nil, it is called when files may have been made
 }
 
 // Searchers is how many calls of Find are worth making at once.
@@ -194,6 +195,9 @@ func (x *Index) open() error {
 	f, through, err := openFile(x.cfg.Dir, x.cfg.History)
 	if err != nil {
 		return err
+	}
+	if x.cfg.Opened != nil {
+		x.cfg.Opened()
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
