@@ -306,6 +306,7 @@ func (l *loop) finish() error {
 		}
 		l.noteSettings()
 		l.noteMembers()
+		l.noteLevel()
 		l.handOut()
 		l.idle = l.out.Idle
 		l.out.Reset()
@@ -318,7 +319,6 @@ func (l *loop) finish() error {
 			l.step(in)
 		}
 	}
-	l.noteLevel()
 	l.noteLeaderless()
 	if len(l.asked) > 0 {
 		status := l.status()
