@@ -6,6 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"parley/core/replica"
 	"parley/realnet"
@@ -90,4 +92,30 @@ func TestConsoleSessionEndsDuringLookUp(t *testing.T) {
 	if m.profile.device != nil || m.dialogue.me != "" {
 		t.Errorf("still logged in as %q", m.dialogue.me)
 	}
+}
+
+// slowFeed grants no feed, and takes a while to notice that none is wanted any more.
+type slowFeed struct {
+	cluster
+	returned bool
+}
+
+func (s *slowFeed) Watch(ctx context.Context, _ realnet.WatchFrom) (feed, error) {
+	<-ctx.Done()
+	time.Sleep(time.Second)
+	s.returned = true
+	return nil, ctx.Err()
+}
+
+// When somebody leaves right after the login, the link is not closed under the goroutine that opens the feed.
+func TestDetachWaitsForTheFeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		link := &slowFeed{}
+		s := &seat{app: &app{}, link: link, profile: &profile{device: &device{UID: 1}}}
+		m := &lineMode{seat: s, ctx: t.Context(), mail: newMailbox(), dialogue: *atTerminal(), reader: &reader{seat: s, inbox: &inbox{}}}
+		m.attach()
+		if m.detach(); !link.returned {
+			t.Error("the link is still in use")
+		}
+	})
 }

@@ -81,6 +81,7 @@ func (a *app) lineMode(ctx context.Context) error {
 	err = m.verdict(err)
 	if m.dialogue.mode != busy {
 		m.reader.release()()
+		m.detach()
 		s.close()
 	}
 	return err

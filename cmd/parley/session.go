@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"parley/core/chat"
@@ -64,14 +65,18 @@ func (m *lineMode) enterAs(c contact) {
 // before what is queued has come, for as long as an answer may take.
 func (m *lineMode) attach() {
 	ctx, cancel := context.WithCancel(m.ctx)
-	m.stopFeed = cancel
+	var opening sync.WaitGroup
+	m.stopFeed = func() {
+		cancel()
+		opening.Wait() // it uses the link, which may be closed next
+	}
 	terminal := m.dialogue.terminal
 	if !terminal {
 		m.waitFor = math.MaxUint64
 		time.AfterFunc(m.settings.timeout, func() { m.mail.post(func() { m.waitFor = 0 }) })
 	}
 	m.using++
-	go func() {
+	opening.Go(func() {
 		end := uint64(0)
 		if !terminal {
 			end, _ = m.seat.end(ctx)
@@ -97,7 +102,7 @@ func (m *lineMode) attach() {
 			m.attached(ctx, err)
 			m.used()
 		})
-	}()
+	})
 }
 
 func (m *lineMode) attached(ctx context.Context, err error) {
