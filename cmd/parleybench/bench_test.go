@@ -80,7 +80,7 @@ func TestHandover(t *testing.T) {
 func TestMix(t *testing.T) {
 	r := bench(t, "--connections", "3", "--inflight", "2", "--mix", "send=2,list=1,history=1", "--most", "400",
 		"--duration", "1h", "--accounts", "5", "--messages", "50")
-	if r.Count < 400 || r.Count > 420 || r.failed() != 0 || len(r.Kinds) != 3 {
+	if r.Count < 400 || r.Count > 405 || r.failed() != 0 || len(r.Kinds) != 3 {
 		t.Errorf("report: %+v", r)
 	}
 	if r.Accounts != 8 || len(r.Each) != 3 || r.Syncs == 0 || r.Syncs > 6000 {
@@ -110,7 +110,7 @@ func TestFigure(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "images"), 0o700), os.WriteFile(page, []byte("<!-- some -->\n<!-- /some -->\n"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	f := figure{"some", []string{"--start 1 --connections 1,2 --duration 100ms --warmup 10ms"}}
+	f := figure{"some", []string{"--start 1 --connections 1,2 --most 20 --duration 1h --warmup 10ms"}}
 	if err := f.make(t.Context(), page, io.Discard); err != nil {
 		t.Fatal(err)
 	}

@@ -65,8 +65,9 @@ func (l *load) contact(ctx context.Context, client *realnet.Client, cmd chat.Com
 
 // next makes the next request of those that wait for each other, or ends their line.
 func (c *conn) next() {
-	if c.load.stopping.Load() {
-		c.load.over.Done()
+	l := c.load
+	if enough := l.o.most > 0 && l.o.outages == 0 && l.started.Load() >= l.o.most; enough || l.stopping.Load() {
+		l.over.Done()
 		return
 	}
 	c.ask(clock(), c.again)

@@ -64,7 +64,7 @@ func (l *load) timed(ctx context.Context, own *cluster) (r *report, err error) {
 	}
 	r.LongestGap = inMs(l.pause.read(clock()))
 	l.window.close()
-	r.Seconds = (clock() - begin).Seconds()
+	r.Seconds = time.Duration(l.window.to.Load() - l.window.from.Load()).Seconds()
 	r.ClientCPU = gauge.CPU(os.Getpid()) - cpu
 	after := costs(own, status(ctx))
 	for _, a := range after {
