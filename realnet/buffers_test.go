@@ -69,9 +69,11 @@ func TestBuffersAreBounded(t *testing.T) {
 			}
 		})
 	}
-	large := dialed(t, address)
-	_ = large.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Agent: strings.Repeat("x", 2<<20)}})
-	ended(t, large, "--buffers")
+	c.Until("the limit to be named", func() bool { // a busy server may close the connection before it has said why
+		large := dialed(t, address)
+		_ = large.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Agent: strings.Repeat("x", 2<<20)}})
+		return strings.Contains(endOf(t, large).Error(), "--buffers")
+	})
 }
 
 // A client that holds all memory for answers and does not read loses its connection, and the next one gets its page.

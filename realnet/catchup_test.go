@@ -67,6 +67,7 @@ func TestMemoryDoesNotGrowWithHistory(t *testing.T) {
 	var heap [2]uint64
 	for i := range heap {
 		floodOf(t, ada, bob, 3000, 4000)
+		c.Level() // nothing waits for the disk
 		runtime.GC()
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
@@ -81,7 +82,7 @@ func TestMemoryDoesNotGrowWithHistory(t *testing.T) {
 func signedUp(t *testing.T, c *realnettest.Cluster, name string, n byte) *realnet.Client {
 	t.Helper()
 	client, err := realnet.NewClient(realnet.ClientConfig{
-		Servers: c.Addresses(), Device: session.DeviceID{n}, Secret: [32]byte{n}, Agent: "test"})
+		Servers: c.Addresses(), Device: session.DeviceID{n}, Secret: [32]byte{n}, Agent: "test", Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -89,7 +89,7 @@ func newFakeCluster(t *testing.T, n int) *fakeCluster {
 	c := &fakeCluster{t: t, devices: map[session.DeviceID]*fakeDevice{}, streams: map[*fakeStream]*fakeServer{}}
 	for i := range n {
 		s := &fakeServer{cluster: c, id: i}
-		s.listen(c.freeAddress())
+		s.listen(freeAddress(t))
 		c.servers = append(c.servers, s)
 	}
 	t.Cleanup(func() {
@@ -100,13 +100,13 @@ func newFakeCluster(t *testing.T, n int) *fakeCluster {
 	return c
 }
 
-// freeAddress stays this cluster's while its server is down.
-func (c *fakeCluster) freeAddress() string {
+// freeAddress stays this test's while its server is down.
+func freeAddress(t *testing.T) string {
 	addresses, release, err := loopback.Reserve(1)
 	if err != nil {
-		c.t.Fatal(err)
+		t.Fatal(err)
 	}
-	c.t.Cleanup(release)
+	t.Cleanup(release)
 	return addresses[0]
 }
 

@@ -12,7 +12,7 @@ func (s *fakeServer) move() {
 	c := s.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.listen(c.freeAddress())
+	s.listen(freeAddress(c.t))
 	c.moves++
 	for stream, server := range c.streams {
 		server.greet(stream)

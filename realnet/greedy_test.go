@@ -14,7 +14,8 @@ import (
 func TestMoreThanTheServerKeeps(t *testing.T) {
 	t.Parallel()
 	const pages, messages, size = 40, 64, 16 << 10
-	c := realnettest.Start(t, memory(realnettest.Options{Tuning: replica.Config{Raft: realnettest.Patient.Raft, AnswerBytes: 8 << 20, Share: 100}}))
+	tuning := replica.Config{Raft: realnettest.Patient.Raft, HoldCalls: realnettest.Patience, AnswerBytes: 8 << 20, Share: 100}
+	c := realnettest.Start(t, memory(realnettest.Options{Tuning: tuning}))
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())
 	bob := realnettest.NewPerson("bob", "word", c.Addresses())
 	defer ada.Close()

@@ -1,8 +1,6 @@
 package realnet_test
 
 import (
-	"context"
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -12,15 +10,12 @@ import (
 	"parley/core/session"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/wire"
 )
 
-// ended waits for the end of a session, and wants a limit to be the reason.
-func ended(t *testing.T, p *realnettest.Puppet, flag string) {
-	t.Helper()
-	err := p.Await(patient(t), func([]replica.Attached, []replica.Push, []replica.Closing) bool { return false })
-	if err == nil || !strings.Contains(err.Error(), flag) {
-		t.Errorf("a session ended with %v, want %s to be named", err, flag)
-	}
+// endOf waits for the end of a session, and returns the reason.
+func endOf(t *testing.T, p *realnettest.Puppet) error {
+	return p.Await(patient(t), func([]replica.Attached, []replica.Push, []replica.Closing) bool { return false })
 }
 
 func dialed(t *testing.T, address string) *realnettest.Puppet {
@@ -46,7 +41,9 @@ func TestStrangersKeepNobodyOut(t *testing.T) {
 		for range 50 {
 			dialed(t, c.Addresses()[0])
 		}
-		ended(t, first, flag)
+		if err := endOf(t, first); !strings.Contains(err.Error(), flag) {
+			t.Errorf("the first session ended with %v, want %s to be named", err, flag)
+		}
 		ada.Say(t, "ada", "still here")
 		bob := realnettest.NewPerson("bob", "pass", c.Addresses())
 		defer bob.Close()
@@ -66,17 +63,22 @@ func TestFullServer(t *testing.T) {
 		defer p.Close()
 		p.Signup(t)
 	}
-	client, err := realnet.NewClient(realnet.ClientConfig{Servers: []string{address}})
+	p, err := realnettest.DialSilently(address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer client.Close()
-	done := make(chan realnet.Outcome, 1)
-	client.Start(realnet.Request{Command: chat.Signup{Name: "cy"}, Password: "pass", Timeout: 100 * time.Millisecond,
-		Done: func(o realnet.Outcome) { done <- o }})
-	var none *realnet.NotAppliedError
-	if o := <-done; !errors.As(o.Err, &none) || none.Code != string(replica.Busy) || !strings.Contains(none.Cause.Error(), "--max-") {
-		t.Errorf("it was told %v", o.Err)
+	defer p.Close()
+	signup, err := wire.EncodeCall(&replica.Call{ID: 1, DSeq: 1, Command: chat.Signup{Name: "cy"}}, &wire.Secrets{Password: "pass"})
+	if err == nil {
+		err = p.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Protocol: wire.Protocol}, Calls: []*wire.Call{signup}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer, err := p.Stream.Recv()
+	if r := answer.GetReplies(); len(r) != 1 || r[0].GetId() != 1 || r[0].GetClass() != wire.Class_CLASS_NOT_APPLIED ||
+		r[0].GetCode() != string(replica.Busy) || !strings.Contains(r[0].GetWhy(), "--max-") {
+		t.Errorf("it was told %v, %v", r, err)
 	}
 	other := (leader + 1) % 3
 	c.Stop(other)
@@ -86,19 +88,34 @@ func TestFullServer(t *testing.T) {
 
 // Whoever does not log in is shown out after a while; who has logged in stays.
 func TestLoginWithin(t *testing.T) {
-	c := realnettest.Start(t, realnettest.Options{Size: 1, Limits: realnet.Limits{Login: 300 * time.Millisecond}})
+	const within = 300 * time.Millisecond
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Limits: realnet.Limits{Login: within}})
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())
 	defer ada.Close()
 	ada.Signup(t)
-	whoami := func(p *realnettest.Puppet) {
-		t.Helper()
-		r, _, err := p.Ask(context.Background(), replica.Call{Device: ada.Device, Query: replica.Whoami{}}, ada.Secrets)
-		if err != nil || r.Class != session.Applied {
-			t.Errorf("whoami: %+v %v", r, err)
-		}
+	var known *realnettest.Puppet
+	whoami := func() (replica.Reply, error) {
+		r, _, err := known.Ask(patient(t), replica.Call{Device: ada.Device, Query: replica.Whoami{}}, ada.Secrets)
+		return r, err
 	}
-	known := dialed(t, c.Addresses()[0])
-	whoami(known)
-	ended(t, dialed(t, c.Addresses()[0]), "--login-within")
-	whoami(known)
+	c.Until("a login in time", func() bool {
+		begin := time.Now()
+		var err error
+		if known, err = realnettest.Dial(c.Addresses()[0]); err == nil {
+			t.Cleanup(known.Close)
+			_, err = whoami()
+		}
+		return err == nil && time.Since(begin) < within
+	})
+	stranger, err := realnettest.Dial(c.Addresses()[0])
+	if err == nil { // else its time was up before the hello
+		defer stranger.Close()
+		err = endOf(t, stranger)
+	}
+	if !strings.Contains(err.Error(), "--login-within") {
+		t.Errorf("a session without a login ended with %v", err)
+	}
+	if r, err := whoami(); err != nil || r.Class != session.Applied {
+		t.Errorf("whoami: %+v %v", r, err)
+	}
 }

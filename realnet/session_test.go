@@ -236,13 +236,8 @@ func TestT13AttachDetach(t *testing.T) {
 	before := settled(runtime.NumGoroutine)
 	cycle(t, c, ada, *t13)
 	c.Until("no feeds", func() bool { return c.Status(0).GetFeeds() == 0 && c.Status(0).GetSessions() <= 1 })
-	for range 200 {
-		if runtime.NumGoroutine() <= before+5 {
-			return
-		}
-		runtime.Gosched()
-	}
-	c.Until("no goroutine left behind", func() bool { return runtime.NumGoroutine() <= before+5 })
+	// Links between servers may have come up since. A leak at each hang-up would make 200.
+	c.Until("no goroutine left behind", func() bool { return runtime.NumGoroutine() <= before+100 })
 }
 
 func settled(count func() int) int {
@@ -355,7 +350,8 @@ func TestThousandFeeds(t *testing.T) {
 	settings := realnettest.Settings()
 	settings.OpenAuth = true
 	// Under the race detector SQLite takes seconds to save so many accounts, and a leader with such a disk steps down.
-	c := realnettest.Start(t, memory(realnettest.Options{Settings: &settings, Tuning: realnettest.Patient}))
+	c := realnettest.Start(t, memory(realnettest.Options{Settings: &settings,
+		Tuning: replica.Config{Raft: realnettest.Patient.Raft, HoldCalls: realnettest.Patience}}))
 	leader := c.Leader()
 	const n = 1000
 	talking := dial(t, c.Addresses()[leader])

@@ -58,7 +58,7 @@ func must[T any](v T, err error) T {
 }
 
 func listen(t *testing.T) net.Listener {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	l := must(net.Listen("tcp", freeAddress(t)))
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }

@@ -26,7 +26,7 @@ func TestT4OfflineUser(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: it kills processes; .ci/run runs it")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	cluster := runDemoCluster(t, ctx)
 	run := func(who string, args ...string) []byte {

@@ -28,6 +28,10 @@ func TestCheckWithoutMemory(t *testing.T) {
 			stat, _ := os.ReadFile(file)                  // PID (NAME) STATE PARENT …
 			_, rest, _ := strings.Cut(string(stat), ") ") // it may be gone by now
 			if f := strings.Fields(rest); len(f) > 1 && f[1] == strconv.Itoa(cmd.Process.Pid) {
+				env, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "environ"))
+				if !strings.Contains(string(env), apart+"=1") { // Go tries out pidfd with a child of its own
+					continue
+				}
 				judge, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
 				ok(t, errors.Join(err, syscall.Kill(judge, syscall.SIGKILL)))
 				killed = true

@@ -200,17 +200,17 @@ func (c *cuts) afterReply(what cutCase, home string) string {
 func TestOutboxVoid(t *testing.T) {
 	c := startCuts(t)
 	c.must("ada", "signup", "ada")
+	c.net.lasting = true
 	for _, before := range []bool{true, false} {
 		text := fmt.Sprintf("cut before=%t", before)
 		cmd, _ := c.begin(cutCase{args: []string{"send", "ada", text, "--timeout", "20s"}, marker: text}, "ada", before)
-		c.net.listener.Close()
 		cmd.Process.Kill()
 		cmd.Wait()
 		list := c.must("ada", "outbox")
 		if !strings.HasSuffix(list, "  send ada  "+text+"\n") {
 			t.Errorf("outbox lists %q", list)
 		}
-		c.net.reopen(t)
+		c.net.heal()
 		want := strings.TrimSuffix(list, text+"\n") + "never happened\n"
 		if !before {
 			want = "S[ada] " + text + "\n"
@@ -245,7 +245,7 @@ func TestT10DeleteDuringFailover(t *testing.T) {
 	applied := appliedNow(t, visitor)
 	home := t.TempDir()
 
-	cmd := parley(t, filepath.Join(home, "ada"), s.addresses(), "--plain")
+	cmd := parley(t, filepath.Join(home, "ada"), s.addresses(), "--plain", "--timeout", "2m")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &logWriter{t}
 	in, err := cmd.StdinPipe()
@@ -256,22 +256,32 @@ func TestT10DeleteDuringFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	io.WriteString(in, "1|ada\n")
-	var lead realnet.ServerStatus
 	until(t, visitor, "ada is there", func(list []realnet.ServerStatus) bool {
 		l, ok := leads(list)
-		lead = l
 		return ok && l.Accounts == 1 && l.Applied > applied
 	})
-	net := nets[lead.Node-1]
-	cut := net.cutAt("\xa2\x01\x00", false)
+	var cut [3]<-chan struct{} // the leader may still change
+	for i, net := range nets {
+		cut[i] = net.cutAt("\xa2\x01\x00", false)
+	}
 	io.WriteString(in, "\\delete\ny\n")
-	<-cut
+	asked := 0
+	select {
+	case <-cut[0]:
+	case <-cut[1]:
+		asked = 1
+	case <-cut[2]:
+		asked = 2
+	}
+	for _, net := range nets {
+		net.disarm()
+	}
 	until(t, visitor, "the deletion is applied", func(list []realnet.ServerStatus) bool {
 		l, ok := leads(list)
 		return ok && l.Accounts == 0
 	})
-	s.nodes[lead.Node-1].end()
-	net.heal()
+	s.nodes[asked].end()
+	nets[asked].heal()
 	in.Close()
 	if err := cmd.Wait(); err != nil {
 		t.Fatalf("parley: %v", err)

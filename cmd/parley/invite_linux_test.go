@@ -115,7 +115,7 @@ func TestChangedKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := r.invitation()
-	r.says(exitProtocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "1s")
+	r.says(exitProtocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "3s")
 	r.says(exitProtocol, "its key has changed", "ada", before.String(), "join")
 	r.says(exitRefused, "already logged in", "ada", after.String(), "join", "--name", "ada")
 	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join", after.String())

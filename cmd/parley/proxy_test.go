@@ -28,6 +28,9 @@ type proxy struct {
 	marker []byte // in what a client sends: the cut comes here
 	before bool   // before it is forwarded, else after: then nothing comes back
 	cut    chan struct{}
+
+	lasting bool   // what was cut before it was forwarded is never forwarded
+	refused []byte // its marker
 }
 
 func newProxy(t *testing.T, target, dir string, node uint64) *proxy {
@@ -42,8 +45,8 @@ func newProxy(t *testing.T, target, dir string, node uint64) *proxy {
 }
 
 func (p *proxy) accept() {
-	for l := p.listener; ; {
-		client, err := l.Accept()
+	for {
+		client, err := p.listener.Accept()
 		if err != nil {
 			return
 		}
@@ -123,8 +126,14 @@ func (p *proxy) forward(to, from net.Conn, pass func([]byte) (forward, end bool)
 func (p *proxy) fromClient(b []byte, mute *atomic.Bool) (forward, end bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.refused != nil && bytes.Contains(b, p.refused) {
+		return false, true
+	}
 	if p.marker == nil || !bytes.Contains(b, p.marker) {
 		return true, false
+	}
+	if p.before && p.lasting {
+		p.refused = p.marker
 	}
 	p.marker = nil
 	mute.Store(true)
@@ -140,6 +149,12 @@ func (p *proxy) cutAt(marker string, before bool) <-chan struct{} {
 	return p.cut
 }
 
+func (p *proxy) disarm() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.marker = nil
+}
+
 // heal drops all connections and lets new ones through.
 func (p *proxy) heal() {
 	p.mu.Lock()
@@ -148,17 +163,4 @@ func (p *proxy) heal() {
 		c.Close()
 	}
 	clear(p.conns)
-}
-
-// reopen listens again, at the same address, after the listener was closed.
-func (p *proxy) reopen(t *testing.T) {
-	t.Helper()
-	p.heal()
-	l, err := net.Listen("tcp", p.listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.listener = l
-	go p.accept()
-	t.Cleanup(func() { l.Close() })
 }

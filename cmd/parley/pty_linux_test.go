@@ -180,6 +180,15 @@ func (r *room) enter() {
 	r.ada.see("[@bob] ")
 }
 
+// enterAndListen also waits for ada's feed, so that what comes next is not shown as missed.
+func (r *room) enterAndListen() {
+	r.Helper()
+	r.enter()
+	r.bob("send", "ada", "ready")
+	r.ada.see("R[bob] ready\r\n")
+	r.ada.see("[@bob] ")
+}
+
 // want compares screens; every time of day counts as 15:04.
 func (r *room) want(what, got, want string) {
 	r.Helper()
@@ -192,7 +201,7 @@ func (r *room) want(what, got, want string) {
 // What arrives is printed above the line being typed, which stays as it is: golden bytes.
 func TestTerminalPrintsAbove(t *testing.T) {
 	r := newRoom(t, true)
-	r.enter()
+	r.enterAndListen()
 	r.ada.press("how 世界")
 	r.ada.see("how 世界")
 	r.bob("send", "ada", "hi\nthere")
@@ -316,7 +325,7 @@ func TestTerminalStoppedPassword(t *testing.T) {
 // Hostile text leaves the terminal's state alone: none of its bytes gets there (T14).
 func TestT14TerminalHostileText(t *testing.T) {
 	r := newRoom(t, true)
-	r.enter()
+	r.enterAndListen()
 	r.bob("send", "ada", "\x1b[2J\x1b]0;title\x07\u009b31m\u202e\r\x08\x1b[?2004h")
 	r.want("a hostile message", r.ada.see("[@bob] "),
 		"\r\x1b[J15:04 "+`R[bob] \x1b[2J\x1b]0;title\x07\u009b31m\u202e\x0d\x08\x1b[?2004h`+"\r\n[@bob] ")
@@ -361,7 +370,7 @@ func TestTerminalPassword(t *testing.T) {
 // A takeover ends the session at the old terminal at once, says by whom, and 2|name! takes it back (T8).
 func TestT8TerminalTakenOver(t *testing.T) {
 	r := newRoom(t, true)
-	r.enter()
+	r.enterAndListen()
 	cmd := parley(t, filepath.Join(r.dir, "phone"), r.servers.addresses(), "login", "ada", "--takeover", "--label", "phone")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("login: %v\n%s", err, out)

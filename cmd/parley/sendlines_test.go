@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"parley/core/chat"
@@ -66,7 +67,7 @@ func TestSendLinesStops(t *testing.T) {
 		"not UTF-8":     {"a\nb\xff", 9, 0, []string{"a"}, exitData, "line 2: the message is not UTF-8: byte 0xff (character 2)\nsent: line 1, and nothing else"},
 		"nothing there": {"", 9, 0, nil, 0, ""},
 	} {
-		t.Run(name, func(t *testing.T) {
+		try := func(t *testing.T) {
 			servers := &slowReader{room: c.room, more: c.more, refused: map[string]bool{}}
 			a := &app{stdin: strings.NewReader(c.in), stdout: io.Discard, stderr: &bytes.Buffer{}, getenv: func(string) string { return "" }}
 			p := &profile{places: places{state: t.TempDir()}, name: "."}
@@ -79,7 +80,8 @@ func TestSendLinesStops(t *testing.T) {
 			if !slices.Equal(servers.got, c.got) {
 				t.Errorf("sent %q, want %q", servers.got, c.got)
 			}
-		})
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, try) })
 	}
 }
 

@@ -75,7 +75,8 @@ func TestStoppedBySignal(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines := bufio.NewReader(out)
-		if _, err := lines.ReadString('\n'); err != nil {
+		first, err := lines.ReadString('\n')
+		if err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}
 		if err := cmd.Process.Signal(by); err != nil {
@@ -83,7 +84,7 @@ func TestStoppedBySignal(t *testing.T) {
 		}
 		rest, _ := io.ReadAll(lines)
 		cmd.Wait()
-		return cmd.ProcessState.ExitCode(), string(rest)
+		return cmd.ProcessState.ExitCode(), first + string(rest)
 	}
 	stderr, stdout := (*exec.Cmd).StderrPipe, (*exec.Cmd).StdoutPipe
 	if out, err := parley(t, home, s.addresses(), "send", "ada", "hello").CombinedOutput(); err != nil {
@@ -94,7 +95,11 @@ func TestStoppedBySignal(t *testing.T) {
 	}
 	nowhere := realnettest.FreeAddresses(t, 1)
 	for command, want := range map[string]int{"list": 128 + 15, "read": 128 + 15, "watch --text": exitOK} {
-		if code, _ := stop(syscall.SIGTERM, stderr, nowhere, strings.Fields(command)...); code != want {
+		code, text := stop(syscall.SIGTERM, stderr, nowhere, strings.Fields(command)...)
+		if command == "list" && !strings.HasPrefix(text, "parley: no server can be reached; "+nowhere[0]+": nobody listens there; trying for 10s\n") {
+			t.Errorf("list says while it waits:\n%s", text)
+		}
+		if code != want {
 			t.Errorf("%s, stopped while no server is there: exit code %d, want %d", command, code, want)
 		}
 	}

@@ -39,7 +39,8 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("backup create: %d %s", code, stderr)
 	}
-	realnettest.Until(t, "load goes on", func() bool { return answered.Load() > before+50 })
+	after := answered.Load()
+	realnettest.Until(t, "load goes on", func() bool { return answered.Load() > after+50 })
 	close(stop)
 	if err := <-ended; err != nil {
 		t.Fatal(err)

@@ -22,8 +22,9 @@ func TestAPersonSettlesADraw(t *testing.T) {
 	s := cluster(t, 3)
 	s.leader()
 	s.level()
-	for i := range s.dirs {
-		s.kill(i)
+	leader := s.leader()
+	for i := range s.dirs { // the leader last, or another would add an entry
+		s.kill((leader + 1 + i) % 3)
 	}
 	says(t, exitNo, "nothing is condemned", "condemn", "--data", s.dirs[0])
 	for i, dir := range s.dirs {

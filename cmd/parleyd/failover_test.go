@@ -171,16 +171,22 @@ type watchful struct {
 	s      *servers
 	c      *conversation
 	leader int
+	term   uint64
 	puppet *realnettest.Puppet
 }
 
 func (w *watchful) dial(leader int) {
 	w.t.Helper()
-	w.leader = leader
+	w.leader, w.term = leader, w.currentTerm()
 	var err error
 	if w.puppet, err = realnettest.Dial(w.s.addresses[leader]); err != nil {
 		w.t.Fatal(err)
 	}
+}
+
+func (w *watchful) currentTerm() uint64 {
+	w.s.leader()
+	return look(context.Background(), w.s.addresses).Term
 }
 
 func (w *watchful) say() {
@@ -194,7 +200,7 @@ func (w *watchful) say() {
 		r, _, err := w.puppet.Ask(ctx, replica.Call{
 			Device: c.ada.Device, DSeq: c.ada.DSeq, Through: c.ada.DSeq - 1, Command: chat.Send{To: "bob", Body: body},
 		}, c.ada.Secrets)
-		if err == nil && r.Code == string(replica.NotLeader) {
+		if err == nil && (r.Code == string(replica.NotLeader) || r.Code == string(replica.Unavailable) && w.currentTerm() > w.term) {
 			w.puppet.Close()
 			w.dial(w.s.leader())
 			continue

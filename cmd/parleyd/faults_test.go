@@ -206,7 +206,7 @@ func (c *conversation) fillUntilSaid(s *servers) (code int, out, stderr string) 
 	for range 50 {
 		c.fill()
 		code, out, stderr = outcome(c.t, "status", "--data", s.dirs[0])
-		if strings.Contains(out, "SHORT") || strings.Contains(out, "FULL") {
+		if code != exitNoQuorum && (strings.Contains(out, "SHORT") || strings.Contains(out, "FULL")) { // a full leader hands over
 			return code, out, stderr
 		}
 	}

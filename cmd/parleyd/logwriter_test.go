@@ -32,6 +32,7 @@ func TestSlowReaderOfTheLogLearnsWhatIsMissing(t *testing.T) {
 	realnettest.Until(t, "room", func() bool { return len(log.queue) < logLines })
 	fmt.Fprintln(log, "last")
 	log.close()
+	<-log.done
 	w.Close()
 	text := <-read
 	if want := fmt.Sprintf("\n%d\n7 missing\nlast\n", logLines-1); !strings.HasPrefix(text, "first\n0\n1\n") || !strings.HasSuffix(text, want) {
@@ -46,6 +47,7 @@ func TestLogOnAFullDisk(t *testing.T) {
 	fmt.Fprintln(log, "one")
 	fmt.Fprintln(log, "two")
 	log.close()
+	<-log.done
 	if got := disk.String(); got != "1 missing\ntwo\n" {
 		t.Errorf("the log has %q", got)
 	}

@@ -14,26 +14,25 @@ import (
 func TestStatus(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
-	s.leader()
-	s.level()
-	code, out, _ := outcome(t, "status", "--server", s.addresses[1])
-	if code != 0 || !strings.Contains(out, "3 of 3 up") || !strings.Contains(out, "can lose 1 more") || strings.Count(out, "ok at ") != 3 {
-		t.Errorf("code %d\n%s", code, out)
-	}
+	realnettest.Until(t, "status to say that all is well", func() bool {
+		code, out, _ := outcome(t, "status", "--server", s.addresses[1])
+		t.Logf("code %d\n%s", code, out)
+		return code == 0 && strings.Contains(out, "3 of 3 up") && strings.Contains(out, "can lose 1 more") && strings.Count(out, "ok at ") == 3
+	})
 	for i := range 2 {
 		s.signal(i, syscall.SIGKILL)
 		s.wait(i)
 		want := 1 + i
 		var v view
 		realnettest.Until(t, "the verdict", func() bool {
-			code, out, _ = outcome(t, "status", "--json", "--data", s.dirs[2])
+			code, out, _ := outcome(t, "status", "--json", "--data", s.dirs[2])
 			v = view{}
 			if err := json.Unmarshal([]byte(out), &v); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
-			return code == want
+			return code == want && v.Up == 2-i
 		})
-		if v.Up != 2-i || v.Size != 3 || len(v.Members) != 3 || v.Members[i].State != "down" {
+		if v.Size != 3 || len(v.Members) != 3 || v.Members[i].State != "down" {
 			t.Errorf("%+v", v)
 		}
 	}

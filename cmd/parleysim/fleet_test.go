@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -70,14 +71,23 @@ func TestABlindFleetIsNoticed(t *testing.T) {
 
 // An interrupted fleet gives the summary of what ran.
 func TestAnInterruptedFleetSumsUp(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	r := parleysimIn(ctx, "", "fleet", "--seeds=1-100000000")
+	var out, stderr strings.Builder
+	code := run(ctx, []string{"fleet", "--seeds=1-100000000", "--each"}, stdio{nil, io.MultiWriter(&out, onWrite(cancel)), &stderr})
+	r := result{code, out.String(), stderr.String()}
 	all := lines(t, r.out)
 	sum := all[len(all)-1]
 	if r.code != exitInterrupted || sum["t"] != "summary" || sum["interrupted"] != true || sum["seeds"].(float64) < 1 {
 		t.Errorf("exit %d, %v, %s", r.code, sum, r.err)
 	}
+}
+
+type onWrite func()
+
+func (f onWrite) Write(b []byte) (int, error) {
+	f()
+	return len(b), nil
 }
 
 // failing is an outcome as a world with a lying disk has it.

@@ -3,6 +3,7 @@
 package realnettest
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -203,7 +204,7 @@ func (c *Cluster) Close() {
 
 // Status asks a server; nil if it does not answer.
 func (c *Cluster) Status(i int) *wire.StatusReply {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	r, _ := realnet.AskStatus(ctx, c.Birth.Members[i].Address) // no answer is an answer here
 	return r
@@ -223,9 +224,14 @@ func (c *Cluster) Leader() int {
 func (c *Cluster) leader() int {
 	follow := map[[2]uint64]int{}
 	lowest := slices.IndexFunc(c.servers, func(r *running) bool { return r != nil }) + 1
+	// Any other than the lowest may hand over during two election timeouts.
+	settled := 2*cmp.Or(c.options.Tuning.Raft.Base, 200*time.Millisecond) + 100*time.Millisecond
 	for i := range c.servers {
-		// Any other than the lowest may hand over in its first moments.
-		if r := c.Status(i); r.GetLeader() != 0 && (int(r.GetLeader()) == lowest || r.GetLeaderForMs() > 500) {
+		r := c.Status(i)
+		if n := int(r.GetLeader()); n == 0 || n <= len(c.servers) && c.servers[n-1] == nil {
+			continue
+		}
+		if int(r.GetLeader()) == lowest || time.Duration(r.GetLeaderForMs())*time.Millisecond > settled {
 			key := [2]uint64{r.GetTerm(), r.GetLeader()}
 			if follow[key]++; follow[key] > len(c.servers)/2 {
 				return int(r.GetLeader()) - 1

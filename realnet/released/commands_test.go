@@ -58,9 +58,8 @@ func missing(in, want map[string]any) map[string]any {
 		case "msg", "hint", "at", "chain", "device", "pos", "applied", "term", "server", "version":
 			return there
 		case "queued": // the released version also counts what one wrote oneself, and what was read a moment ago
-			less, _ := got.(float64) // 0 is left out
-			most, _ := value.(float64)
-			return less <= most
+			queued, _ := got.(float64) // 0 is left out
+			return queued <= 3         // the script's messages
 		}
 		return there && got == value
 	})
@@ -111,7 +110,8 @@ func script(t *testing.T, parley, parleyd binaries) (answers []answer) {
 		do(line)
 	}
 	s.end(0, syscall.SIGTERM)
-	do("ada send bob five --timeout 1s")
+	// The released client says "unknown" if its time ends while it dials. Its seventh try begins by 1,260 ms, its eighth near 1,900.
+	do("ada send bob five --timeout 1300ms")
 	do("ada outbox")
 	return answers
 }

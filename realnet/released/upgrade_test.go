@@ -21,7 +21,7 @@ func TestRollingUpgrade(t *testing.T) {
 	promised(t, dataOpens+", and "+programsWork)
 	s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
 	s.startAll(old)
-	s.leader(old)
+	s.level(old, 3)
 
 	dir := t.TempDir()
 	var histories []string

@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -51,6 +52,9 @@ func TestWALIsBounded(t *testing.T) {
 			}
 			var most, total int64
 			for range 150 {
+				for s.WaitsForReaders() { // one that gets no processor time would let the WAL grow
+					runtime.Gosched()
+				}
 				before := walSize(t, dir)
 				save(t, s, l.next(16, 8000))
 				size := walSize(t, dir)

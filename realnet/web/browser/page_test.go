@@ -11,6 +11,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/realnettest"
 )
 
 // Two people sign up and talk while the leader is killed. Both see each message once, in order.
@@ -35,6 +37,10 @@ func TestReloadAndSecondTab(t *testing.T) {
 	ada := open(t, c.url).signUp("ada")
 	second := ada.another(c.url)
 	second.sees("#title", "#general")
+	realnettest.Until(t, "ada's account on n3", func() bool {
+		status, _ := realnet.AskStatus(t.Context(), c.addresses[2])
+		return status.GetAccounts() == 1
+	})
 	c.kill(1)
 	c.kill(2)
 	ada.say("one")
