@@ -157,7 +157,7 @@ func replaceFile(path string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	inheritOwner(f)
+	inheritOwner(draft)
 	_, err = f.Write(text)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err

@@ -2,11 +2,9 @@
 
 package realnet
 
-import "os"
-
 func giveToOwner(dir, part string) error { return nil }
 
-func inheritOwner(*os.File) {}
+func inheritOwner(string) {}
 
 // NotOurs says nothing: this system has other rights.
 func NotOurs(string) (path, owner, us string) { return "", "", "" }

@@ -34,9 +34,9 @@ func giveToOwner(dir, part string) error {
 }
 
 // inheritOwner does the same for one new file. If that fails, giveToOwner says so when the server ends.
-func inheritOwner(f *os.File) {
-	if owner, err := statOf(filepath.Dir(f.Name())); err == nil && os.Geteuid() == 0 && owner.Uid != 0 {
-		_ = f.Chown(int(owner.Uid), int(owner.Gid))
+func inheritOwner(path string) {
+	if owner, err := statOf(filepath.Dir(path)); err == nil && os.Geteuid() == 0 && owner.Uid != 0 {
+		_ = os.Lchown(path, int(owner.Uid), int(owner.Gid))
 	}
 }
 

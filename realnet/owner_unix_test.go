@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed.
+// What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed. A link does not
+// give that user a file of root's.
 func TestNewFilesBelongToTheOwner(t *testing.T) {
 	const nobody = 65534
 	dir := t.TempDir()
@@ -17,11 +18,16 @@ func TestNewFilesBelongToTheOwner(t *testing.T) {
 		t.Skipf("skipped: it needs root: %v", err)
 	}
 	seen, ballast := filepath.Join(dir, "seen.json"), filepath.Join(dir, "ballast")
+	roots, link := filepath.Join(t.TempDir(), "file"), filepath.Join(dir, "link")
+	if err := errors.Join(os.WriteFile(roots, []byte("x"), 0o600), os.Symlink(roots, link)); err != nil {
+		t.Fatal(err)
+	}
+	inheritOwner(link)
 	if err := errors.Join(replaceFile(seen, nil), makeBallast(ballast, 1)); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{seen, ballast} {
-		if uid := must(statOf(path)).Uid; uid != nobody {
+	for path, want := range map[string]uint32{seen: nobody, ballast: nobody, roots: 0} {
+		if uid := must(statOf(path)).Uid; uid != want {
 			t.Errorf("%s belongs to user %d", path, uid)
 		}
 	}

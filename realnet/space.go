@@ -99,7 +99,7 @@ func makeBallast(path string, size int64) error {
 	if err != nil {
 		return err
 	}
-	inheritOwner(f)
+	inheritOwner(path)
 	if err := errors.Join(allocate(f, size), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}

@@ -27,7 +27,7 @@ type Config struct {
 	Rows    Rows
 	Spare   func() int64 // bytes of the disk that the index may still take; below 0 it has to go
 	Log     *slog.Logger
-	Opened  func() // if not nil, it is called when files may have been made
+	Opened  func() // if set, it is called after the index is opened or created
 }
 
 // Searchers is how many calls of Find are worth making at once.
