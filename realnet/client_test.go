@@ -210,20 +210,31 @@ func TestClientNobodyThere(t *testing.T) {
 }
 
 // A command whose time ends while its connection is being made is not applied, and does not leave when the connection is there.
+// That of another client on the same stream does.
 func TestClientTimeoutWhileConnecting(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	late, port := grpc.NewServer(serverOptions()...), listen(t)
 	wire.RegisterChatServer(late, cluster.servers[0])
 	defer late.Stop()
-	c := newTestClient(t, ClientConfig{Servers: []string{port.Addr().String()}})
-	done := make(chan Outcome, 1)
-	c.Start(Request{Command: send("one"), Timeout: time.Millisecond, Done: func(o Outcome) { done <- o }})
-	if o := <-done; !errors.As(o.Err, new(*NotAppliedError)) {
-		t.Errorf("got %v, want a NotAppliedError", o.Err)
+	pool := NewClientPool(1, 0)
+	t.Cleanup(func() { pool.Close() })
+	cfg := ClientConfig{Servers: []string{port.Addr().String()}, Pool: pool}
+	c := newTestClient(t, cfg)
+	cfg.Device = session.DeviceID{2}
+	patient := newTestClient(t, cfg).Submit(send("patient"))
+	done := make(chan Outcome, 20)
+	for i := range cap(done) { // some expire when the next is started, not at a tick
+		c.Start(Request{Command: send("hasty"), Timeout: 1 << i, Done: func(o Outcome) { done <- o }})
+	}
+	for range cap(done) {
+		if o := <-done; !errors.As(o.Err, new(*NotAppliedError)) {
+			t.Errorf("got %v, want a NotAppliedError", o.Err)
+		}
 	}
 	go late.Serve(port)
-	mustDo(t, c, send("two"))
-	wantSaid(t, cluster, "two")
+	<-patient
+	mustDo(t, c, send("next"))
+	wantSaid(t, cluster, "patient", "next")
 }
 
 // What a server of an older version keeps from being done is told with the name of that server.

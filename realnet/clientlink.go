@@ -88,11 +88,16 @@ func (l *clientLink) close() (unsent []uint64) {
 	return unsent
 }
 
-// recall drops those of the machine's attempts that still wait in a trunk.
-func (c *Client) recall(attempts []uint64) (in session.Recalled) {
+// recall drops the overdue attempts that still wait in a trunk, and tells the machine.
+func (c *Client) recall(now time.Duration) {
+	attempts := c.machine.Overdue(now)
+	if len(attempts) == 0 {
+		return
+	}
+	var in session.Recalled
 	for i := range c.servers {
 		l := c.servers[i].link
-		if l == nil || len(attempts) == 0 {
+		if l == nil {
 			continue
 		}
 		l.trunk.calls = slices.DeleteFunc(l.trunk.calls, func(w *wire.Call) bool {
@@ -105,7 +110,7 @@ func (c *Client) recall(attempts []uint64) (in session.Recalled) {
 			return true
 		})
 	}
-	return in
+	c.machine.Step(now, in, &c.out)
 }
 
 // attempt is the machine's name for a call that has not left; 0: a faulty server has answered it already.

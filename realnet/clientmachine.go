@@ -210,7 +210,7 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 func (c *Client) tick(now time.Duration) {
 	c.redial(now)
 	if at := c.machine.Deadline(); at <= now {
-		c.step(c.recall(c.machine.Overdue(now)))
+		c.step(session.Tick{})
 	}
 	for i := len(c.feeds) - 1; i >= 0; i-- { // a feed may end while it is ticked
 		c.feeds[i].tick(now)
@@ -238,7 +238,9 @@ func (c *Client) deadline() time.Duration {
 func (c *Client) step(in session.ClientInput) {
 	c.owner.touch(c) // something to send, or another deadline
 	for in != nil {
-		c.machine.Step(clock(), in, &c.out)
+		now := clock()
+		c.recall(now)
+		c.machine.Step(now, in, &c.out)
 		in = nil
 		for i := range c.out.Notes {
 			c.note(&c.out.Notes[i])

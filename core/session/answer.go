@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -203,8 +202,8 @@ func (c *Client) unknown(n *number, r Reply, out *ClientOutput) {
 	}
 }
 
-// Overdue lists the unanswered attempts of commands whose time is up. A shell that still holds some, for want of a connection,
-// drops them and steps Recalled: then the caller may be told NotApplied instead of Unknown.
+// Overdue lists the unanswered attempts of commands whose time is up. A shell that has not sent some of them yet
+// drops them, and steps Recalled before its next input. Then the caller may be told NotApplied instead of Unknown.
 func (c *Client) Overdue(now time.Duration) (attempts []uint64) {
 	for i := range c.numbers {
 		if n := &c.numbers[i]; n.deadline <= now {
@@ -220,8 +219,8 @@ func (c *Client) recalled(attempts []uint64) {
 	for i := range c.numbers {
 		n := &c.numbers[i]
 		for _, id := range attempts {
-			if _, open := n.answered(id); open {
-				n.code, n.due = cmp.Or(n.code, unavailable), n.due || id == n.newest
+			if _, open := n.answered(id); open && id == n.newest {
+				n.due = true
 			}
 		}
 	}

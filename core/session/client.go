@@ -114,6 +114,7 @@ func (c *Client) Step(now time.Duration, in ClientInput, out *ClientOutput) {
 		c.serverUp(in.Server)
 	case Recalled:
 		c.recalled(in.Attempts)
+		return
 	}
 	if !c.outbox.crossed || c.outbox.saving { // the Save that changes the epoch gives nothing up: its shell could not tell
 		c.expire(out)

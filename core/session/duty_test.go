@@ -646,10 +646,12 @@ func TestRecalled(t *testing.T) {
 		t.Errorf("overdue before their time: %v", early)
 	}
 	r.now += time.Second
-	r.want(Recalled{r.c.Overdue(r.now)}, "done 1: 1 notapplied E_UNAVAILABLE")
+	r.want(Recalled{r.c.Overdue(r.now)}, "")
+	r.want(Tick{}, "done 1: 1 notapplied E_TIMEOUT")
 
 	r.do(Submit{ID: 2, Command: []byte("b"), Timeout: time.Second})
 	r.do(ServerDown{Server: 0})
 	r.now += time.Second
-	r.want(Recalled{r.c.Overdue(r.now)[1:]}, "done 2: 1 unknown E_TIMEOUT; send s1 1:b")
+	r.want(Recalled{r.c.Overdue(r.now)[1:]}, "")
+	r.want(Tick{}, "done 2: 1 unknown E_TIMEOUT; send s1 1:b")
 }

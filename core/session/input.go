@@ -82,7 +82,7 @@ type (
 	}
 	ServerUp struct{ Server int }
 
-	// Recalled is a Tick which says that attempts never left, and never will. See Client.Overdue.
+	// Recalled says that attempts never left, and never will. It has no output: the next input acts on it. See Client.Overdue.
 	Recalled struct{ Attempts []uint64 }
 )
 

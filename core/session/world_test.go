@@ -491,6 +491,9 @@ func (w *world) step(in ClientInput) {
 	if w.swap != nil {
 		w.client = w.swap(w.client)
 	}
+	if recalled := w.recall(); len(recalled.Attempts) > 0 {
+		w.client.Step(w.now, recalled, &w.out)
+	}
 	w.client.Step(w.now, in, &w.out)
 	if err := w.client.Check(); err != nil && w.mutate == nil {
 		panic(err)
@@ -527,7 +530,7 @@ func (w *world) step(in ClientInput) {
 	if at := w.client.Deadline(); at != Never {
 		w.after(max(0, at-w.now), func() {
 			if life == w.life && w.client.Deadline() <= w.now {
-				w.step(w.recall())
+				w.step(Tick{})
 			}
 		})
 	}
