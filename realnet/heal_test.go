@@ -36,7 +36,7 @@ func TestADamagedServerHealsItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	said := []byte("mmmm142")
-	if n := bytes.Count(pages, said); n < 2 { // a row, and an entry
+	if n := bytes.Count(pages, said); n < 2 { // a row and an entry; a page that was split may keep more
 		t.Fatalf("the message is there %d times", n)
 	}
 	if err := os.WriteFile(path, bytes.ReplaceAll(pages, said, []byte("mmMm142")), 0o600); err != nil {

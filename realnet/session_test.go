@@ -236,8 +236,8 @@ func TestT13AttachDetach(t *testing.T) {
 	before := settled(runtime.NumGoroutine)
 	cycle(t, c, ada, *t13)
 	c.Until("no feeds", func() bool { return c.Status(0).GetFeeds() == 0 && c.Status(0).GetSessions() <= 1 })
-	// Links between servers may have come up since. A leak at each hang-up would make 200.
-	c.Until("no goroutine left behind", func() bool { return runtime.NumGoroutine() <= before+100 })
+	// Links between servers may have come up since. A leak at each hang-up would make 66 on each server.
+	c.Until("no goroutine left behind", func() bool { return runtime.NumGoroutine() <= before+50 })
 }
 
 func settled(count func() int) int {

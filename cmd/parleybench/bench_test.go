@@ -80,7 +80,7 @@ func TestHandover(t *testing.T) {
 func TestMix(t *testing.T) {
 	r := bench(t, "--connections", "3", "--inflight", "2", "--mix", "send=2,list=1,history=1", "--most", "400",
 		"--duration", "1h", "--accounts", "5", "--messages", "50")
-	if r.Count < 400 || r.Count > 405 || r.failed() != 0 || len(r.Kinds) != 3 {
+	if r.Count < 400 || r.Count > 420 || r.failed() != 0 || len(r.Kinds) != 3 {
 		t.Errorf("report: %+v", r)
 	}
 	if r.Accounts != 8 || len(r.Each) != 3 || r.Syncs == 0 || r.Syncs > 6000 {

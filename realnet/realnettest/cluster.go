@@ -224,7 +224,7 @@ func (c *Cluster) Leader() int {
 func (c *Cluster) leader() int {
 	follow := map[[2]uint64]int{}
 	lowest := slices.IndexFunc(c.servers, func(r *running) bool { return r != nil }) + 1
-	// Any other than the lowest may hand over during two election timeouts.
+	// A leader other than the lowest server may hand over within two election timeouts.
 	settled := 2*cmp.Or(c.options.Tuning.Raft.Base, 200*time.Millisecond) + 100*time.Millisecond
 	for i := range c.servers {
 		r := c.Status(i)
