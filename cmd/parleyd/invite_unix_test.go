@@ -4,6 +4,7 @@ package main
 
 import (
 	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -67,6 +68,10 @@ func TestFilesArePrivate(t *testing.T) {
 	s.launch(0, careless("serve", "--diary", filepath.Join(root, "inputs")))
 	s.leader()
 	run("backup", "create", filepath.Join(root, "backup"))
+	realnettest.Until(t, "the search index", func() bool {
+		_, err := os.Stat(filepath.Join(root, "n1", "search", "index.db-wal"))
+		return err == nil
+	})
 	s.kill(0)
 	err := filepath.Walk(root, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && info.Mode().Perm()&0o077 != 0 {

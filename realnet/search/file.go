@@ -63,6 +63,10 @@ func openFile(dir, history string) (f file, through raft.Index, err error) {
 		return file{}, 0, err
 	}
 	name := url.URL{Scheme: "file", Path: filepath.Join(dir, fileName), RawQuery: pragmas}
+	// SQLite would make it readable for all. Its other files get the mode of this one.
+	if made, err := os.OpenFile(name.Path, os.O_CREATE|os.O_EXCL, 0o600); err == nil {
+		_ = made.Close()
+	}
 	if f.DB, err = sql.Open("sqlite", name.String()); err != nil {
 		return file{}, 0, err
 	}
