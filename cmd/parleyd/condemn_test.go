@@ -20,12 +20,7 @@ import (
 func TestAPersonSettlesADraw(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
-	s.leader()
-	s.level()
-	leader := s.leader()
-	for i := range s.dirs { // the leader last, or another would add an entry
-		s.kill((leader + 1 + i) % 3)
-	}
+	s.killWhenLevel()
 	says(t, exitNo, "nothing is condemned", "condemn", "--data", s.dirs[0])
 	for i, dir := range s.dirs {
 		goAstray(t, dir, uint64(i))
@@ -56,6 +51,31 @@ func TestAPersonSettlesADraw(t *testing.T) {
 			t.Errorf("%s does not have the rows of n1", name(i))
 		}
 	}
+}
+
+// killWhenLevel leaves all servers dead with the same log, all of it applied. If an election comes between, it tries again.
+func (s *servers) killWhenLevel() {
+	realnettest.Until(s.t, "equal logs", func() bool {
+		leader := s.leader()
+		s.level()
+		for i := range s.dirs {
+			s.kill((leader + 1 + i) % len(s.dirs))
+		}
+		ends := map[raft.Index]bool{}
+		for _, dir := range s.dirs {
+			err := realnet.LookInto(dir, func(_ *realnet.Home, _ *sqlite.Store, rec replica.Recovered) error {
+				ends[rec.Raft.Applied], ends[rec.Raft.Entries[len(rec.Raft.Entries)-1].Index] = true, true
+				return nil
+			})
+			if err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		if len(ends) > 1 {
+			s.startAll()
+		}
+		return len(ends) == 1
+	})
 }
 
 // astray is a message in a conversation that nobody has.
