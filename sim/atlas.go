@@ -117,8 +117,9 @@ func (a atlas) even(r row.Row) bool {
 	core := a.w.voting(a.w.core())
 	with, without := voices(core, r)
 	stopped := slices.ContainsFunc(core, func(s *server) bool { // by one that differed, and has left the core since
-		return s.up && s.status.Diverged &&
-			slices.ContainsFunc(a.w.voting(a.w.servers), func(o *server) bool { return o.disk.holds(r) != s.disk.holds(r) })
+		return s.up && s.status.Diverged && slices.ContainsFunc(a.w.voting(a.w.servers), func(o *server) bool {
+			return o.disk.holds(r) != s.disk.holds(r) || a.w.exiles.holds(o.id) && a.w.hasTold(o, r, !s.disk.holds(r))
+		})
 	})
 	return (min(with, without) > 0 || stopped) && 2*max(with, without) <= with+without+len(a.w.voting(a.w.servers))-len(core)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
 )
@@ -37,6 +38,28 @@ func (w *world) goAstray(f Fault) {
 func (d *disk) holds(r row.Row) bool {
 	_, ok := d.find(r)
 	return ok
+}
+
+// toldDigest says that a replica has sent a digest while it held a row that went astray, or while it did not. A snapshot may
+// change its rows afterwards. The others go by that digest until they hear a new one.
+type toldDigest struct {
+	by    raft.ID
+	row   row.Row
+	holds bool
+}
+
+func (w *world) noteDigest(s *server) {
+	for _, r := range w.astray {
+		if holds := s.disk.holds(r); !w.hasTold(s, r, holds) {
+			w.toldDigests = append(w.toldDigests, toldDigest{s.id, r, holds})
+		}
+	}
+}
+
+func (w *world) hasTold(s *server, r row.Row, holds bool) bool {
+	return slices.ContainsFunc(w.toldDigests, func(d toldDigest) bool {
+		return d.by == s.id && d.holds == holds && slices.Equal(d.row.Values, r.Values)
+	})
 }
 
 // astray says that a replica has a row that no majority speaks for, or lacks one that a majority has. Voices count, not
@@ -127,8 +150,9 @@ func (w *world) watchQuarantine(s *server) {
 		if m := &s.out.Sends[i]; m.Chunk != nil && s.status.Quarantine != "" {
 			w.checks.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s", s.id, m.To, s.status.Quarantine)
 		}
-		if s.out.Sends[i].Digests != nil && slices.ContainsFunc(s.disk.scars, func(c scar) bool { return c.row.Table != nil }) {
-			w.damagedDigest = true
+		if s.out.Sends[i].Digests != nil {
+			w.damagedDigest = w.damagedDigest || slices.ContainsFunc(s.disk.scars, func(c scar) bool { return c.row.Table != nil })
+			w.noteDigest(s)
 		}
 	}
 	for i := range s.out.Notes {
