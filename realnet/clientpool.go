@@ -184,7 +184,7 @@ func (p *ClientPool) find(key connKey, fits func(*sharedConn) bool) (*sharedConn
 func dialServer(key connKey, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if key.tls != nil || !key.insecure && !isLoopback(key.address) { // a proxy may want to see the scheme https
-		creds = credentials.NewTLS(key.tls)
+		creds = rawCredentials{credentials.NewTLS(key.tls)}
 	}
 	dialer := grpc.DialOption(grpc.EmptyDialOption{})
 	if key.tls == nil {

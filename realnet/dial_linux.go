@@ -15,5 +15,6 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 			_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, 3000) // else keepalive ends it later
 		})
 	}}
-	return d.DialContext(ctx, "tcp", address)
+	conn, err := d.DialContext(ctx, "tcp", address)
+	return newRawConn(conn), err
 }

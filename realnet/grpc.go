@@ -101,7 +101,7 @@ func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn
 			}
 			return nil, err
 		}
-		c, err := p.secure(ctx, conn)
+		c, err := p.secure(ctx, newRawConn(conn))
 		if err != nil {
 			return nil, err
 		}

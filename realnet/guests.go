@@ -89,7 +89,7 @@ func (l guestListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &guestConn{Conn: conn, guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
+		c := &guestConn{Conn: newRawConn(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
 			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		if c.guest.Of = c; l.guests.connected(c) {
 			return c, nil

@@ -126,6 +126,15 @@ func (dialerCredentials) ClientHandshake(_ context.Context, _ string, conn net.C
 	return conn, conn.(*dialedConn), nil
 }
 
+// rawCredentials are for connections that gRPC dials itself. They put a rawConn below TLS.
+type rawCredentials struct {
+	credentials.TransportCredentials
+}
+
+func (r rawCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return r.TransportCredentials.ClientHandshake(ctx, authority, newRawConn(conn))
+}
+
 // ---- The end that listens.
 
 // portCredentials let one port speak TLS and clear text.
