@@ -20,6 +20,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -106,7 +107,7 @@ func parse() (o *options, syncs bool, err error) {
 	o = &options{}
 	var connections, systems string
 	flag.StringVar(&connections, "connections", "1,64,256,1000", "numbers of connections")
-	flag.StringVar(&systems, "systems", "parley,etcd,nats", "who is measured")
+	flag.StringVar(&systems, "systems", "parley,etcd,nats", "who is measured; with -share 1 also page, for Parley's WebSocket")
 	flag.IntVar(&o.share, "share", 64, "`N` clients share a TCP connection; 1: each has its own")
 	flag.IntVar(&o.rounds, "rounds", 3, "how often; the table has medians")
 	flag.DurationVar(&o.warmup, "warmup", time.Second, "before each measurement")
@@ -132,6 +133,9 @@ func parse() (o *options, syncs bool, err error) {
 			return nil, false, fmt.Errorf("-systems: who is %q?", name)
 		}
 	}
+	if slices.Contains(o.systems, "page") && (o.share != 1 || o.kills > 0) {
+		return nil, false, errors.New("-systems: page needs -share 1, and does not go with -failover")
+	}
 	return o, syncs, nil
 }
 
@@ -143,9 +147,12 @@ func (o *options) build(ctx context.Context) error {
 	o.versions = map[string]string{}
 	for _, system := range o.systems {
 		args := []string{"build", "-o", filepath.Join(o.bin, system), modules[system]}
-		if system == "parley" {
+		switch system {
+		case "parley":
 			args = []string{"-C", "../../..", "build", "-o", filepath.Join(o.bin, "parleybench"), "./cmd/parleybench"}
-		} else {
+		case "page":
+			args = []string{"-C", "../../..", "build", "-o", filepath.Join(o.bin, system), "./cmd/parleyd"}
+		default:
 			version, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Version}}", modules[system]).Output()
 			if err != nil {
 				return fmt.Errorf("find %s: %w", modules[system], err)

@@ -18,10 +18,11 @@ import (
 	"parley/cmd/parleybench/gauge"
 )
 
-// peers are those that Parley is measured beside. Each starts three nodes.
+// peers are those that Parley is measured beside, its own page among them. Each starts three nodes.
 var peers = map[string]func(ctx context.Context, o *options, c *cluster) error{
 	"etcd": startEtcd,
 	"nats": startNATS,
+	"page": startPage,
 }
 
 // cluster is three nodes of another system, and how to ask them.

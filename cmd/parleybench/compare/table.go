@@ -54,7 +54,7 @@ func (o *options) title(system string) string {
 	return strings.TrimSpace(titles[system] + " " + o.versions[system])
 }
 
-var titles = map[string]string{"parley": "Parley", "etcd": "etcd", "nats": "NATS JetStream"}
+var titles = map[string]string{"parley": "Parley", "page": "Parley's page", "etcd": "etcd", "nats": "NATS JetStream"}
 
 func (t *table) markdown() string {
 	var b strings.Builder
