@@ -80,7 +80,7 @@ var rooms = []room{
 	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
 	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
-		tests:   "core/replica/storagetest realnet/loopback realnet/realnettest " + goCmp},
+		tests:   "core/replica/storagetest realnet/loopback realnet/realnettest golang.org/x/net/nettest " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
 		tests: "core/raft"},
 	{name: "realnet/web", ours: "core/replica core/session realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
