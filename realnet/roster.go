@@ -130,11 +130,12 @@ func (r *roster) run(ctx context.Context) {
 	r.setDialing(true)
 	again := time.NewTicker(keepEvery)
 	defer again.Stop()
-	for s := r.server; ctx.Err() == nil; {
+	for s, ended := r.server, false; !ended; {
 		select {
 		case <-r.changed:
 		case <-again.C:
 		case <-ctx.Done():
+			ended = true // after one more write
 		}
 		removed := r.now().Removed(s.home.ID)
 		if err := r.write(); err != nil && s.refusals.isNews(rosterName, s.now()) {

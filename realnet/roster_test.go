@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"os"
@@ -136,4 +137,20 @@ func FuzzJoinToken(f *testing.F) {
 			t.Errorf("%q changes when it is read again", token)
 		}
 	})
+}
+
+// A new address is saved even if the server is stopped right after its start.
+func TestRosterIsSavedAtTheEnd(t *testing.T) {
+	p, moved := newPair(t, false), freeAddress(t)
+	p.stop()
+	home := must(LoadHome(p.cfg.Dir))
+	p.cfg.Advertise = moved
+	ended, end := context.WithCancel(t.Context())
+	end()
+	s := newServer(p.cfg, home)
+	s.keys = p.n1.keys
+	s.roster.run(ended)
+	if got := must(LoadHome(p.cfg.Dir)).Address(1); got != moved {
+		t.Errorf("n1 is at %s, want %s", got, moved)
+	}
 }
