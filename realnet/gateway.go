@@ -111,7 +111,7 @@ func (l proxyListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	if from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()); l.isProxy(from.Addr()) {
-		return proxyConn{conn}, nil
+		return proxyConn{newRawConn(conn)}, nil
 	}
 	return conn, nil
 }

@@ -11,9 +11,9 @@ import (
 	"unsafe"
 )
 
-// rawConn is a TCP connection that reads and writes without telling Go's scheduler. Its socket never blocks, so there is
-// nothing to gain from that. On a busy machine there is much to lose: the kernel preempts a thread that has woken a reader, and
-// the scheduler then hands its goroutines to another thread, for call after call.
+// rawConn is a TCP connection that reads and writes without telling Go's scheduler. The socket never blocks, so the scheduler
+// need not know. If it does know, a busy machine pays for it: the kernel often preempts a thread whose write has woken a reader, and
+// the scheduler then moves that thread's goroutines to another.
 type rawConn struct {
 	net.Conn
 	socket syscall.RawConn

@@ -4,5 +4,6 @@ package realnet
 
 import "net"
 
-// newRawConn leaves a connection as it is. The race detector needs package syscall to learn that a read follows a write.
+// newRawConn leaves a connection as it is. Only Linux has stable system calls, and the race detector needs syscall.Read and
+// syscall.Write to learn that a read follows a write.
 func newRawConn(conn net.Conn) net.Conn { return conn }

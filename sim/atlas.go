@@ -118,7 +118,7 @@ func (a atlas) even(r row.Row) bool {
 	with, without := voices(core, r)
 	stopped := slices.ContainsFunc(core, func(s *server) bool { // by one that differed, and has left the core since
 		return s.up && s.status.Diverged && slices.ContainsFunc(a.w.voting(a.w.servers), func(o *server) bool {
-			return o.disk.holds(r) != s.disk.holds(r) || a.w.exiles.holds(o.id) && a.w.hasTold(o, r, !s.disk.holds(r))
+			return o.disk.holds(r) != s.disk.holds(r) || a.w.exiles.holds(o.id) && a.w.lastHeardDiffered(s, o, r)
 		})
 	})
 	return (min(with, without) > 0 || stopped) && 2*max(with, without) <= with+without+len(a.w.voting(a.w.servers))-len(core)

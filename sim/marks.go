@@ -55,6 +55,7 @@ func (w *world) watched(s *server, in replica.Input, was *raft.Status) {
 	w.watchReads(s, in)
 	w.watchSnapshots(s, in, was)
 	w.watchQuarantine(s)
+	w.watchDigests(s, in)
 	w.watchCalls(s, in)
 	w.watchFeeds(s, in)
 	w.watchSpace(s)

@@ -40,25 +40,43 @@ func (d *disk) holds(r row.Row) bool {
 	return ok
 }
 
-// toldDigest says that a replica has sent a digest while it held a row that went astray, or while it did not. A snapshot may
-// change its rows afterwards. The others go by that digest until they hear a new one.
-type toldDigest struct {
+// digests is which digests were sent and heard. A snapshot may change a replica's rows after it has sent one. The others go by
+// that digest until they hear a newer one.
+type digests struct {
+	sent  []sentDigest
+	heard [maxMachines + 1][maxMachines + 1]raft.Index // by whom, of whom: the newest
+}
+
+// sentDigest says whether a replica held a row that went astray when it sent its digest at an index.
+type sentDigest struct {
 	by    raft.ID
+	index raft.Index
 	row   row.Row
 	holds bool
 }
 
-func (w *world) noteDigest(s *server) {
-	for _, r := range w.astray {
-		if holds := s.disk.holds(r); !w.hasTold(s, r, holds) {
-			w.toldDigests = append(w.toldDigests, toldDigest{s.id, r, holds})
+func (w *world) watchDigests(s *server, in replica.Input) {
+	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil {
+		for _, v := range p.Message.Digests.Of {
+			heard := &w.digests.heard[s.id][v.Voter]
+			*heard = max(*heard, p.Message.Digests.Index)
+		}
+	}
+	for i := range s.out.Sends {
+		d := s.out.Sends[i].Digests
+		if d == nil || !slices.ContainsFunc(d.Of, func(v replica.VoterDigest) bool { return v.Voter == s.id }) {
+			continue
+		}
+		for _, r := range w.astray {
+			w.digests.sent = append(w.digests.sent, sentDigest{s.id, d.Index, r, s.disk.holds(r)})
 		}
 	}
 }
 
-func (w *world) hasTold(s *server, r row.Row, holds bool) bool {
-	return slices.ContainsFunc(w.toldDigests, func(d toldDigest) bool {
-		return d.by == s.id && d.holds == holds && slices.Equal(d.row.Values, r.Values)
+// lastHeardDiffered says that by the newest digest that s has heard of o, they differ in a row.
+func (w *world) lastHeardDiffered(s, o *server, r row.Row) bool {
+	return slices.ContainsFunc(w.digests.sent, func(d sentDigest) bool {
+		return d.by == o.id && d.index == w.digests.heard[s.id][o.id] && d.holds != s.disk.holds(r) && slices.Equal(d.row.Values, r.Values)
 	})
 }
 
@@ -150,9 +168,8 @@ func (w *world) watchQuarantine(s *server) {
 		if m := &s.out.Sends[i]; m.Chunk != nil && s.status.Quarantine != "" {
 			w.checks.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s", s.id, m.To, s.status.Quarantine)
 		}
-		if s.out.Sends[i].Digests != nil {
-			w.damagedDigest = w.damagedDigest || slices.ContainsFunc(s.disk.scars, func(c scar) bool { return c.row.Table != nil })
-			w.noteDigest(s)
+		if s.out.Sends[i].Digests != nil && slices.ContainsFunc(s.disk.scars, func(c scar) bool { return c.row.Table != nil }) {
+			w.damagedDigest = true
 		}
 	}
 	for i := range s.out.Notes {

@@ -39,7 +39,7 @@ func (w *world) restore() {
 	chain := w.chain
 	chain[len(chain)-1]++
 	w.checks.rewind(w.backup.Of.Mark.Index, chain)
-	w.chain, w.epoch, w.astray = chain, w.epoch+1, nil
+	w.chain, w.epoch, w.astray, w.digests = chain, w.epoch+1, nil, digests{}
 	for i := range w.own {
 		w.own[i].Watch = w.own[i].Begin()
 	}

@@ -60,7 +60,7 @@ type world struct {
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
 
 	damagedDigest bool // a server with a damaged row has told its digest
-	toldDigests   []toldDigest
+	digests       digests
 }
 
 // event is one thing that will happen. It holds no pointer, so that the heap moves it cheaply; what it

@@ -80,7 +80,7 @@ func (c *cluster) openPage(ctx context.Context, site string, account int) (*sess
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = ws.CloseNow() }) // cheaper than a context for each call
-	p := &page{ws: ws, to: fmt.Sprint("u", max(account-1, 0)), dseq: 1}
+	p := &page{ws: ws, to: fmt.Sprint("u", max(account-1, 0)), dseq: 2}
 	return &session{write: p.send, close: func() { _ = ws.CloseNow() }}, nil
 }
 
@@ -88,12 +88,11 @@ func (c *cluster) openPage(ctx context.Context, site string, account int) (*sess
 type page struct {
 	ws   *websocket.Conn
 	to   string
-	dseq int // of the last command
+	dseq int // of the next command; the signup had 1
 }
 
 // send does less than a browser: it keeps no outbox, and parses no answer.
 func (p *page) send(_ context.Context, _ string, body []byte) error {
-	p.dseq++
 	text, _ := json.Marshal(body) // never fails
 	frame := fmt.Appendf(nil, `{"calls":[{"id":%d,"dseq":%[1]d,"through":%d,"send":{"to":%q,"body":%s}}]}`, p.dseq, p.dseq-1, p.to, text)
 	err := p.ws.Write(context.Background(), websocket.MessageText, frame)
@@ -101,6 +100,7 @@ func (p *page) send(_ context.Context, _ string, body []byte) error {
 		_, frame, err = p.ws.Read(context.Background())
 		switch {
 		case bytes.Contains(frame, []byte(`"CLASS_APPLIED"`)):
+			p.dseq++
 			return nil
 		case bytes.Contains(frame, []byte(`"class"`)), bytes.Contains(frame, []byte(`"error"`)):
 			return fmt.Errorf("the message is not sent: %s", frame)

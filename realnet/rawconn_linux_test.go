@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -43,14 +44,16 @@ func TestRawConnWritesAll(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var writer sync.WaitGroup
+	defer writer.Wait()
 	defer b.Close()
 	want := bytes.Repeat([]byte("0123456789abcde"), 1<<20)
-	go func() {
+	writer.Go(func() {
 		defer a.Close()
 		if n, err := newRawConn(a).Write(want); n != len(want) || err != nil {
 			t.Errorf("wrote %d of %d bytes: %v", n, len(want), err)
 		}
-	}()
+	})
 	if got, err := io.ReadAll(newRawConn(b)); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("read %d of %d bytes: %v", len(got), len(want), err)
 	}
