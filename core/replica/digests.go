@@ -212,11 +212,19 @@ func (d *Digests) originals(digest row.Digest) (n int) {
 	return n
 }
 
-// heard says that all these have told, but for those that do not vote any more.
-func (d *Digests) heard(all []VoterDigest, members *raft.Members) bool {
-	return !slices.ContainsFunc(all, func(v VoterDigest) bool {
-		return members.Votes(v.Voter) && !slices.ContainsFunc(d.Of, func(o VoterDigest) bool { return o.Voter == v.Voter })
+// heardAgain says that all voters of a split have told again in d. One may be missing if another had the same rows at the
+// split, and is no copy now: those rows are still compared.
+func (m *Machine) heardAgain(split, d *Digests) bool {
+	members := m.raft.MembersAt(d.Index)
+	return !slices.ContainsFunc(split.Of, func(v VoterDigest) bool {
+		return members.Votes(v.Voter) && !slices.ContainsFunc(d.Of, func(o VoterDigest) bool {
+			return o.Voter == v.Voter || m.modern() && !o.Copy && split.told(o.Voter, v.Digest)
+		})
 	})
+}
+
+func (d *Digests) told(voter raft.ID, digest row.Digest) bool {
+	return slices.ContainsFunc(d.Of, func(v VoterDigest) bool { return v.Voter == voter && v.Digest == digest })
 }
 
 // compare draws the conclusions of what is known.
@@ -230,7 +238,7 @@ func (m *Machine) compare(now time.Duration, out *Output) {
 			switch {
 			case a.differ && len(d.Of) > n/2:
 				split = d
-			case split != nil && !a.differ && d.heard(split.Of, m.raft.MembersAt(d.Index)): // all of them agree now; others may be away
+			case split != nil && !a.differ && m.heardAgain(split, d): // all of them agree now; others may be away
 				split = nil
 			}
 			continue

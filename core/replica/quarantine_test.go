@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
@@ -94,6 +95,34 @@ func TestWhoHasNoRowsPromisesNone(t *testing.T) {
 		gone := slices.ContainsFunc(out.Sends, func(m replica.PeerMessage) bool { return m.Entries != nil && m.Entries.Gone })
 		if gone == unfit {
 			t.Errorf("in quarantine: %t; it says that a snapshot will do: %t", unfit, gone)
+		}
+	}
+}
+
+// A server that is away is not waited for if another had the same rows, and still has its own. A copy cannot stand in for it:
+// the one that is away may be the last to have those rows.
+func TestWritesGoOnWithoutOneOfTwoThatAgreed(t *testing.T) {
+	right, wrong := row.Digest{1}, row.Digest{2}
+	type told = replica.VoterDigest
+	for _, c := range []struct {
+		name    string
+		then    []told
+		differs bool
+	}{
+		{"n2 stands in for n3", []told{{2, right, false}, {4, right, true}, {5, right, true}}, false},
+		{"n2 was overwritten", []told{{2, wrong, true}, {4, wrong, false}, {5, wrong, true}}, true},
+	} {
+		a := start(t, nil, 1, 2, 3, 4, 5)
+		a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+		tell := func(at raft.Index, all []told) bool {
+			a.step(replica.Peer{Message: &replica.PeerMessage{From: 2, To: 1, Digests: &replica.Digests{Index: at, Of: all}}})
+			return a.m.Status().Diverged
+		}
+		if !tell(10, []told{{2, right, false}, {3, right, false}, {4, wrong, false}, {5, wrong, true}}) {
+			t.Errorf("%s: at 10 it does not matter that they differ", c.name)
+		}
+		if got := tell(20, c.then); got != c.differs {
+			t.Errorf("%s: diverged: %t", c.name, got)
 		}
 	}
 }
