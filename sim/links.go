@@ -51,6 +51,7 @@ type weather struct {
 type packet struct {
 	msg    *replica.PeerMessage
 	nth    uint64 // through this link
+	sent   time.Duration
 	roll   roll
 	from   int // the lives of its ends when it was sent
 	to     int

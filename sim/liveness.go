@@ -26,6 +26,7 @@ type living struct {
 	haunted time.Duration // when one of the core last took a late copy for a sign of life from its leader
 	handing bool          // the leader was asked to hand over: an election is due
 	heir    raft.ID       // outside the core, who was told to stand
+	lateFor raft.Term     // a server was told to stand for this term before all healed, and heard it afterwards
 	excused int
 	commit  debt // of the leader's log
 	acts    acts
@@ -167,6 +168,13 @@ func (w *world) haunts(s *server, p *packet) {
 	if w.living != nil && !w.exiles.holds(s.id) && p.which == late &&
 		m != nil && m.Kind == raft.Append && m.Term == role.Term && m.From == role.Leader {
 		w.living.haunted = w.now
+	}
+}
+
+// noteLateTransfer notes a TimeoutNow that was on its way when all healed. Its receiver cannot know that the transfer was given up.
+func (w *world) noteLateTransfer(p *packet) {
+	if l, m := w.living, p.msg.Raft; l != nil && m != nil && m.Kind == raft.TimeoutNow && p.sent < l.began {
+		l.lateFor = max(l.lateFor, m.Term+1)
 	}
 }
 
@@ -321,6 +329,9 @@ func (k *checks) needless(s *server) {
 	why := w.termFromOutside(role.Term)
 	l.excused++
 	switch {
+	case why == "" && role.Term == l.lateFor:
+		why = "a TimeoutNow was on its way when all healed"
+		l.excused-- // the limit is for what exiles cause
 	case why == "":
 		k.fail(ofLiveness, "needless election: n%d led term %d with %s, and now n%d is a %v in term %d", l.leader, l.term, w.wrong(), s.id, role.Kind, role.Term)
 	case l.excused > needlessAtMost*len(w.exiled):

@@ -85,7 +85,7 @@ func (w *world) send(msg *replica.PeerMessage) {
 	l := w.link(msg.From, msg.To)
 	l.packets++
 	w.stats.Packets++
-	p := packet{msg: msg, id: w.name(msg), nth: l.packets, conn: l.conn, from: w.server(msg.From).life, open: w.server(msg.From).opening(), to: w.server(msg.To).life}
+	p := packet{msg: msg, id: w.name(msg), nth: l.packets, sent: w.now, conn: l.conn, from: w.server(msg.From).life, open: w.server(msg.From).opening(), to: w.server(msg.To).life}
 	p.roll = roll{dice: w.dice, dom: diceLink, actor: uint64(msg.From)<<32 | uint64(msg.To)<<24 | l.packets<<40}
 	switch n := &w.plan.Network; {
 	case w.exiles.cut[msg.From][msg.To]:
@@ -219,6 +219,7 @@ func (w *world) arrive(l *link, p *packet) {
 		s.knows(l.from).Hear(p.msg.Raft)
 	}
 	w.arrived(s, l, p)
+	w.noteLateTransfer(p)
 	s.take(replica.Peer{Message: p.msg})
 	w.haunts(s, p)
 }
