@@ -6,7 +6,7 @@ import "syscall"
 // many times as large.
 func blockSize(st *syscall.Statfs_t) int64 {
 	if st.Frsize != 0 {
-		return st.Frsize
+		return int64(st.Frsize)
 	}
-	return st.Bsize
+	return int64(st.Bsize)
 }
