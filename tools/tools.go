@@ -4,7 +4,6 @@
 package tools
 
 import (
-	_ "golang.org/x/exp/cmd/apidiff"
 	_ "google.golang.org/grpc/cmd/protoc-gen-go-grpc"
 	_ "google.golang.org/protobuf/cmd/protoc-gen-go"
 	_ "honnef.co/go/tools/cmd/staticcheck"

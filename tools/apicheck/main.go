@@ -1,0 +1,132 @@
+// Apicheck prints the changes between two versions of a module that may break a program: apicheck OLD-DIR NEW-DIR.
+//
+// It is apidiff with two differences. Commands and internal packages are left out, because nobody can import them. And a type
+// that has moved to another package, and left an alias behind, is compared with what it was, field by field and method by method.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"go/types"
+	"log"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+func main() {
+	log.SetFlags(0)
+	if len(os.Args) != 3 {
+		log.Fatal("usage: apicheck OLD-DIR NEW-DIR")
+	}
+	changes, err := incompatible(os.Args[1], os.Args[2])
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, change := range changes {
+		fmt.Println("-", change)
+	}
+}
+
+// incompatible returns apidiff's messages, sorted.
+func incompatible(oldDir, newDir string) ([]string, error) {
+	before, err := load(oldDir)
+	if err != nil {
+		return nil, fmt.Errorf("load %s: %w", oldDir, err)
+	}
+	after, err := load(newDir)
+	if err != nil {
+		return nil, fmt.Errorf("load %s: %w", newDir, err)
+	}
+	changes := undoMoves(before, after)
+	for _, c := range apidiff.ModuleChanges(before, after).Changes {
+		if !c.Compatible {
+			changes = append(changes, c.Message)
+		}
+	}
+	slices.Sort(changes)
+	return slices.Compact(changes), nil
+}
+
+// load returns the packages of a module that others can import. They are loaded together, so each type is one object in all of them.
+func load(dir string) (*apidiff.Module, error) {
+	list, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, "./...")
+	if err != nil {
+		return nil, err
+	}
+	module := &apidiff.Module{}
+	for _, p := range list {
+		if len(p.Errors) > 0 {
+			return nil, p.Errors[0]
+		}
+		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+			module.Path, module.Packages = p.Module.Path, append(module.Packages, p.Types)
+		}
+	}
+	if len(module.Packages) == 0 {
+		return nil, errors.New("no package can be imported")
+	}
+	return module, nil
+}
+
+// undoMoves gives each type that has moved behind an alias its old package and name again. apidiff compares the members of a type
+// only within one package, and elsewhere goes by package and name. After this it sees the module as if nothing had moved.
+//
+// It returns a message for each type that has become the same as another: a type switch with both would not compile.
+func undoMoves(before, after *apidiff.Module) (merged []string) {
+	oldName := map[*types.TypeName]string{}
+	for _, old := range before.Packages {
+		i := slices.IndexFunc(after.Packages, func(p *types.Package) bool { return p.Path() == old.Path() })
+		if i < 0 {
+			continue // apidiff reports it
+		}
+		home := after.Packages[i]
+		for _, name := range old.Scope().Names() {
+			if was, ok := old.Scope().Lookup(name).(*types.TypeName); !ok || !was.Exported() || was.IsAlias() {
+				continue
+			}
+			is := definition(home.Scope().Lookup(name), after.Path)
+			if is == nil {
+				continue
+			}
+			full := "." + strings.TrimPrefix(old.Path(), before.Path) + "." + name
+			if other, ok := oldName[is]; ok {
+				merged = append(merged, fmt.Sprintf("%s: now the same type as %s", full, other))
+				continue
+			}
+			oldName[is] = full
+			if is.Pkg() != home {
+				move(is, home, name)
+			}
+		}
+	}
+	return merged
+}
+
+// move changes a type's name in place, so that all that mentions the type follows. Its methods go with it: the unexported ones
+// of a sealed interface match only within one package.
+func move(t *types.TypeName, to *types.Package, name string) {
+	methods := slices.Collect(t.Type().(*types.Named).Methods())
+	if i, ok := t.Type().Underlying().(*types.Interface); ok {
+		methods = slices.Collect(i.ExplicitMethods())
+	}
+	for _, m := range methods {
+		*m = *types.NewFunc(m.Pos(), to, m.Name(), m.Signature())
+	}
+	*t = *types.NewTypeName(t.Pos(), to, name, t.Type())
+}
+
+// definition follows aliases to a type that the module defines. It returns nil for anything else, such as an instance of a generic type.
+func definition(object types.Object, module string) *types.TypeName {
+	if _, ok := object.(*types.TypeName); !ok {
+		return nil
+	}
+	named, ok := types.Unalias(object.Type()).(*types.Named)
+	if !ok || named.Origin() != named || named.Obj().Pkg() == nil || !strings.HasPrefix(named.Obj().Pkg().Path()+"/", module+"/") {
+		return nil
+	}
+	return named.Obj()
+}
