@@ -3,7 +3,6 @@ package released
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -16,35 +15,10 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// What is promised to those who use a released version.
-const (
-	programsWork = "programs written against 0423539 go on working"
-	dataOpens    = "data stored by 0423539 opens whole"
-)
-
-// promised has a failing test name the promise that is broken.
-func promised(t *testing.T, promise string) {
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("BROKEN PROMISE: %s", promise)
-		}
-	})
-}
-
 // binaries is a directory with parley and parleyd of one version.
 type binaries string
 
 var today binaries
-
-var releasedDir = flag.String("released", "", "`directory` of the commands of commit 0423539, which .ci/promises builds")
-
-// released is the commands of 0423539.
-func released(t *testing.T) binaries {
-	if *releasedDir == "" {
-		t.Skip(".ci/promises builds the released commands and runs this test")
-	}
-	return binaries(*releasedDir)
-}
 
 func TestMain(m *testing.M) {
 	os.Exit(run(m))
@@ -125,19 +99,6 @@ func (p person) ends(code int, args ...string) result {
 	return r
 }
 
-// objectsOf reads JSON objects, one after the other.
-func objectsOf(t *testing.T, text string) (list []map[string]any) {
-	t.Helper()
-	for d := json.NewDecoder(strings.NewReader(text)); d.More(); {
-		var object map[string]any
-		if err := d.Decode(&object); err != nil {
-			t.Fatalf("%v in\n%s", err, text)
-		}
-		list = append(list, object)
-	}
-	return list
-}
-
 func finish(t testing.TB, cmd *exec.Cmd) result {
 	t.Helper()
 	var out, errors bytes.Buffer
@@ -150,6 +111,16 @@ func finish(t testing.TB, cmd *exec.Cmd) result {
 
 func (b binaries) parleyd(args ...string) *exec.Cmd {
 	return exec.Command(filepath.Join(string(b), "parleyd"), args...)
+}
+
+// operate demands that a command of parleyd ends well, and gives what it printed.
+func (b binaries) operate(t testing.TB, args ...string) string {
+	t.Helper()
+	r := finish(t, b.parleyd(args...))
+	if r.code != 0 {
+		t.Fatalf("parleyd %s: exit code %d\n%s%s", strings.Join(args, " "), r.code, r.out, r.errors)
+	}
+	return r.out
 }
 
 // servers are the processes of one cluster, n1 first.
@@ -199,25 +170,21 @@ func found(t testing.TB, version binaries, n int, command string, settings ...st
 		} else {
 			args = append(args, "--cluster", token)
 		}
-		r := finish(t, version.parleyd(args...))
-		if r.code != 0 {
-			t.Fatalf("parleyd %s: exit code %d\n%s", strings.Join(args, " "), r.code, r.errors)
-		}
-		if i == 0 {
-			token = strings.TrimSpace(r.out)
+		if out := version.operate(t, args...); i == 0 {
+			token = strings.TrimSpace(out)
 		}
 	}
 	return newServers(t, dirs, addresses)
 }
 
 // start does not wait.
-func (s *servers) start(i int, version binaries) {
+func (s *servers) start(i int, version binaries, flags ...string) {
 	s.t.Helper()
 	log, err := os.OpenFile(s.dirs[i]+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	r := &server{cmd: version.parleyd("serve", "--data", s.dirs[i]), log: log, ended: make(chan struct{})}
+	r := &server{cmd: version.parleyd(append([]string{"serve", "--data", s.dirs[i]}, flags...)...), log: log, ended: make(chan struct{})}
 	r.cmd.Stdout, r.cmd.Stderr = log, log
 	if err := r.cmd.Start(); err != nil {
 		s.t.Fatal(err)
@@ -254,10 +221,10 @@ func (s *servers) close() {
 		log := s.log(i)
 		// A server that finds its data wrong fetches that of the others, and then all hold the same again.
 		if strings.Contains(log, "level=ERROR") {
-			s.t.Errorf("n%d has met an error", i+1)
+			s.t.Errorf("%s has met an error", filepath.Base(s.dirs[i]))
 		}
 		if s.t.Failed() {
-			s.t.Logf("n%d said:\n%s", i+1, log[max(0, len(log)-4000):])
+			s.t.Logf("%s said:\n%s", filepath.Base(s.dirs[i]), log[max(0, len(log)-4000):])
 		}
 	}
 }
@@ -271,7 +238,7 @@ func (s *servers) log(i int) string {
 	return string(log)
 }
 
-// status is what parleyd status --json has said since 0423539.
+// status is what parleyd status --json says in every release.
 type status struct {
 	Up      int
 	Leader  string
@@ -301,7 +268,7 @@ func (s *servers) level(version binaries, n int) (v status) {
 	realnettest.Until(s.t, fmt.Sprintf("%d servers that hold the same", n), func() bool {
 		for i, r := range s.running {
 			if r != nil && r.hasEnded() {
-				s.t.Fatalf("n%d has ended by itself, with exit code %d", i+1, r.cmd.ProcessState.ExitCode())
+				s.t.Fatalf("%s has ended by itself, with exit code %d", filepath.Base(s.dirs[i]), r.cmd.ProcessState.ExitCode())
 			}
 		}
 		v = s.status(version)

@@ -4,14 +4,13 @@ import (
 	"bufio"
 	"cmp"
 	"fmt"
-	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+
+	"parley/core/chat"
 )
 
 // answer is what a script sees of one command.
@@ -21,103 +20,163 @@ type answer struct {
 	objects []map[string]any
 }
 
-// Scripts get the same answers from today's parley and today's servers, in every pairing with the released ones: the same exit
+// varying are the fields that two runs need not agree on: texts for people, times, positions, and what is drawn at random.
+var varying = strings.Fields(`msg hint at chain device pos applied term server version uid meaning allowed indexed invite
+	address key cluster_id digest index durable commit behind sessions feeds leader_for_ms uptime_ms fsync_p99_us free_bytes`)
+
+// Scripts get the same answers from today's commands and today's servers, in every pairing with the released ones: the same exit
 // codes, and JSON objects with at least the same fields.
 func TestReleasedScripts(t *testing.T) {
-	old := released(t)
-	promised(t, programsWork)
-	want := script(t, old, old)
-	for name, pair := range map[string][2]binaries{
-		"released parley, today's servers": {old, today},
-		"today's parley, released servers": {today, old},
-		"today's parley, today's servers":  {today, today},
-	} {
-		t.Run(name, func(t *testing.T) {
-			answers := script(t, pair[0], pair[1])
-			for i, got := range answers[:min(len(answers), len(want))] {
-				if got.code != want[i].code || len(got.objects) != len(want[i].objects) {
-					t.Errorf("%s: exit code %d and %v\nwant %d and %v", got.command, got.code, got.objects, want[i].code, want[i].objects)
-					continue
-				}
-				for j, object := range want[i].objects {
-					if lost := missing(got.objects[j], object); len(lost) > 0 {
-						t.Errorf("%s: object %d is %v\nwant %v", got.command, j+1, got.objects[j], lost)
-					}
-				}
+	eachRelease(t, func(t *testing.T, r release) {
+		old := r.commands(t)
+		r.promised(t, programsWork)
+		run := func(t *testing.T, commands, servers binaries) (answers []answer) {
+			if r.level >= chat.Rooms {
+				answers = roomsScript(newScript(t, commands, servers, "--login-policy", "multi", "--send-rate", "0"))
 			}
-		})
+			return append(answers, directScript(newScript(t, commands, servers))...)
+		}
+		want := run(t, old, old)
+		for name, pair := range map[string][2]binaries{
+			"released parley, today's servers": {old, today},
+			"today's parley, released servers": {today, old},
+			"today's parley, today's servers":  {today, today},
+		} {
+			t.Run(name, func(t *testing.T) {
+				answers := run(t, pair[0], pair[1])
+				for i, got := range answers[:min(len(answers), len(want))] {
+					got.compare(t, want[i], varying)
+				}
+			})
+		}
+	})
+}
+
+func (got answer) compare(t *testing.T, want answer, varying []string) {
+	t.Helper()
+	if got.code != want.code || len(got.objects) != len(want.objects) {
+		t.Errorf("%s: code %d and %v\nwant %d and %v", got.command, got.code, got.objects, want.code, want.objects)
+		return
+	}
+	for i := range want.objects {
+		for _, d := range differences("", got.objects[i], want.objects[i], varying...) {
+			t.Errorf("%s: object %d: %s", got.command, i+1, d)
+		}
 	}
 }
 
-// missing gives the fields of an object that another one lacks or has with another value. Texts for people may change; times
-// and what is drawn at random differ in any case.
-func missing(in, want map[string]any) map[string]any {
-	lost := maps.Clone(want)
-	maps.DeleteFunc(lost, func(name string, value any) bool {
-		got, there := in[name]
-		switch name {
-		case "msg", "hint", "at", "chain", "device", "pos", "applied", "term", "server", "version":
-			return there
-		case "queued": // the released version also counts what one wrote oneself, and what was read a moment ago
-			queued, _ := got.(float64) // 0 is left out
-			return queued <= 3         // the script's messages
-		}
-		return there && got == value
-	})
-	return lost
+// script runs the commands of one version on a new cluster of one server, and keeps the answers.
+type script struct {
+	t             *testing.T
+	commands      binaries
+	cluster       *servers
+	dir, password string
+	firstUID      float64
+	rooms         map[float64]float64 // by id: the order in which they appeared
+	answers       []answer
 }
 
-// script has people do all that parley offers, on a new cluster.
-func script(t *testing.T, parley, parleyd binaries) (answers []answer) {
-	s := found(t, parleyd, 1, "init")
-	s.start(0, parleyd)
-	s.leader(parleyd)
-	dir := t.TempDir()
-	password := filepath.Join(dir, "password")
-	if err := os.WriteFile(password, []byte("correct horse\nbattery staple\n"), 0o600); err != nil {
+func newScript(t *testing.T, commands, server binaries, settings ...string) *script {
+	s := found(t, server, 1, "init", settings...)
+	s.start(0, server)
+	s.leader(server)
+	return &script{t: t, commands: commands, cluster: s, dir: t.TempDir(), password: passwordFile(t), rooms: map[float64]float64{}}
+}
+
+// passwordFile has a password, and a new one for parley passwd.
+func passwordFile(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(path, []byte("correct horse\nbattery staple\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	who := func(name string) person {
-		return person{t: t, version: parley, home: filepath.Join(dir, name), servers: s.addresses}
-	}
-	first := 0.0 // a uid is a position in the log, so it is compared by its distance from the first one
-	do := func(line string) {
+	return path
+}
+
+func (s *script) who(name string) person {
+	return person{t: s.t, version: s.commands, home: filepath.Join(s.dir, name), servers: s.cluster.addresses}
+}
+
+// do runs lines such as "ada send bob one": a person and the arguments of parley, or parleyd and its arguments.
+func (s *script) do(lines ...string) {
+	for _, line := range lines {
 		name, args, _ := strings.Cut(line, " ")
-		cmd := who(name).command(append(strings.Fields(args), "--json")...)
-		cmd.Env = append(cmd.Env, "PARLEY_PASSWORD_FILE="+password)
-		r := finish(t, cmd)
-		objects := objectsOf(t, r.out)
-		for _, object := range objects {
-			if uid, ok := object["uid"].(float64); ok {
-				first = cmp.Or(first, uid)
-				object["uid"] = uid - first
+		cmd := s.who(name).command(append(strings.Fields(args), "--json")...)
+		cmd.Env = append(cmd.Env, "PARLEY_PASSWORD_FILE="+s.password)
+		if name == "parleyd" {
+			cmd = s.commands.parleyd(append(strings.Fields(args), "--data", s.cluster.dirs[0])...)
+		}
+		r := finish(s.t, cmd)
+		if name == "parleyd" && !strings.Contains(args, "--json") {
+			r.out = "" // text for people
+		}
+		s.keep(line, r)
+	}
+}
+
+// keep makes an answer comparable. A uid and the id of a room are positions in the log.
+func (s *script) keep(command string, r result) {
+	objects := objectsOf(s.t, r.out)
+	for _, object := range objects {
+		if uid, ok := object["uid"].(float64); ok {
+			s.firstUID = cmp.Or(s.firstUID, uid)
+			object["uid after the first"] = uid - s.firstUID
+		}
+		if id, ok := object["id"].(float64); ok {
+			s.rooms[id] = cmp.Or(s.rooms[id], float64(len(s.rooms)+1))
+			object["id"] = s.rooms[id]
+			if name, _, archived := strings.Cut(fmt.Sprint(object["conv"]), fmt.Sprint(":", id)); archived {
+				object["conv"] = name + ":ID"
 			}
 		}
-		answers = append(answers, answer{line, r.code, objects})
+		// 0.1 also counts what one wrote oneself, and what was read a moment ago. 0 is left out.
+		if queued, _ := object["queued"].(float64); queued <= 3 { // the messages of directScript
+			delete(object, "queued")
+		}
 	}
-	for _, line := range []string{
-		"ada signup ada --label desk", "bob signup bob --label desk", "cleo signup ada", "cleo whoami", "cleo login nobody",
+	s.answers = append(s.answers, answer{command, r.code, objects})
+}
+
+// directScript has people do all that parley offers in every release.
+func directScript(s *script) []answer {
+	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup ada", "cleo whoami", "cleo login nobody",
 		"ada send bob one", "ada send bob two --reply 1", "ada send nobody one", "ada send", "ada no-such-command",
 		"bob list", "bob list a", "bob read", "bob read", "bob send ada three", "bob history ada", "bob history ada --limit 1",
-		"bob outbox", "bob outbox retry", "bob outbox void", "bob whoami", "bob status", "bob version",
-	} {
-		do(line)
+		"bob outbox", "bob outbox retry", "bob outbox void", "bob whoami", "bob status", "bob version")
+	s.answers = append(s.answers, watch(s.t, s.who("ada"), 3))
+	s.do("ada whoami", "ada passwd", "bob logout", "bob whoami", "bob login bob --label desk", "bob history ada",
+		"bob delete-account --yes", "ada send bob four", "ada list")
+	s.cluster.end(0, syscall.SIGTERM)
+	s.do("ada send bob five --timeout 1s")
+	if last := len(s.answers) - 1; s.commands != today && s.answers[last].code == 75 {
+		s.t.Log("the last two commands are not compared: the released client's time ended while it dialled")
+		return s.answers[:last]
 	}
-	answers = append(answers, watch(t, who("ada"), 3))
-	for _, line := range []string{
-		"ada whoami", "ada passwd", "bob logout", "bob whoami", "bob login bob --label desk", "bob history ada",
-		"bob delete-account --yes", "ada send bob four", "ada list",
-	} {
-		do(line)
-	}
-	s.end(0, syscall.SIGTERM)
-	do("ada send bob five --timeout 1s")
-	if last := len(answers) - 1; parley != today && answers[last].code == 75 {
-		t.Log("the last two commands are not compared: the released client's time ended while it dialled")
-		return answers[:last]
-	}
-	do("ada outbox")
-	return answers
+	s.do("ada outbox")
+	return s.answers
+}
+
+// roomsScript has people, an administrator and an operator do all that came with 0.2.
+func roomsScript(s *script) []answer {
+	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup cleo --label desk",
+		"parleyd user role ada admin", "parleyd user list --json", "parleyd set max-body 40", "parleyd set max-body 0", "parleyd set --json",
+		"parleyd members --json", "parleyd upgrade", "parleyd invite",
+		"ada room create ops deploys and alarms", "bob room create ops", "ada room create secret --private", "bob room join ops",
+		"bob room join secret", "ada room invite secret bob", "ada room topic ops alarms", "bob room topic ops mine", "bob room topic ops",
+		"ada room role ops bob owner", "bob room members ops", "cleo room list", "bob room list --mine",
+		"ada send #ops frist @bob", "ada edit #ops last first @bob", "bob edit #ops 3 mine", "bob send --room ops --reply 3 a reply",
+		"ada send #secret a mistake", "ada unsend #secret last", "cleo send #secret hello", "ada send #ops "+strings.Repeat("x", 41),
+		"ada send bob once --id key", "ada send bob once --id key", "ada send bob other --id key",
+		"bob unread", "bob mark read #ops", "bob mark unread #ops 3", "bob unread", "bob read", "bob mark all-read", "bob unread",
+		"bob history #ops", "bob history #ops --before 4 --limit 1", "bob history #secret", "cleo history #secret")
+	s.keep("bob search first", result{out: s.who("bob").search("first")})
+	s.do("bob search first --in #secret", "cleo block bob", "cleo block", "cleo send bob hello", "cleo unblock bob", "cleo unblock bob",
+		"ada room remove secret bob", "bob room leave ops", "ada room archive ops", "ada room list --mine", "ada audit",
+		"bob invite", "ada invite --uses 2", "bob user suspend cleo", "ada user suspend cleo", "cleo list", "cleo login cleo",
+		"ada user resume cleo", "ada user passwd cleo --password-file "+s.password, "ada user role bob admin",
+		"ada2 login ada --label phone", "ada2 room list",
+		"parleyd user delete cleo --yes", "ada list", "parleyd set registration invite", "dan signup dan")
+	s.keep("parleyd status", finish(s.t, s.commands.parleyd("status", "--json", "--server", s.cluster.addresses[0])))
+	return s.answers
 }
 
 // watch runs parley watch until it has printed n objects, and interrupts it.
@@ -138,48 +197,4 @@ func watch(t *testing.T, p person, n int) answer {
 	_ = cmd.Process.Signal(os.Interrupt) // if it has ended, the exit code shows it
 	_ = cmd.Wait()
 	return answer{"ada watch", cmd.ProcessState.ExitCode(), objectsOf(t, text.String())}
-}
-
-var (
-	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]+) {2,}`)
-	flagLine    = regexp.MustCompile(`(?m)^ +(?:-[a-z], )?(--?[a-z][a-z-]+)`)
-)
-
-// Every command and flag that the released help shows is still there.
-func TestReleasedCommandsAndFlags(t *testing.T) {
-	old := released(t)
-	promised(t, programsWork)
-	dir := t.TempDir()
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+string(filepath.Separator), "../../cmd/...").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	seen := 0
-	var compare func(name string, path ...string)
-	compare = func(name string, path ...string) {
-		help := func(b binaries) string {
-			r := finish(t, exec.Command(filepath.Join(string(b), name), append(path, "--help")...))
-			return r.out + r.errors
-		}
-		was, is := help(old), help(binaries(dir))
-		for _, m := range flagLine.FindAllStringSubmatch(was, -1) {
-			if seen++; !regexp.MustCompile(m[1] + `\b[^-]`).MatchString(is) {
-				t.Errorf("%s %s has no flag %s any more", name, strings.Join(path, " "), m[1])
-			}
-		}
-		_, commands, _ := strings.Cut(was, "Available Commands:\n")
-		commands, _, _ = strings.Cut(commands, "\n\n")
-		for _, m := range commandLine.FindAllStringSubmatch(commands, -1) {
-			if seen++; !regexp.MustCompile(`(?m)^  ` + m[1] + ` `).MatchString(is) {
-				t.Errorf("%s %s has no command %s any more", name, strings.Join(path, " "), m[1])
-				continue
-			}
-			compare(name, append(path[:len(path):len(path)], m[1])...)
-		}
-	}
-	for _, name := range []string{"parley", "parleyd", "parleysim", "parleybench"} {
-		compare(name)
-	}
-	if seen < 100 {
-		t.Errorf("the released help shows %d commands and flags: is it read rightly?", seen)
-	}
 }

@@ -3,6 +3,7 @@ package released
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -11,78 +12,97 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/realnet/diary"
 	"parley/realnet/realnettest"
 )
 
-// unpack gives a directory with all that commit 0423539 stored: three servers (n1 to n3) that were killed while people
-// talked, the directories of five people, a backup and a history.
-func unpack(t *testing.T) string {
+// unpack gives a directory with all that a release stored: three servers that were killed while people talked, the directories
+// of five people, a backup and a history.
+func (r release) unpack(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzof", "testdata/0423539/data.tar.gz", "-C", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzof", filepath.Join("testdata", r.commit, "data.tar.gz"), "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, out)
 	}
 	return dir
 }
 
-// releasedAddresses stand in the released servers' directories and cannot be chosen.
-var releasedAddresses = []string{"127.0.0.1:26101", "127.0.0.1:26102", "127.0.0.1:26103"}
-
-// reserve waits until no other test on this machine runs the released servers. It holds the port before theirs as a lock.
-func reserve(t *testing.T) {
+// storedServers are those in dir, not yet started. Their addresses cannot be chosen, so it waits until no other test on this
+// machine runs them.
+func (r release) storedServers(t *testing.T, dir string) *servers {
 	t.Helper()
-	realnettest.Until(t, "another test that uses 127.0.0.1:26100", func() bool {
-		lock, err := net.Listen("tcp", "127.0.0.1:26100")
+	address := func(n int) string { return fmt.Sprint("127.0.0.1:", r.port+n) }
+	realnettest.Until(t, "another test that uses "+address(0), func() bool {
+		lock, err := net.Listen("tcp", address(0))
 		if err == nil {
 			t.Cleanup(func() { lock.Close() })
 		}
 		return err == nil
 	})
-	for _, address := range releasedAddresses {
-		l, err := net.Listen("tcp", address)
+	var dirs, addresses []string
+	for _, n := range r.servers {
+		l, err := net.Listen("tcp", address(n))
 		if errors.Is(err, syscall.EADDRINUSE) {
-			t.Fatalf("%s is in use: end the program that listens there. The released servers have this address in their data", address)
+			t.Fatalf("%s is in use: end the program that listens there. The released servers have this address in their data", address(n))
 		} else if err != nil {
 			t.Fatal(err)
 		}
 		l.Close()
+		dirs, addresses = append(dirs, filepath.Join(dir, fmt.Sprint("n", n))), append(addresses, address(n))
+	}
+	return newServers(t, dirs, addresses)
+}
+
+// Servers and people of a release go on with today's commands where they were killed: nothing is missing, twice or out of order.
+func TestReleasedServersAndPeople(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
+		dir := r.unpack(t)
+		s := r.storedServers(t, dir)
+		r.promised(t, dataOpens)
+		s.startAll(today)
+		if v := s.level(today, 3); v.Health != "ok" || v.Members[0].Accounts != 4 {
+			t.Errorf("the servers are %s with %d accounts, want ok with 4", v.Health, v.Members[0].Accounts)
+		}
+		who := func(home string) person {
+			return person{t: t, version: today, home: filepath.Join(dir, home), servers: s.addresses}
+		}
+		r.people(t, s, dir, who)
+
+		// The cluster can lose one, which finds its place again.
+		ada, bob := who("home-ada"), who("home-bob")
+		before := bob.parley("history", "ada", "--limit", "100", "--json")
+		if code := s.end(0, syscall.SIGKILL); code != -1 {
+			t.Errorf("n1 had ended by itself, with exit code %d", code)
+		}
+		ada.parley("send", "bob", "without n1")
+		s.level(today, 2)
+		s.start(0, today)
+		s.level(today, 3)
+		sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"), before+`{"body":"without n1"}`)
+	})
+}
+
+// settles demands that the outbox has one send, which had no answer when its writer was killed, and settles it.
+func (p person) settles(text string) {
+	p.t.Helper()
+	if out := p.parley("outbox"); strings.Count(out, "\n") != 1 || !strings.Contains(out, text) {
+		p.t.Errorf("the outbox has\n%swant one send: %s", out, text)
+	}
+	p.parley("outbox", "retry")
+	if out := p.parley("outbox") + p.parley("outbox", "retry"); out != "" {
+		p.t.Errorf("the outbox is settled, and has\n%s", out)
 	}
 }
 
-// Servers and people of 0423539 go on with today's commands where they were killed: nothing is missing, twice or out of order.
-func TestReleasedServersAndPeople(t *testing.T) {
-	t.Parallel()
-	reserve(t)
-	promised(t, dataOpens)
-	dir := unpack(t)
-	s := newServers(t, []string{filepath.Join(dir, "n1"), filepath.Join(dir, "n2"), filepath.Join(dir, "n3")}, releasedAddresses)
-	who := func(home string) person {
-		return person{t: t, version: today, home: filepath.Join(dir, home), servers: releasedAddresses}
-	}
+// peopleOf01 looks at the profiles and messages of 0.1.
+func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) person) {
 	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
 
-	s.startAll(today)
-	if v := s.level(today, 3); v.Health != "ok" || v.Members[0].Accounts != 4 {
-		t.Errorf("the servers are %s with %d accounts, want ok with 4", v.Health, v.Members[0].Accounts)
-	}
-
-	// Ada's last message had no answer when she was killed.
-	const unanswered = "never answered in this life"
-	if out := ada.parley("outbox"); strings.Count(out, "\n") != 1 || !strings.Contains(out, unanswered) {
-		t.Errorf("ada's outbox has\n%swant one send: %s", out, unanswered)
-	}
-	ada.parley("outbox", "retry")
-	if out := ada.parley("outbox") + ada.parley("outbox", "retry"); out != "" {
-		t.Errorf("ada's outbox is settled, and has\n%s", out)
-	}
-
 	// Bob has what he had, object by object, and ada's last message once.
-	want, err := os.ReadFile(filepath.Join(dir, "bob-ada.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := bob.parley("history", "ada", "--limit", "100", "--json")
-	sameObjects(t, got, string(want), unanswered)
+	ada.settles("never answered in this life")
+	sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"), textOf(t, dir, "bob-ada.json")+`{"body":"never answered in this life"}`)
 
 	// What came for cleo while she was away is printed once.
 	var missed strings.Builder
@@ -107,69 +127,129 @@ func TestReleasedServersAndPeople(t *testing.T) {
 	if got := dan.parley("history", "ada"); strings.Count(got, "\n") != 1 || !strings.HasSuffix(got, "S[ada] back again\n") {
 		t.Errorf("dan has sent\n%swant one message: back again", got)
 	}
-
-	// The cluster can lose one, which finds its place again.
-	if code := s.end(0, syscall.SIGKILL); code != -1 {
-		t.Errorf("n1 had ended by itself, with exit code %d", code)
-	}
-	ada.parley("send", "bob", "without n1")
-	s.level(today, 2)
-	s.start(0, today)
-	s.level(today, 3)
-	sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"), got, "without n1")
 }
 
-// sameObjects demands the JSON objects of an earlier version, line by line, and one more message. Objects may have gained
-// fields; those of old have their values.
-func sameObjects(t *testing.T, got, want, last string) {
+// peopleOf02 looks at the profiles, rooms, settings and invite of 0.2.
+func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) person) {
+	ada, bob, cleo := who("home-ada"), who("home-bob"), who("home-cleo")
+	password := filepath.Join(dir, "pw")
+
+	// n3 stays removed, and each server has the key that the others and the profiles know.
+	sameObjects(t, today.operate(t, "status", "--json", "--server", strings.Join(s.addresses, ",")), `{"size":3,"login_policy":"multi","members":[
+		{"id":"n1","role":"voter","key":"IkZlN5pXFC5rK-Q19J4vTzR_"},
+		{"id":"n2","role":"voter","key":"LRNW9vWw9P_mI6YjLYmq4bHJ"},
+		{"id":"n4","role":"voter","key":"zgh7B9WKyntFpDVz2dPSx7io"}]}`)
+
+	// Ada is administrator on two devices. Bob gets her last message once.
+	ada.settles("unsettled")
+	sameObjects(t, bob.parley("history", "ada", "--json"), `{"seq":1,"body":"recorded"} {"seq":2,"from":"ada","body":"unsettled"}`)
+	sameObjects(t, ada.parley("whoami", "--json")+who("home-ada2").parley("whoami", "--json"), `
+		{"name":"ada","uid":10,"role":"admin","device":"39815aa56708a660eddc7deb2d9ea7af"}
+		{"name":"ada","uid":10,"role":"admin","device":"c97480dc779419b165ab8bf6aace25ab"}`)
+
+	// Bob has a room with a reply, an edit and a message that was taken back; a private one from his joining on; and an archived one.
+	sameObjects(t, bob.parley("history", "#ops", "--limit", "100", "--json"), textOf(t, dir, "bob-ops.json"))
+	sameObjects(t, bob.parley("history", "#secret", "--json"), textOf(t, dir, "bob-secret.json"))
+	sameObjects(t, bob.parley("history", "#old:25", "--json"), `{"body":"created the room"} {"from":"bob","body":"last words"} {"body":"archived the room"}`)
+
+	// Cleo has her read marks and her block, and finds the edited message. The search index may follow the log with a delay.
+	sameObjects(t, cleo.parley("unread", "--json"), textOf(t, dir, "cleo-unread.json"))
+	sameObjects(t, cleo.parley("block", "--json"), `{"name":"dan","state":"blocked"}`)
+	sameObjects(t, cleo.search("typo"), `{"conv":"#ops","seq":15,"body":"a *star*, an _underscore_ and a typo","edited":true} {"hits":1}`)
+
+	// Dan is suspended. When he is let in again, his password works, and so does cleo's block.
+	dan := who("home-dan")
+	dan.ends(77, "whoami")
+	sameObjects(t, dan.ends(77, "login", "dan", "--password-file", password, "--json").out, `{"code":"E_SUSPENDED"}`)
+	ada.parley("user", "resume", "dan")
+	dan.parley("login", "dan", "--password-file", password)
+	sameObjects(t, cleo.try("send", "dan", "hello", "--json").out, `{"code":"E_BLOCKED"}`)
+
+	// The invite admits one person.
+	join := []string{"join", strings.TrimSpace(textOf(t, dir, "invite.txt")), "--password-file", password, "--json", "--name"}
+	sameObjects(t, who("home-eve").parley(append(join, "eve")...), `{"name":"eve","state":"signed up"}`)
+	sameObjects(t, who("home-fay").ends(77, append(join, "fay")...).out, `{"code":"E_NO_SUCH_INVITE"}`)
+
+	// max-body is 20000, although node.json has the founders' 16384.
+	ada.parley("send", "eve", strings.Repeat("x", 20000))
+	sameObjects(t, ada.try("send", "eve", strings.Repeat("x", 20001), "--json").out, `{"code":"E_TOO_LARGE"}`)
+}
+
+// search returns the JSON of a search whose index had all of the log.
+func (p person) search(words string) (out string) {
+	p.t.Helper()
+	realnettest.Until(p.t, "the search index", func() bool {
+		out = p.parley("search", words, "--json")
+		objects := objectsOf(p.t, out)
+		summary := objects[len(objects)-1]
+		return summary["indexed"].(float64) >= summary["pos"].(float64)
+	})
+	return out
+}
+
+func textOf(t *testing.T, path ...string) string {
 	t.Helper()
-	objects, wanted := objectsOf(t, got), objectsOf(t, want)
-	if len(objects) != len(wanted)+1 {
-		t.Fatalf("%d messages, want %d and %q:\n%s", len(objects), len(wanted), last, got)
+	text, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
 	}
-	for i, object := range wanted {
-		for name, value := range object {
-			if objects[i][name] != value {
-				t.Errorf("message %d has %s %v, want %v", i+1, name, objects[i][name], value)
-			}
-		}
-	}
-	if body := objects[len(wanted)]["body"]; body != last {
-		t.Errorf("the last message is %q, want %q", body, last)
-	}
+	return string(text)
 }
 
-// A backup of 0423539 verifies, and a new cluster begins with all that is in it.
+// A backup of a release verifies, and a new cluster begins with all that is in it.
 func TestReleasedBackup(t *testing.T) {
 	t.Parallel()
-	promised(t, dataOpens)
-	backup := filepath.Join(unpack(t), "backup.parley")
-	r := finish(t, today.parleyd("backup", "verify", backup))
-	for _, want := range []string{"account 5,", "message 49,", "verified"} {
-		if r.code != 0 || !strings.Contains(r.out, want) {
-			t.Errorf("backup verify: exit code %d, want 0 and %q in\n%s%s", r.code, want, r.out, r.errors)
+	eachRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
+		r.promised(t, dataOpens)
+		whole := func(what, out string) {
+			t.Helper()
+			for _, want := range r.backupRows {
+				if !strings.Contains(out, " "+want+",") {
+					t.Errorf("%s: want %q in\n%s", what, want, out)
+				}
+			}
 		}
-	}
-	s := found(t, today, 3, "backup restore "+backup)
-	s.startAll(today)
-	if v := s.level(today, 3); v.Members[0].Accounts != 4 { // the fifth is deleted, and its row stays
-		t.Errorf("%d accounts can log in to the new cluster, want 4", v.Members[0].Accounts)
-	}
-	for i := range s.dirs {
-		s.end(i, syscall.SIGTERM)
-	}
-	r = finish(t, today.parleyd("backup", "create", backup+".again", "--data", s.dirs[0]))
-	if r.code != 0 || !strings.Contains(r.out, "account 5,") || !strings.Contains(r.out, "message 49,") {
-		t.Errorf("the new cluster's backup: exit code %d, want 5 accounts and 49 messages in\n%s%s", r.code, r.out, r.errors)
-	}
+		backup := filepath.Join(r.unpack(t), "backup.parley")
+		out := today.operate(t, "backup", "verify", backup)
+		if whole("the backup", out); !strings.Contains(out, "verified") {
+			t.Errorf("the backup is not verified:\n%s", out)
+		}
+		s := found(t, today, 3, "backup restore "+backup)
+		s.startAll(today)
+		if v := s.level(today, 3); v.Members[0].Accounts != 4 { // the fifth of 0.1 is deleted, and its row stays
+			t.Errorf("the new cluster has %d accounts, want 4", v.Members[0].Accounts)
+		}
+		for i := range s.dirs {
+			s.end(i, syscall.SIGTERM)
+		}
+		whole("the new cluster's backup", today.operate(t, "backup", "create", backup+".again", "--data", s.dirs[0]))
+	})
 }
 
-// A history that was recorded with 0423539 gets the same verdict.
+// A history that was recorded with a release gets the same verdict.
 func TestReleasedHistory(t *testing.T) {
-	promised(t, dataOpens)
-	dir := unpack(t)
-	judge := person{t: t, version: today, home: dir}
-	if got := judge.parley("check", filepath.Join(dir, "history.jsonl")); !strings.HasPrefix(got, "PASS  412 operations, 0 unknown") {
-		t.Errorf("want a pass with 412 operations, got\n%s", got)
+	eachRelease(t, func(t *testing.T, r release) {
+		r.promised(t, dataOpens)
+		dir := r.unpack(t)
+		judge := person{t: t, version: today, home: dir}
+		if got := judge.parley("check", filepath.Join(dir, "history.jsonl")); !strings.HasPrefix(got, "PASS  412 operations, 0 unknown") {
+			t.Errorf("want a pass with 412 operations, got\n%s", got)
+		}
+	})
+}
+
+// The input log of a server of 0.2 replays to its end, and every output is what it was. That of 0.1 is in package diary.
+func TestReleasedInputLog(t *testing.T) {
+	release02.promised(t, dataOpens)
+	p, err := diary.Play(strings.NewReader(textOf(t, release02.unpack(t), "diary", "n1-1.diary")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for err == nil {
+		_, err = p.Next()
+	}
+	if err != io.EOF || p.Steps != 3363 || p.Machine.Status().Accounts != 4 {
+		t.Errorf("%v after %d inputs: want the end after 3363, with 4 accounts", err, p.Steps)
 	}
 }

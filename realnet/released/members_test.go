@@ -6,47 +6,52 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/core/chat"
 	"parley/realnet/realnettest"
 )
 
 // A released cluster is upgraded while somebody writes with the released client. n3 dies before its turn, and is replaced.
 func TestReplaceAfterUpgrade(t *testing.T) {
-	old := released(t)
-	promised(t, dataOpens+", and "+programsWork)
-	s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
-	s.startAll(old)
-	s.leader(old)
-	dir := t.TempDir()
-	ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
-	bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
-	ada.parley("signup", "ada")
-	bob.parley("signup", "bob")
-	adas := talk(ada, "bob", filepath.Join(dir, "history"))
-	parleyd := func(want string, args ...string) string {
-		t.Helper()
-		r := finish(t, today.parleyd(args...))
-		if !strings.Contains(r.out+r.errors, want) {
-			t.Fatalf("parleyd %q: exit code %d, want %q in\n%s", args, r.code, want, r.out+r.errors)
+	eachRelease(t, func(t *testing.T, r release) {
+		old := r.commands(t)
+		r.promised(t, dataOpens, programsWork)
+		s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
+		s.startAll(old)
+		s.leader(old)
+		dir := t.TempDir()
+		ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
+		bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
+		ada.parley("signup", "ada")
+		bob.parley("signup", "bob")
+		adas := talk(ada, "bob", filepath.Join(dir, "history"))
+		parleyd := func(want string, args ...string) string {
+			t.Helper()
+			r := finish(t, today.parleyd(args...))
+			if !strings.Contains(r.out+r.errors, want) {
+				t.Fatalf("parleyd %q: exit code %d, want %q in\n%s", args, r.code, want, r.out+r.errors)
+			}
+			adas.more(10)
+			return r.out
 		}
-		adas.more(10)
-		return r.out
-	}
-	for i := range 2 {
-		s.end(i, syscall.SIGTERM)
-		s.start(i, today)
-		realnettest.Until(t, "the new version", func() bool { return strings.Count(s.log(i), "server started") == 2 })
-		adas.more(20)
-	}
-	parleyd("n3 runs an older version", "invite", "server", "--data", s.dirs[0])
-	s.end(2, syscall.SIGKILL)
-	token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.dirs[0])
-	s.dirs[2] = filepath.Join(filepath.Dir(s.dirs[2]), "n4")
-	parleyd("for server n4", "join", token, "--no-serve", "--data", s.dirs[2], "--listen", s.addresses[2])
-	s.start(2, today)
-	realnettest.Until(t, "n4 to vote", func() bool { return strings.Contains(s.log(2), `"voters [n1 n2 n4]"`) })
-	parleyd("n4 leads", "lead", "n4", "--data", s.dirs[0])
-	parleyd("2 of 2 needed", "members", "remove", "n1", "--data", s.dirs[2])
-	parleyd("closed", "set", "registration", "closed", "--data", s.dirs[1])
-	sent := adas.stop()
-	received(t, bob.parley("read", "--json"), "ada", sent)
+		for i := range 2 {
+			s.end(i, syscall.SIGTERM)
+			s.start(i, today)
+			realnettest.Until(t, "the new version", func() bool { return strings.Count(s.log(i), "server started") == 2 })
+			adas.more(20)
+		}
+		if r.level < chat.Members {
+			parleyd("n3 runs an older version", "invite", "server", "--data", s.dirs[0])
+		}
+		s.end(2, syscall.SIGKILL)
+		token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.dirs[0])
+		s.dirs[2] = filepath.Join(filepath.Dir(s.dirs[2]), "n4")
+		parleyd("for server n4", "join", token, "--no-serve", "--data", s.dirs[2], "--listen", s.addresses[2])
+		s.start(2, today)
+		realnettest.Until(t, "n4 to vote", func() bool { return strings.Contains(s.log(2), `"voters [n1 n2 n4]"`) })
+		parleyd("n4 leads", "lead", "n4", "--data", s.dirs[0])
+		parleyd("2 of 2 needed", "members", "remove", "n1", "--data", s.dirs[2])
+		parleyd("closed", "set", "registration", "closed", "--data", s.dirs[1])
+		sent := adas.stop()
+		received(t, bob.parley("read", "--json"), "ada", sent)
+	})
 }

@@ -1,26 +1,62 @@
 package released
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"parley/realnet/realnettest"
 )
 
-// Programs that were written against the packages of 0423539 compile and do today what they did then.
+// program is one in testdata/COMMIT/programs. Beside these each release has one called server, which runs meanwhile.
+//
+// In args, $NEW is an empty directory, $DATA has what the release stored, and $SERVER and $ADDRESS are the server's directory and address.
+type program struct{ name, args, want string }
+
+var programsOf01 = []program{
+	{"client", "$NEW $ADDRESS", "1 message 1\n2 message 2\n3 message 3\n3 in the history\n"},
+	{"history", "$DATA/history.jsonl", "Pass 0\nIllegal 10\n"},
+	{"world", "", "nothing was found\n"},
+	{"machine", "", "chat.Signup \"\"\nchat.Send \"\"\nchat.Send \"E_NO_SUCH_USER\"\n1 account\n"},
+	{"backup", "$DATA/backup.parley $NEW/n1", "account 5\nmessage 49\nreleased 1 again 2\n"},
+}
+
+// Those of 0.2 print more, which is in the file output.txt beside each.
+var programsOf02 = []program{
+	{name: "rooms", args: "$SERVER"},
+	{name: "failures", args: "$SERVER $NEW"},
+	{name: "commands"},
+}
+
+// Programs that were written against the packages of a release compile, and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
 	t.Parallel()
-	promised(t, programsWork)
-	dir := t.TempDir()
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+string(filepath.Separator), "./testdata/0423539/programs/...").CombinedOutput()
-	if err != nil {
-		t.Fatalf("they do not compile any more: %v\n%s", err, out)
-	}
-	program := func(name string, args ...string) *exec.Cmd { return exec.Command(filepath.Join(dir, name), args...) }
+	eachRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
+		r.promised(t, programsWork)
+		dir := t.TempDir()
+		out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir+string(filepath.Separator), "./testdata/"+r.commit+"/programs/...").CombinedOutput()
+		if err != nil {
+			t.Fatalf("they do not compile any more: %v\n%s", err, out)
+		}
+		r.runPrograms(t, dir, dir)
+		if *releasedDir != "" {
+			then := filepath.Join(string(r.commands(t)), "programs")
+			t.Run("built from the release", func(t *testing.T) { r.runPrograms(t, then, then) })
+			t.Run("built from the release, with today's server", func(t *testing.T) { r.runPrograms(t, then, dir) })
+			t.Run("built today, with the release's server", func(t *testing.T) { r.runPrograms(t, dir, then) })
+		}
+	})
+}
 
-	address := realnettest.FreeAddresses(t, 1)[0]
-	server := program("server", t.TempDir()+"/n1", address)
+// runPrograms takes the server from serverDir, and the others from dir.
+func (r release) runPrograms(t *testing.T, dir, serverDir string) {
+	values := map[string]string{"DATA": r.unpack(t), "SERVER": filepath.Join(t.TempDir(), "n1"), "ADDRESS": realnettest.FreeAddresses(t, 1)[0]}
+	server := exec.Command(filepath.Join(serverDir, "server"), values["SERVER"], values["ADDRESS"])
+	var said strings.Builder
+	server.Stderr = &said
 	in, err := server.StdinPipe()
 	if err == nil {
 		err = server.Start()
@@ -28,23 +64,23 @@ func TestReleasedPrograms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	data := unpack(t)
-	for _, c := range []struct {
-		cmd  *exec.Cmd
-		want string
-	}{
-		{program("client", t.TempDir(), address), "1 message 1\n2 message 2\n3 message 3\n3 in the history\n"},
-		{program("history", filepath.Join(data, "history.jsonl")), "Pass 0\nIllegal 10\n"},
-		{program("world"), "nothing was found\n"},
-		{program("machine"), "chat.Signup \"\"\nchat.Send \"\"\nchat.Send \"E_NO_SUCH_USER\"\n1 account\n"},
-		{program("backup", filepath.Join(data, "backup.parley"), t.TempDir()+"/n1"), "account 5\nmessage 49\nreleased 1 again 2\n"},
-	} {
-		if r := finish(t, c.cmd); r.code != 0 || r.out != c.want {
-			t.Errorf("%s: exit code %d\n%s%swant\n%s", filepath.Base(c.cmd.Path), r.code, r.out, r.errors, c.want)
+	defer func() {
+		in.Close()
+		if err := server.Wait(); err != nil {
+			t.Errorf("server: %v\n%s", err, &said)
 		}
-	}
-	in.Close()
-	if err := server.Wait(); err != nil {
-		t.Errorf("server: %v", err)
+	}()
+	for _, p := range r.programs {
+		values["NEW"] = t.TempDir()
+		args := strings.Fields(p.args)
+		for i := range args {
+			args[i] = os.Expand(args[i], func(name string) string { return values[name] })
+		}
+		if p.want == "" {
+			p.want = textOf(t, "testdata", r.commit, "programs", p.name, "output.txt")
+		}
+		if got := finish(t, exec.Command(filepath.Join(dir, p.name), args...)); got.code != 0 || got.out != p.want {
+			t.Errorf("%s: exit code %d\n%s%swant\n%s", p.name, got.code, got.out, got.errors, p.want)
+		}
 	}
 }

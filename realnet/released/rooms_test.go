@@ -13,11 +13,11 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Today's client says in plain words that a released server has no rooms, and goes on. After the upgrade a released device
+// Today's client says in plain words that a server of 0.1 has no rooms, and goes on. After the upgrade a device of 0.1
 // shows all events of a room, is told to upgrade, and still gets its direct messages.
 func TestRoomsAndReleasedPrograms(t *testing.T) {
-	old := released(t)
-	promised(t, programsWork)
+	old := release01.commands(t)
+	release01.promised(t, programsWork)
 	s := found(t, old, 1, "init", "--auth", "open", "--send-rate", "0")
 	s.startAll(old)
 	s.leader(old)

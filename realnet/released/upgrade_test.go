@@ -11,55 +11,149 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/core/chat"
 	"parley/realnet/realnettest"
 )
 
 // Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both versions
 // lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
 func TestRollingUpgrade(t *testing.T) {
-	old := released(t)
-	promised(t, dataOpens+", and "+programsWork)
-	s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
-	s.startAll(old)
-	s.level(old, 3)
+	eachRelease(t, func(t *testing.T, r release) {
+		old := r.commands(t)
+		r.promised(t, dataOpens, programsWork)
+		s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
+		s.startAll(old)
+		s.level(old, 3)
 
-	dir := t.TempDir()
-	var histories []string
-	record := func() string {
-		histories = append(histories, filepath.Join(dir, fmt.Sprint("history", len(histories))))
-		return histories[len(histories)-1]
+		dir := t.TempDir()
+		h := &histories{dir: dir}
+		ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
+		bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
+		h.parley(ada, "signup", "ada")
+		h.parley(bob, "signup", "bob")
+		adas, bobs := talk(ada, "bob", h.next()), talk(bob, "ada", h.next())
+		s.upgrade(old, func() {
+			adas.more(20)
+			bobs.more(20)
+		})
+
+		fromAda, fromBob := adas.stop(), bobs.stop()
+		s.level(today, 3)
+		received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
+		received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
+		h.judge(bob)
+		t.Logf("%d and %d messages", fromAda, fromBob)
+	})
+}
+
+// The same with TLS, passwords and invites. Two people talk in a room, and two more use all that rooms offer, with each server
+// that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
+func TestRollingUpgradeWithRooms(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		if r.level < chat.Rooms {
+			t.Skip("it has no rooms")
+		}
+		old := r.commands(t)
+		r.promised(t, dataOpens, programsWork)
+		s := found(t, old, 3, "init", "--registration", "invite", "--send-rate", "0", "--max-queue", "1000000")
+		s.startAll(old)
+		s.level(old, 3)
+
+		dir := t.TempDir()
+		h := &histories{dir: dir}
+		invite := strings.TrimSpace(old.operate(t, "invite", "--uses", "4", "--data", s.dirs[0]))
+		join := func(name string, version binaries) person {
+			p := person{t: t, version: version, home: filepath.Join(dir, name), servers: s.addresses}
+			h.parley(p, "join", invite, "--name", name, "--password-file", passwordFile(t))
+			if keys := textOf(t, p.home, "default", "keys"); !strings.Contains(keys, `"required":true`) {
+				t.Fatalf("%s may speak clear text: %s", name, keys)
+			}
+			return p
+		}
+		ada, bob, cleo, dan := join("ada", old), join("bob", today), join("cleo", old), join("dan", today)
+		adas, bobs := talk(ada, chat.General, h.next()), talk(bob, chat.General, h.next())
+		rounds := 0
+		s.upgrade(old, func() {
+			rounds++
+			cleo, dan = dan, cleo
+			useRooms(t, h, fmt.Sprint("#room", rounds), cleo, dan)
+			adas.more(20)
+			bobs.more(20)
+		})
+
+		fromAda, fromBob := adas.stop(), bobs.stop()
+		s.level(today, 3)
+		s.level(old, 3)
+		received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
+		received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
+		h.judge(ada)
+		h.judge(bob)
+		t.Logf("%d and %d messages, %d rooms", fromAda, fromBob, rounds)
+	})
+}
+
+// useRooms has two people make a private room, and reply, edit, take back, mark, search and block.
+func useRooms(t *testing.T, h *histories, room string, owner, guest person) {
+	t.Helper()
+	ownerName, guestName, word := filepath.Base(owner.home), filepath.Base(guest.home), "in"+room[1:]
+	h.parley(owner, "room", "create", room, "--private")
+	h.parley(owner, "room", "invite", room, guestName)
+	h.parley(owner, "send", room, "frist")
+	h.parley(owner, "edit", room, "last", word, "@"+guestName)
+	h.parley(guest, "send", room, "a mistake")
+	h.parley(guest, "unsend", room, "last")
+	h.parley(guest, "send", room, "--reply", "2", "a reply")
+	h.parley(guest, "mark", "read", room)
+	h.parley(guest, "block", ownerName)
+	h.parley(guest, "unblock", ownerName)
+	for _, p := range []person{owner, guest} {
+		sameObjects(t, h.parley(p, "history", room, "--limit", "3", "--json"), fmt.Sprintf(`{"seq":2,"from":%q,"body":"%s @%s","edited":true}
+			{"seq":3,"body":"","unsent":true} {"seq":4,"body":"a reply","reply":2,"quote":{"from":%[1]q}}`, ownerName, word, guestName))
 	}
-	ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses}
-	bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses}
-	ada.parley("signup", "ada", "--record", record())
-	bob.parley("signup", "bob", "--record", record())
-	adas, bobs := talk(ada, "bob", record()), talk(bob, "ada", record())
+	sameObjects(t, guest.search(word), fmt.Sprintf(`{"conv":%q,"seq":2} {"hits":1}`, room))
+}
 
+// histories are the files in which the commands of a test record what they saw.
+type histories struct {
+	dir   string
+	files []string
+}
+
+func (h *histories) next() string {
+	h.files = append(h.files, filepath.Join(h.dir, fmt.Sprint("history", len(h.files))))
+	return h.files[len(h.files)-1]
+}
+
+// parley runs a command of p's, and records it.
+func (h *histories) parley(p person, args ...string) string {
+	p.t.Helper()
+	return p.parley(append(args, "--timeout", "1m", "--record", h.next())...)
+}
+
+// judge demands that p's version passes all histories together.
+func (h *histories) judge(p person) {
+	p.t.Helper()
+	if got := p.parley(append([]string{"check", "--join", p.home + ".joined"}, h.files...)...); !strings.HasPrefix(got, "PASS") {
+		p.t.Errorf("the history of all is judged:\n%s", got)
+	}
+}
+
+// upgrade replaces the servers by today's, one after the other. It calls work after each, and under a leader of each version.
+func (s *servers) upgrade(old binaries, work func()) {
+	s.t.Helper()
 	versions := []binaries{old, old, old}
 	for i := range versions {
 		if code := s.end(i, syscall.SIGTERM); code != 0 {
-			t.Errorf("n%d ends with exit code %d", i+1, code)
+			s.t.Errorf("n%d ends with exit code %d", i+1, code)
 		}
 		versions[i] = today
 		s.start(i, today)
-		adas.more(20)
-		bobs.more(20)
+		work()
 		for _, version := range []binaries{today, old} {
 			s.lead(version, versions)
-			adas.more(20)
-			bobs.more(20)
+			work()
 		}
 	}
-
-	fromAda, fromBob := adas.stop(), bobs.stop()
-	s.level(today, 3)
-	received(t, bob.parley("read", "--json", "--record", record()), "ada", fromAda)
-	received(t, ada.parley("read", "--json", "--record", record()), "bob", fromBob)
-	judge := []string{"check", "--join", filepath.Join(dir, "history")}
-	if got := bob.parley(append(judge, histories...)...); !strings.HasPrefix(got, "PASS") {
-		t.Errorf("the history of all is judged:\n%s", got)
-	}
-	t.Logf("%d and %d messages", fromAda, fromBob)
 }
 
 // lead stops leaders and starts them again, until one of the given version leads. If no server has it, nothing happens.
@@ -175,30 +269,44 @@ func received(t *testing.T, text, from string, n int64) {
 
 // A server that was away for longer than the others keep their log gets a snapshot from a server of the other version.
 func TestSnapshotBetweenVersions(t *testing.T) {
-	old := released(t)
-	promised(t, dataOpens)
-	for name, c := range map[string]struct{ sender, receiver binaries }{
-		"from released to today's": {old, today},
-		"from today's to released": {today, old},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
-			s.start(0, c.sender)
-			s.start(1, c.sender)
-			s.leader(today)
-			load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.addresses[:2], ","),
-				"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
-			if r := finish(t, load); r.code != 0 {
-				t.Fatalf("parleybench: exit code %d\n%s%s", r.code, r.out, r.errors)
-			}
-			realnettest.Until(t, "both to cut their logs", func() bool { // a leader keeps it a while for a peer that is away
-				return strings.Contains(s.log(0), "log compacted") && strings.Contains(s.log(1), "log compacted")
+	eachRelease(t, func(t *testing.T, r release) {
+		old := r.commands(t)
+		r.promised(t, dataOpens)
+		for name, c := range map[string]struct{ sender, receiver binaries }{
+			"from released to today's": {old, today},
+			"from today's to released": {today, old},
+		} {
+			t.Run(name, func(t *testing.T) {
+				s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
+				s.start(0, c.sender)
+				s.start(1, c.sender)
+				s.leader(today)
+				if r.level >= chat.Rooms { // the snapshot has their tables, too
+					s.start(2, old) // rooms need a word from every founder
+					s.level(today, 3)
+					dir := t.TempDir()
+					ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.addresses[:2]}
+					bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.addresses[:2]}
+					ada.parley("signup", "ada")
+					ada.parley("room", "create", "first")
+					s.end(2, syscall.SIGTERM)
+					bob.parley("signup", "bob")
+					useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
+				}
+				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server", strings.Join(s.addresses[:2], ","),
+					"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
+				if r := finish(t, load); r.code != 0 {
+					t.Fatalf("parleybench: exit code %d\n%s%s", r.code, r.out, r.errors)
+				}
+				realnettest.Until(t, "both to cut their logs", func() bool { // a leader keeps it a while for a peer that is away
+					return strings.Contains(s.log(0), "log compacted") && strings.Contains(s.log(1), "log compacted")
+				})
+				s.start(2, c.receiver)
+				s.level(today, 3)
+				if log := s.log(2); !strings.Contains(log, "snapshot installed") {
+					t.Errorf("n3 has caught up without a snapshot")
+				}
 			})
-			s.start(2, c.receiver)
-			s.level(today, 3)
-			if log := s.log(2); !strings.Contains(log, "snapshot installed") {
-				t.Errorf("n3 has caught up without a snapshot")
-			}
-		})
-	}
+		}
+	})
 }

@@ -1,0 +1,143 @@
+package released
+
+import (
+	"fmt"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Every command and flag that the help of a release shows is still there, and each flag has its short form and its default.
+func TestReleasedCommandsAndFlags(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		old := r.commands(t)
+		r.promised(t, programsWork)
+		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", string(today), "../../cmd/parleysim", "../../cmd/parleybench").CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		commands, flags := 0, 0
+		var compare func(name string, path ...string)
+		compare = func(name string, path ...string) {
+			if len(path) > 3 {
+				t.Fatalf("%s %s is no command: is the help read rightly?", name, strings.Join(path, " "))
+			}
+			helpOf := func(b binaries) help {
+				r := finish(t, exec.Command(filepath.Join(string(b), name), append(slices.Clip(path), "--help")...))
+				return parseHelp(r.out + r.errors)
+			}
+			was, is := helpOf(old), helpOf(today)
+			commands, flags = commands+1, flags+len(was.flags)
+			for _, loss := range is.lacks(was) {
+				t.Errorf("%s %s: %s", name, strings.Join(path, " "), loss)
+			}
+			for _, command := range was.commands {
+				if slices.Contains(is.commands, command) {
+					compare(name, append(slices.Clip(path), command)...)
+				}
+			}
+		}
+		for _, name := range []string{"parley", "parleyd", "parleysim", "parleybench"} {
+			compare(name)
+		}
+		if commands != r.commandCount || flags != r.flagCount {
+			t.Errorf("%d commands with %d flags were compared, want %d with %d", commands, flags, r.commandCount, r.flagCount)
+		}
+	})
+}
+
+// help is what a script relies on in the help of one command.
+type help struct {
+	commands []string // each has a help of its own
+	topics   []string // of parley help, and the command of parleybench
+	flags    map[string]option
+}
+
+type option struct {
+	short      string
+	takesValue bool
+	byDefault  string // empty: zero, or described in words
+}
+
+var (
+	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]+) `)
+	topicLine   = regexp.MustCompile(`(?m)^(?:  parley|parleybench) ([a-z][a-z-]+) `)
+	// A flag as cobra prints it, or as package flag does, with its description on the next line.
+	flagLine     = regexp.MustCompile(`(?m)^ +(?:(-[a-z]), )?(--?[a-z][a-z0-9-]*)( \S)?.*(?:\n +\t.*)?`)
+	defaultValue = regexp.MustCompile(`\(default (".*"|\S+)\)$`)
+)
+
+func parseHelp(text string) help {
+	h := help{flags: map[string]option{}}
+	if _, rest, ok := strings.Cut(text, "Usage:\n"); ok {
+		_, text, _ = strings.Cut(rest, "\n\n")
+	}
+	for section := range strings.SplitSeq(text, "\n\n") {
+		if strings.HasPrefix(section, "Examples:") {
+			continue
+		}
+		list, line := &h.commands, commandLine
+		if topicLine.MatchString(section) {
+			list, line = &h.topics, topicLine
+		}
+		for _, m := range line.FindAllStringSubmatch(section, -1) {
+			*list = append(*list, m[1])
+		}
+		for _, m := range flagLine.FindAllStringSubmatch(section, -1) {
+			o := option{short: m[1], takesValue: m[3] != ""}
+			if d := defaultValue.FindStringSubmatch(m[0]); d != nil {
+				o.byDefault = strings.Trim(d[1], `"`)
+			}
+			h.flags[m[2]] = o
+		}
+	}
+	return h
+}
+
+// lacks says what an earlier help had and h has not.
+func (h help) lacks(earlier help) (list []string) {
+	for _, command := range slices.Concat(earlier.commands, earlier.topics) {
+		if !slices.Contains(h.commands, command) && !slices.Contains(h.topics, command) {
+			list = append(list, "no command "+command)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(earlier.flags)) {
+		was := earlier.flags[name]
+		switch is, ok := h.flags[name]; {
+		case !ok:
+			list = append(list, "no flag "+name)
+		case was.short != "" && is.short != was.short:
+			list = append(list, "no flag "+was.short)
+		case is.takesValue != was.takesValue:
+			list = append(list, fmt.Sprintf("%s takes a value: %t, want %t", name, is.takesValue, was.takesValue))
+		case is.byDefault != was.byDefault:
+			list = append(list, fmt.Sprintf("%s has the default %q, want %q", name, is.byDefault, was.byDefault))
+		}
+	}
+	return list
+}
+
+// Each change that is planted in a help text is found.
+func TestPlantedChangesOfHelp(t *testing.T) {
+	const text = "Usage:\n  parley [command]\n\nMessages:\n  send   Send a message\n\nFlags:\n" +
+		"  -q, --quiet              print less\n" +
+		"      --timeout duration   how long to wait (default 10s)\n" +
+		"  -size int\n    \tbytes of a body (default 256)\n"
+	for _, c := range []struct{ from, to, want string }{
+		{"how long to wait", "the time to wait", ""},
+		{"  send ", "  post ", "no command send"},
+		{"--timeout", "--time", "no flag --timeout"},
+		{"-q, ", "    ", "no flag -q"},
+		{"--quiet ", "--quiet int", "--quiet takes a value: true, want false"},
+		{"print less", "print less (default true)", `--quiet has the default "true", want ""`},
+		{"10s", "5s", `--timeout has the default "5s", want "10s"`},
+		{"256", "512", `-size has the default "512", want "256"`},
+	} {
+		if got := strings.Join(parseHelp(strings.Replace(text, c.from, c.to, 1)).lacks(parseHelp(text)), "; "); got != c.want {
+			t.Errorf("%q for %q: found %q, want %q", c.to, c.from, got, c.want)
+		}
+	}
+}
