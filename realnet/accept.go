@@ -14,6 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -117,7 +118,7 @@ func (p *peer) wasHeard() {
 
 // refused says whom the server did not link with. They try again each second: the same is said once a minute.
 func (s *Server) refused(from string, why error) {
-	if s.refusals.isNews(from+" "+why.Error(), s.now()) {
+	if s.refusals.IsNews(from+" "+why.Error(), s.now()) {
 		s.log.Warn("refused a peer", "from", from, "why", why)
 	}
 }
@@ -184,7 +185,7 @@ func (s *Server) welcome(h *wire.PeerHello) *wire.PeerFrame {
 
 var errWasRemoved = errors.New("is no member any more: parleyd join makes a new one, in an empty directory")
 
-func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown Key) (*peer, error) {
+func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key) (*peer, error) {
 	self := NodeName(s.home.ID)
 	if h == nil {
 		return nil, errors.New("the first frame must hold a hello")

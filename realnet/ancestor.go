@@ -1,7 +1,6 @@
 package realnet
 
 import (
-	"cmp"
 	"encoding/hex"
 
 	"parley/realnet/wire"
@@ -29,9 +28,4 @@ func (b *Birth) tellAncestors(h *wire.ServerHello) {
 		h.Origin = b.origin()
 		h.Ancestors = append(h.Ancestors, &wire.Ancestor{Epoch: a.Epoch, Index: a.Index})
 	}
-}
-
-// helloOrigin is Birth.origin of the server that says hello.
-func helloOrigin(h *wire.ServerHello) string {
-	return cmp.Or(string(h.GetOrigin()), string(h.GetCluster()))
 }

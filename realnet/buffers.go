@@ -83,7 +83,7 @@ func (g *guests) shed() {
 	for _, h := range holders {
 		text := fmt.Sprintf("%s keeps no more than %d MiB for clients that send or read slowly (--buffers)",
 			NodeName(g.server.home.ID), g.limits.Buffers>>20)
-		if g.server.refusals.isNews(h.Origin+" "+text, g.server.now()) {
+		if g.server.refusals.IsNews(h.Origin+" "+text, g.server.now()) {
 			g.server.log.Warn("closed a connection", "from", h.Origin, "why", text)
 		}
 		g.dismiss(h.Of, status.Error(codes.ResourceExhausted, text))

@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/filelock"
 )
 
 // ErrExists says that a directory to be made has something in it.
@@ -40,7 +43,7 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 	if err != nil {
 		return err
 	}
-	lock, err := lockDir(dir)
+	lock, err := filelock.LockDir(dir)
 	if err != nil {
 		return err
 	}
@@ -73,7 +76,7 @@ func makeDir(dir string) (made []string, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return made, err
 	}
-	return append(made, dir), fsyncDir(parent)
+	return append(made, dir), datadir.Sync(parent)
 }
 
 // clearDraft removes what is left of an attempt that did not finish.
@@ -82,15 +85,12 @@ func clearDraft(dir string) error {
 	_, begun := os.Lstat(filepath.Join(draft, homeName))
 	_, made := os.Lstat(filepath.Join(dir, homeName))
 	if begun == nil && errors.Is(made, fs.ErrNotExist) { // the store may have left already
-		if err := os.RemoveAll(homeStore(dir)); err != nil {
+		if err := os.RemoveAll(datadir.StorePath(dir)); err != nil {
 			return err
 		}
 	}
 	return os.RemoveAll(draft)
 }
-
-// foundName is a directory that file systems have in their root. It is root's, and no part of a server.
-const foundName = "lost+found"
 
 // mustBeEmpty allows what a file system has in its root, and the key of a join that did not finish.
 func mustBeEmpty(dir string) error {
@@ -99,7 +99,7 @@ func mustBeEmpty(dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() != foundName && !strings.HasPrefix(e.Name(), joinKeyName) {
+		if e.Name() != datadir.LostAndFound && !strings.HasPrefix(e.Name(), joinKeyName) {
 			return fmt.Errorf("%s: %w: %s", dir, ErrExists, e.Name())
 		}
 	}
@@ -112,21 +112,21 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 	if err := os.Mkdir(draft, 0o700); err != nil {
 		return err
 	}
-	if err := makeStore(homeStore(draft), h); err != nil {
+	if err := makeStore(datadir.StorePath(draft), h); err != nil {
 		return fmt.Errorf("make the store: %w", err)
 	}
 	if err := writeHome(filepath.Join(draft, homeName), h); err != nil {
 		return err
 	}
-	if err := giveToOwner(dir, draft); err != nil {
+	if err := datadir.GiveToOwner(dir, draft); err != nil {
 		return err
 	}
-	for _, name := range []string{storeName, homeName} {
+	for _, name := range []string{datadir.StoreName, homeName} {
 		err := os.Rename(filepath.Join(draft, name), filepath.Join(dir, name))
-		if err != nil && !(name == storeName && errors.Is(err, fs.ErrNotExist)) { // who makes the store may keep it elsewhere
+		if err != nil && !(name == datadir.StoreName && errors.Is(err, fs.ErrNotExist)) { // who makes the store may keep it elsewhere
 			return err
 		}
-		if err := fsyncDir(dir); err != nil {
+		if err := datadir.Sync(dir); err != nil {
 			return err
 		}
 	}
@@ -147,31 +147,9 @@ func writeHome(path string, h *Home) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return fsyncDir(filepath.Dir(path))
+	return datadir.Sync(filepath.Dir(path))
 }
 
-// replaceFile gives a file that only its owner may read new content: all of it, or none.
-func replaceFile(path string, text []byte) error {
-	draft := path + ".new"
-	f, err := os.OpenFile(draft, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	inheritOwner(draft)
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(draft, path); err != nil {
-		return err
-	}
-	return fsyncDir(filepath.Dir(path))
-}
-
-func fsyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name of
+// its owner, and ours. Nothing, if there is none.
+func NotOurs(dir string) (path, owner, us string) { return datadir.NotOurs(dir) }

@@ -13,6 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
 
@@ -23,7 +24,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	if err != nil {
 		return err
 	}
-	left, err := sqlite.ReadRemains(homeStore(dir), replica.Catalogue())
+	left, err := sqlite.ReadRemains(datadir.StorePath(dir), replica.Catalogue())
 	if err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 		missing = append(missing, fmt.Sprintf("entry %d of the log: a message that was just sent, or another command", index))
 	}
 	for _, log := range [][]raft.Entry{behind, nil} {
-		store := filepath.Join(made, fmt.Sprint(storeName, len(log)))
+		store := filepath.Join(made, fmt.Sprint(datadir.StoreName, len(log)))
 		w, err := goOn(ctx, h, store, Origin{Snapshot: snap, Load: load}, log)
 		if err != nil && len(log) > 0 && ctx.Err() == nil && !DiskFull(err) {
 			missing = append(missing, fmt.Sprintf("what the log says behind entry %d: %v", at.Index, err))

@@ -17,6 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
 
@@ -80,7 +81,7 @@ func echoServe() {
 	if err != nil {
 		panic(err)
 	}
-	s := grpc.NewServer(serverOptions()...)
+	s := grpc.NewServer(transport.ServerOptions(loginWithin)...)
 	wire.RegisterChatServer(s, echo{})
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -122,8 +123,6 @@ func cpuOfThis() time.Duration {
 }
 
 func benchmarkEcho(b *testing.B, address string, connections, each int) {
-	pool := NewClientPool(1, 0)
-	defer pool.Close()
 	send, err := wire.EncodeCall(&replica.Call{
 		ID: 1, DSeq: 1 << 10, Through: 1<<10 - 1, Command: chat.Send{To: "somebody", Body: strings.Repeat("m", 256)},
 	}, &wire.Secrets{})
@@ -133,7 +132,7 @@ func benchmarkEcho(b *testing.B, address string, connections, each int) {
 	sends := slices.Repeat([]*wire.Call{send}, each)
 	streams := make([]echoStream, connections)
 	for i := range streams {
-		streams[i] = openEcho(b, pool, address)
+		streams[i] = openEcho(b, address)
 		exchange(b, streams[i], sends...)
 	}
 	server, client := exchange(b, streams[0], &wire.Call{}).GetIndex(), cpuOfThis()
@@ -157,12 +156,12 @@ func benchmarkEcho(b *testing.B, address string, connections, each int) {
 
 type echoStream = grpc.BidiStreamingClient[wire.ClientFrame, wire.ServerFrame]
 
-func openEcho(b *testing.B, pool *ClientPool, address string) echoStream {
-	cc, free, err := pool.trunkConn(connKey{address: address, keys: pool.keyring(nil, false)})
+func openEcho(b *testing.B, address string) echoStream {
+	cc, err := dialClear(address)
 	if err != nil {
 		b.Fatal(err)
 	}
-	b.Cleanup(free)
+	b.Cleanup(func() { _ = cc.Close() })
 	stream, err := wire.NewChatClient(cc).Session(b.Context())
 	if err != nil {
 		b.Fatal(err)

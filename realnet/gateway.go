@@ -14,6 +14,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/socket"
+	"parley/realnet/internal/transport"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -30,7 +35,7 @@ type Gateway struct {
 // forwardTarget is a member as it is known at one moment.
 type forwardTarget struct {
 	address string
-	key     Key
+	key     trust.Key
 }
 
 // runGateway runs ServerConfig.Web until ctx ends.
@@ -49,10 +54,10 @@ func (s *Server) runGateway(ctx context.Context) {
 func (g *Gateway) Hello() *wire.ServerHello { return g.server.hello() }
 
 // Keys are the addresses and keys of the members as they are now.
-func (g *Gateway) Keys() ClusterKeys {
-	keys := ClusterKeys{Servers: map[string]Key{}}
+func (g *Gateway) Keys() trust.ClusterKeys {
+	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}}
 	for _, m := range g.Hello().GetMembers() {
-		keys.Servers[m.GetAddress()] = keyFrom(m.GetKey())
+		keys.Servers[m.GetAddress()] = fingerprint.From(m.GetKey())
 	}
 	return keys
 }
@@ -111,7 +116,7 @@ func (l proxyListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	if from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()); l.isProxy(from.Addr()) {
-		return proxyConn{newRawConn(conn)}, nil
+		return proxyConn{socket.Raw(conn)}, nil
 	}
 	return conn, nil
 }
@@ -134,7 +139,7 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	if i < 0 {
 		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
 	}
-	cc, err := g.connTo(forwardTarget{hello.Members[i].GetAddress(), keyFrom(hello.Members[i].GetKey())})
+	cc, err := g.connTo(forwardTarget{hello.Members[i].GetAddress(), fingerprint.From(hello.Members[i].GetKey())})
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +172,7 @@ func (g *Gateway) connTo(to forwardTarget) (*grpc.ClientConn, error) {
 	if g.leader != nil && g.dialed == to {
 		return g.leader, nil
 	}
-	cc, err := dialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return g.dial(ctx, to) })
+	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return g.dial(ctx, to) })
 	if err != nil {
 		return nil, err
 	}
@@ -180,18 +185,18 @@ func (g *Gateway) connTo(to forwardTarget) (*grpc.ClientConn, error) {
 
 // dial shows this server's key, so that the leader believes originHeader.
 func (g *Gateway) dial(ctx context.Context, to forwardTarget) (net.Conn, error) {
-	if !to.key.known() && !isLoopback(to.address) && !g.server.cfg.Insecure {
-		return nil, &TLSError{Server: to.address, Problem: NoTLS}
+	if !fingerprint.Known(to.key) && !hostport.IsLoopback(to.address) && !g.server.cfg.Insecure {
+		return nil, &trust.TLSError{Server: to.address, Problem: trust.NoTLS}
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.address)
 	if err != nil {
 		return nil, err
 	}
-	if !to.key.known() {
-		return &dialedConn{Conn: conn}, nil
+	if !fingerprint.Known(to.key) {
+		return &transport.Conn{Conn: conn}, nil
 	}
 	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
-		if keyOf(certs[0]) != to.key {
+		if fingerprint.Of(certs[0]) != to.key {
 			return wrongKey(to.address, certs[0], to.key, "")
 		}
 		return nil
@@ -205,7 +210,7 @@ func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
 		return origin
 	}
 	for _, m := range s.hello().GetMembers() {
-		if c.key.known() && c.key == keyFrom(m.GetKey()) {
+		if fingerprint.Known(c.key) && c.key == fingerprint.From(m.GetKey()) {
 			return named[0]
 		}
 	}

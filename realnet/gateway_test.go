@@ -12,6 +12,8 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/chat"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/trust"
 )
 
 // startGateway runs a cluster of one server.
@@ -35,7 +37,7 @@ func startGateway(t *testing.T) *Gateway {
 // Only who shows a member's key can make a session count for another address.
 func TestOnlyMembersNameAnOrigin(t *testing.T) {
 	g := startGateway(t)
-	for key, want := range map[Key]string{{}: "own", {1}: "own", keyFrom(g.Hello().Members[0].Key): "named"} {
+	for key, want := range map[trust.Key]string{{}: "own", {1}: "own", fingerprint.From(g.Hello().Members[0].Key): "named"} {
 		ctx := grpcpeer.NewContext(t.Context(), &grpcpeer.Peer{AuthInfo: &guestConn{key: key}})
 		if got := g.server.forwardedOrigin(metadata.NewIncomingContext(ctx, metadata.Pairs(originHeader, "named")), "own"); got != want {
 			t.Errorf("with key %v: %s, want %s", key, got, want)
@@ -46,7 +48,7 @@ func TestOnlyMembersNameAnOrigin(t *testing.T) {
 // Commands, which carry secrets, are not forwarded to a server with another key than the leader's.
 func TestForwardingChecksTheKey(t *testing.T) {
 	g := startGateway(t)
-	if _, err := g.dial(t.Context(), forwardTarget{g.Addr(), Key{1}}); !errors.As(err, new(*TLSError)) {
+	if _, err := g.dial(t.Context(), forwardTarget{g.Addr(), trust.Key{1}}); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -14,6 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/replica"
+	"parley/realnet/internal/fdlimit"
+	"parley/realnet/internal/socket"
+	"parley/realnet/trust"
 )
 
 // guests are all who are connected to a server, until they show that they are another server. core/replica/crowd.go decides who
@@ -39,14 +42,14 @@ type (
 )
 
 func newGuests(s *Server) *guests {
-	limits, knocks := s.cfg.Limits.within(descriptors(), len(s.roster.now().Servers)-1)
+	limits, knocks := s.cfg.Limits.within(fdlimit.Current(), len(s.roster.now().Servers)-1)
 	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, exposed: map[string]int{}}
 	g.sessions.Most, g.sessions.MostOfOne = limits.Connections, limits.OfOne
 	g.conns.Most, g.conns.MostOfOne = limits.Connections+knocks, limits.OfOne+knocks
 	g.links.Most, g.links.MostOfOne = mostKnocks, mostKnocks
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
 		s.log.Warn("too few file descriptors for --max-connections. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
-			"connections", limits.Connections, "descriptors", descriptors())
+			"connections", limits.Connections, "descriptors", fdlimit.Current())
 	}
 	return g
 }
@@ -61,7 +64,7 @@ type guestConn struct {
 	// Set by the handshake:
 	data      net.Conn // what is read and written: Conn, or TLS on it
 	encrypted bool
-	key       Key // that the other end has shown, if any
+	key       trust.Key // that the other end has shown, if any
 
 	frames    frameScanner // the reader's
 	buffered  buffered
@@ -89,7 +92,7 @@ func (l guestListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &guestConn{Conn: newRawConn(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
+		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()), free: make(chan struct{}), closed: make(chan struct{}),
 			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		if c.guest.Of = c; l.guests.connected(c) {
 			return c, nil
@@ -158,7 +161,7 @@ func (g *guests) excess(why replica.Excess, origin string) error {
 	if why == replica.TooManyOfOne {
 		text = fmt.Sprintf("%s takes no more than %d connections from one address (--max-per-address)", NodeName(g.server.home.ID), g.limits.OfOne)
 	}
-	if g.server.refusals.isNews(origin+" "+text, g.server.now()) {
+	if g.server.refusals.IsNews(origin+" "+text, g.server.now()) {
 		g.server.log.Warn("closed a connection without a login to make room", "from", origin, "why", text)
 	}
 	return status.Error(codes.ResourceExhausted, text)

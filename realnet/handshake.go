@@ -14,6 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/raft"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/transport"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -31,7 +34,7 @@ func (s *sender) shakeHands(stream peerStream) error {
 	if err != nil {
 		return err
 	}
-	if err := s.peer.takeKey(w.GetKey(), w.GetProof(), shown.known(), shown); err != nil {
+	if err := s.peer.takeKey(w.GetKey(), w.GetProof(), fingerprint.Known(shown), shown); err != nil {
 		return err
 	}
 	if err := srv.recall(s.peer.id, w.GetSeen()); err != nil {
@@ -51,13 +54,13 @@ func (s *sender) shakeHands(stream peerStream) error {
 }
 
 // sayHello gives the welcome of a server that knows the cluster's secret, and the key that it shows.
-func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerWelcome, Key, error) {
+func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerWelcome, trust.Key, error) {
 	f, err := stream.Recv()
 	if err != nil {
-		return nil, Key{}, err
+		return nil, trust.Key{}, err
 	}
 	if f.GetChallenge() == nil {
-		return nil, Key{}, errors.New("the peer did not begin with a challenge: is it a Parley server?")
+		return nil, trust.Key{}, errors.New("the peer did not begin with a challenge: is it a Parley server?")
 	}
 	seen := s.witness.of(to)
 	hello := &wire.PeerHello{
@@ -70,17 +73,17 @@ func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerW
 	hello.Proof = wire.Prove(s.home.Secret, f.GetChallenge().GetNonce(), hello, nil)
 	hello.Key = s.ownKey(hello.Proof)
 	if err := stream.Send(&wire.PeerFrame{Hello: hello}); err != nil {
-		return nil, Key{}, err
+		return nil, trust.Key{}, err
 	}
 	if f, err = stream.Recv(); err != nil {
-		return nil, Key{}, err
+		return nil, trust.Key{}, err
 	}
 	w := f.GetWelcome()
 	if w == nil || !hmac.Equal(w.GetProof(), wire.Prove(s.home.Secret, hello.Nonce, hello, w)) {
-		return nil, Key{}, fmt.Errorf("%s does not know the cluster's secret", NodeName(to))
+		return nil, trust.Key{}, fmt.Errorf("%s does not know the cluster's secret", NodeName(to))
 	}
 	acceptor, _ := grpcpeer.FromContext(stream.Context())
-	return w, shownKey(acceptor), nil
+	return w, transport.ShownKey(acceptor), nil
 }
 
 func nonce() []byte {
@@ -96,11 +99,11 @@ func (s *Server) askForMembers(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		if s.refusals.isNews("--peer", s.now()) {
+		if s.refusals.IsNews("--peer", s.now()) {
 			s.log.Warn("cannot ask --peer for the members", "address", s.cfg.Peer, "why", status.Convert(err).Message())
 		}
 		select {
-		case <-time.After(maxBackoff):
+		case <-time.After(transport.MaxBackoff):
 		case <-ctx.Done():
 		}
 	}

@@ -228,12 +228,7 @@ func ParseNode(name string) (raft.ID, error) {
 	return raft.ID(id), nil
 }
 
-const (
-	homeName  = "node.json"
-	storeName = "store"
-)
-
-func homeStore(dir string) string { return filepath.Join(dir, storeName) }
+const homeName = "node.json"
 
 // LoadHome reads a server's directory.
 func LoadHome(dir string) (*Home, error) {

@@ -2,22 +2,13 @@ package realnet
 
 import (
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha256"
-	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/realnet/wire"
 )
-
-// NewInvite draws a code, and gives the command that makes it an invite. The command has only the code's hash.
-func NewInvite(uses int, life time.Duration, admin bool) (code []byte, cmd chat.CreateInvite) {
-	code = make([]byte, wire.InviteLen)
-	rand.Read(code) // never fails
-	return code, chat.CreateInvite{Hash: wire.HashInvite(code), Uses: uint64(max(uses, 0)), LifeNs: int64(life), Admin: admin}
-}
 
 // FirstInvite is the code of the invite that a cluster with InviteOnly is founded with. It is nil for other clusters, and for
 // one made of a backup: that has the invites of the backup.

@@ -21,7 +21,10 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/filelock"
+	"parley/realnet/internal/fingerprint"
 	"parley/realnet/sqlite"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -29,15 +32,18 @@ import (
 // that key an id, and the same one again if the answer is lost. Only then does the newcomer get the cluster's secret.
 
 // JoinToken lets new servers join: addresses and keys of the members, and a secret code.
-type JoinToken Invitation
+type JoinToken trust.Invitation
 
 // JoinTokenLife is how long a token is good.
 const JoinTokenLife = time.Hour
 
-const joinScheme = "parleyd://"
+const (
+	joinScheme       = "parleyd://"
+	invitationScheme = "parley://" // what follows is the same in both
+)
 
 func (t JoinToken) String() string {
-	return joinScheme + strings.TrimPrefix(Invitation(t).String(), invitationScheme)
+	return joinScheme + strings.TrimPrefix(trust.Invitation(t).String(), invitationScheme)
 }
 
 // ParseJoinToken reads a token. Its errors never hold the code.
@@ -46,7 +52,7 @@ func ParseJoinToken(text string) (JoinToken, error) {
 	if !ok {
 		return JoinToken{}, fmt.Errorf("this is no token for a new server: those begin with %s", joinScheme)
 	}
-	in, err := ParseInvitation(invitationScheme + rest)
+	in, err := trust.ParseInvitation(invitationScheme + rest)
 	if err != nil || in.Code == nil {
 		return JoinToken{}, errors.New("the token is damaged or cut off: copy all of it")
 	}
@@ -132,7 +138,7 @@ func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, addre
 	if c == nil {
 		return nil, cmp.Or(err, errors.New("the answer names no members"))
 	}
-	h := &Home{Birth: birth, ID: replica.WithKey(c, raft.Key(keyOf(cert.Leaf))), Listen: listen}
+	h := &Home{Birth: birth, ID: replica.WithKey(c, raft.Key(fingerprint.Of(cert.Leaf))), Listen: listen}
 	if h.ID == 0 {
 		return nil, ErrRemoved
 	}
@@ -149,7 +155,7 @@ func joinKey(dir string) (tls.Certificate, error) {
 	if _, err := makeDir(filepath.Clean(dir)); err != nil {
 		return tls.Certificate{}, err
 	}
-	lock, err := lockDir(dir)
+	lock, err := filelock.LockDir(dir)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -192,9 +198,9 @@ func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.
 	return nil, errors.Join(ErrNoMember, errors.Join(troubles...))
 }
 
-func askToJoin(ctx context.Context, address string, want Key, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
+func askToJoin(ctx context.Context, address string, want trust.Key, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
 	cc, hangUp, err := dialOnce(ctx, address, cert, func(certs []*x509.Certificate) error {
-		if keyOf(certs[0]) != want {
+		if fingerprint.Of(certs[0]) != want {
 			return wrongKey(address, certs[0], want, "")
 		}
 		return nil
@@ -226,7 +232,7 @@ const mostJoining = 16
 func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
 	conn := connOf(ctx)
 	conn.keepPace(ctx, 1)
-	if !conn.shown().known() {
+	if !fingerprint.Known(conn.shown()) {
 		return nil, status.Error(codes.FailedPrecondition, "a server joins with TLS, and shows its key")
 	}
 	if err := CheckAdvertised(r.GetAddress()); err != nil {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
@@ -23,56 +21,10 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/trust"
 )
-
-// Key names a server's public key: the first 144 bits of the SHA-256 of its DER form. There is no certificate authority; servers
-// and clients accept exactly the keys that they know. The zero Key is none.
-type Key [18]byte
-
-// String gives the 24 characters that people compare.
-func (k Key) String() string { return base64.RawURLEncoding.EncodeToString(k[:]) }
-
-// MarshalText is String, and nothing for no key.
-func (k Key) MarshalText() ([]byte, error) {
-	return base64.RawURLEncoding.AppendEncode(nil, k.bytes()), nil
-}
-
-// UnmarshalText reads what MarshalText wrote.
-func (k *Key) UnmarshalText(text []byte) error {
-	b, err := base64.RawURLEncoding.DecodeString(string(text))
-	if err != nil || len(b) != 0 && len(b) != len(k) {
-		return fmt.Errorf("%q is not a key of 24 characters", text)
-	}
-	*k = keyFrom(b)
-	return nil
-}
-
-func (k Key) known() bool { return k != Key{} }
-
-// bytes and keyFrom convert for the wire, where no key is no bytes.
-func (k Key) bytes() []byte {
-	if !k.known() {
-		return nil
-	}
-	return k[:]
-}
-
-func keyFrom(b []byte) Key {
-	if len(b) != len(Key{}) {
-		return Key{}
-	}
-	return Key(b)
-}
-
-func keyOf(cert *x509.Certificate) Key {
-	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
-	return Key(sum[:])
-}
-
-func keyOfPublic(public ed25519.PublicKey) Key {
-	der, _ := x509.MarshalPKIXPublicKey(public) // knows the type
-	return keyOf(&x509.Certificate{RawSubjectPublicKeyInfo: der})
-}
 
 const (
 	keyName  = "key.pem"   // the server's private key
@@ -86,8 +38,8 @@ type serverKeys struct {
 	cert   tls.Certificate
 	roster func() *raft.Members // has the keys of those who joined
 
-	writing sync.Mutex                     // held as long as the disk takes
-	members atomic.Pointer[map[string]Key] // as on the disk; the map is never changed
+	writing sync.Mutex                           // held as long as the disk takes
+	members atomic.Pointer[map[string]trust.Key] // as on the disk; the map is never changed
 }
 
 // openKeys reads the keys in a server's directory. A server that has never had one gets one.
@@ -101,24 +53,24 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 		_ = os.Rename(filepath.Join(dir, joinKeyName), path) // if it is still there
 	}
 	private, err := readPrivateKey(path)
-	if errors.Is(err, fs.ErrNotExist) && !had.known() {
+	if errors.Is(err, fs.ErrNotExist) && !fingerprint.Known(had) {
 		private, err = makePrivateKey(path)
 	}
 	if err == nil {
 		k.cert, err = certify(private, h)
 	}
-	if err == nil && had.known() && had != keyOf(k.cert.Leaf) {
-		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v", path, keyOf(k.cert.Leaf), had)
+	if err == nil && fingerprint.Known(had) && had != fingerprint.Of(k.cert.Leaf) {
+		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v", path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/security.md, \"A lost key\")", err)
 	}
-	return k, k.set(h.ID, keyOf(k.cert.Leaf))
+	return k, k.set(h.ID, fingerprint.Of(k.cert.Leaf))
 }
 
 // readKeys reads the members' keys only.
 func readKeys(dir string, h *Home) (*serverKeys, error) {
-	k, members := &serverKeys{dir: dir, home: h, roster: h.Configuration}, map[string]Key{}
+	k, members := &serverKeys{dir: dir, home: h, roster: h.Configuration}, map[string]trust.Key{}
 	text, err := os.ReadFile(filepath.Join(dir, keysName))
 	if err == nil {
 		err = json.Unmarshal(text, &members)
@@ -152,7 +104,7 @@ func readPrivateKey(path string) (ed25519.PrivateKey, error) {
 func makePrivateKey(path string) (ed25519.PrivateKey, error) {
 	_, private, _ := ed25519.GenerateKey(nil)      // never fails
 	der, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
-	return private, replaceFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+	return private, datadir.ReplaceFile(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
 // certify wraps a key into the certificate that TLS wants. Nobody checks its dates, and its names serve only error messages.
@@ -170,14 +122,14 @@ func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 }
 
 // of is a member's key, if it is known.
-func (k *serverKeys) of(id raft.ID) Key {
-	return cmp.Or((*k.members.Load())[NodeName(id)], Key(k.roster().Server(id).Key))
+func (k *serverKeys) of(id raft.ID) trust.Key {
+	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.roster().Server(id).Key))
 }
 
 // complete says that the keys of all members are known. From then on they speak only TLS to each other.
 func (k *serverKeys) complete() bool {
 	for _, m := range k.roster().Servers {
-		if !k.of(m.ID).known() {
+		if !fingerprint.Known(k.of(m.ID)) {
 			return false
 		}
 	}
@@ -185,22 +137,22 @@ func (k *serverKeys) complete() bool {
 }
 
 // set takes a member's first key. No key means that it has gone back to a version without TLS, which it may until all have one.
-func (k *serverKeys) set(id raft.ID, key Key) error {
+func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	k.writing.Lock()
 	defer k.writing.Unlock()
 	switch had := k.of(id); {
 	case had == key:
 		return nil
-	case !key.known() && k.complete():
-		return &TLSError{Server: NodeName(id), Problem: NoTLS, Want: had}
-	case key.known() && had.known():
-		return &TLSError{Server: NodeName(id), Problem: ChangedKey, Got: key, Want: had}
+	case !fingerprint.Known(key) && k.complete():
+		return &trust.TLSError{Server: NodeName(id), Problem: trust.NoTLS, Want: had}
+	case fingerprint.Known(key) && fingerprint.Known(had):
+		return &trust.TLSError{Server: NodeName(id), Problem: trust.ChangedKey, Got: key, Want: had}
 	}
-	members := map[string]Key{}
+	members := map[string]trust.Key{}
 	maps.Copy(members, *k.members.Load())
 	members[NodeName(id)] = key
 	text, _ := json.MarshalIndent(members, "", "  ") // plain data
-	if err := replaceFile(filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
+	if err := datadir.ReplaceFile(filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
 		return fmt.Errorf("save the key of %s: %w", NodeName(id), err)
 	}
 	k.members.Store(&members)
@@ -214,20 +166,20 @@ func MakeKey(dir string) error {
 		return err
 	}
 	_, err = openKeys(dir, h)
-	return errors.Join(err, giveToOwner(dir, dir))
+	return errors.Join(err, datadir.GiveToOwner(dir, dir))
 }
 
 // ReadKeys gives the keys that the server in dir knows.
-func ReadKeys(dir string) (ClusterKeys, error) {
+func ReadKeys(dir string) (trust.ClusterKeys, error) {
 	h, err := LoadHome(dir)
 	if err != nil {
-		return ClusterKeys{}, err
+		return trust.ClusterKeys{}, err
 	}
 	k, err := readKeys(dir, h)
 	if err != nil {
-		return ClusterKeys{}, err
+		return trust.ClusterKeys{}, err
 	}
-	keys := ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]Key{}, Required: k.complete(), Chosen: true}
+	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{}, Required: k.complete(), Chosen: true}
 	for _, m := range h.Servers() {
 		keys.Servers[m.Address] = k.of(m.ID)
 	}

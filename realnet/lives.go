@@ -14,6 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -48,7 +49,7 @@ func openLives(dir string, rec *replica.Recovered) (*lives, error) {
 	if err := errors.Join(l.begin(f), f.Close()); err != nil {
 		return nil, err
 	}
-	return l, fsyncDir(dir)
+	return l, datadir.Sync(dir)
 }
 
 func (l *lives) begin(f *os.File) error {
@@ -152,7 +153,7 @@ func retire(dir, why string) error {
 		return err
 	}
 	_, err = f.WriteString(why + "\n")
-	return errors.Join(err, f.Sync(), f.Close(), fsyncDir(dir))
+	return errors.Join(err, f.Sync(), f.Close(), datadir.Sync(dir))
 }
 
 // MayServe refuses a server in dir that must not run any more.
@@ -169,3 +170,5 @@ func MayServe(dir string) error {
 	}
 	return sqlite.RolledBack(string(bytes.TrimSpace(why)))
 }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

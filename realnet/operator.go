@@ -11,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -62,7 +63,7 @@ func operate(ctx context.Context, dir string, cmd chat.Command, password string)
 
 // CreateInvite has the server that runs in dir make an invite, and gives its code.
 func CreateInvite(ctx context.Context, dir string, uses int, life time.Duration, admin bool) ([]byte, error) {
-	code, cmd := NewInvite(uses, life, admin)
+	code, cmd := trust.NewInvite(uses, life, admin)
 	if _, err := Operate(ctx, dir, cmd); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,9 @@ import (
 	"fmt"
 	"net"
 
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/transport"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -23,19 +26,19 @@ import (
 var errUseTLS = errors.New("both servers have keys: the link is made again with TLS")
 
 // secure makes a connection to a peer ready for a link.
-func (p *peer) secure(ctx context.Context, conn net.Conn) (*dialedConn, error) {
+func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, error) {
 	s := p.server
 	want := s.keys.of(p.id)
-	if !want.known() && (!s.home.TLS || p.keyless.Load()) {
-		return &dialedConn{Conn: conn}, nil
+	if !fingerprint.Known(want) && (!s.home.TLS || p.keyless.Load()) {
+		return &transport.Conn{Conn: conn}, nil
 	}
 	c, err := startTLS(ctx, conn, p.address(), want, func(certs []*x509.Certificate) error {
-		if want.known() && keyOf(certs[0]) != want {
+		if fingerprint.Known(want) && fingerprint.Of(certs[0]) != want {
 			return wrongKey(p.address(), certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
 		}
 		return nil
 	}, s.keys.cert)
-	var wrong *TLSError
+	var wrong *trust.TLSError
 	if errors.As(err, &wrong) {
 		p.noLink(wrong.Error())
 	}
@@ -45,23 +48,23 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*dialedConn, error) {
 
 // ownKey names this server's key in a hello or welcome with the given proof.
 func (s *Server) ownKey(proof []byte) *wire.PeerKey {
-	key := s.keys.of(s.home.ID).bytes()
+	key := fingerprint.Bytes(s.keys.of(s.home.ID))
 	return &wire.PeerKey{Key: key, Proof: wire.ProveKey(s.home.Secret, proof, key)}
 }
 
 // takeKey checks and keeps the key that a peer names in a hello or welcome whose proof is right. shown is its key in TLS.
-func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown Key) error {
-	s, key := p.server, keyFrom(named.GetKey())
+func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown trust.Key) error {
+	s, key := p.server, fingerprint.From(named.GetKey())
 	switch {
 	case named != nil && !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
 		return fmt.Errorf("the key of %s was changed on its way here", NodeName(p.id))
-	case encrypted && (!shown.known() || shown != key):
+	case encrypted && (!fingerprint.Known(shown) || shown != key):
 		return fmt.Errorf("%s does not show the key that it names: is a proxy between the servers ending TLS?", NodeName(p.id))
 	}
 	if err := s.keys.set(p.id, key); err != nil {
 		return err
 	}
-	if p.keyless.Store(!key.known()); key.known() && !encrypted {
+	if p.keyless.Store(!fingerprint.Known(key)); fingerprint.Known(key) && !encrypted {
 		return errUseTLS
 	}
 	return nil
@@ -77,5 +80,5 @@ func (p *peer) acceptKey(c *guestConn, h *wire.PeerHello) error {
 			return err
 		}
 	}
-	return p.takeKey(h.GetKey(), h.GetProof(), false, Key{})
+	return p.takeKey(h.GetKey(), h.GetProof(), false, trust.Key{})
 }

@@ -17,6 +17,8 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/transport"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -30,9 +32,9 @@ type peer struct {
 	linked atomic.Int32 // links it has to us, bulk ones apart
 	heard  atomic.Int64 // when it was last heard, in the machine's time; 0: never
 
-	keyless  atomic.Bool              // it has proved that it is of a version without TLS
-	tlsError atomic.Pointer[TLSError] // of the last connection to it
-	why      atomic.Pointer[string]   // there is no link to it
+	keyless  atomic.Bool                    // it has proved that it is of a version without TLS
+	tlsError atomic.Pointer[trust.TLSError] // of the last connection to it
+	why      atomic.Pointer[string]         // there is no link to it
 
 	twinUntil atomic.Int64 // it has just refused this server as a twin, which counts until then
 
@@ -72,7 +74,7 @@ func (p *peer) redial() {
 // noLink tells status why there is no link, and once a minute the log.
 func (p *peer) noLink(why string) {
 	p.why.Store(&why)
-	if s := p.server; s.now() >= p.quietUntil && s.refusals.isNews(NodeName(p.id)+why, s.now()) {
+	if s := p.server; s.now() >= p.quietUntil && s.refusals.IsNews(NodeName(p.id)+why, s.now()) {
 		s.log.Warn("no link to peer", "peer", NodeName(p.id), "why", why, "address", p.address())
 	}
 }
@@ -157,18 +159,18 @@ func (s *sender) run(ctx context.Context) {
 
 // runConn is run with one grpc.ClientConn. It also ends if that speaks clear text, and another is to speak TLS.
 func (s *sender) runConn(ctx context.Context) {
-	cc, err := dialPeer(s.peer.address(), s.dialer())
+	cc, err := transport.DialPeer(s.peer.address(), s.dialer())
 	if err != nil {
 		s.peer.noLink(err.Error()) // an address that cannot be one
 		<-ctx.Done()
 		return
 	}
 	defer cc.Close()
-	pause := minBackoff
+	pause := transport.MinBackoff
 	for s.connect(ctx, cc) {
 		linked, err := s.link(ctx, cc)
 		if linked = linked && status.Code(err) != codes.FailedPrecondition && status.Code(err) != codes.AlreadyExists; linked { // a refusal may follow the welcome
-			pause = minBackoff
+			pause = transport.MinBackoff
 		}
 		if ctx.Err() != nil || errors.Is(err, errUseTLS) {
 			return
@@ -178,7 +180,7 @@ func (s *sender) runConn(ctx context.Context) {
 			s.noteTwin(err)
 		}
 		if s.wait(ctx, pause); !linked {
-			pause = min(2*pause, maxBackoff)
+			pause = min(2*pause, transport.MaxBackoff)
 		}
 	}
 }

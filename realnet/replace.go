@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/filelock"
 )
 
 // A server's directory may be a mount point, so its files are replaced inside it:
@@ -25,14 +28,14 @@ const (
 // may use scratch. It calls hold once it has read the old store: that keeps the old server from starting. The old files are kept
 // in the directory that is returned. After a crash, the same call finishes the work, or begins anew if nothing was changed.
 func ReplaceHome(dir string, create func(next, scratch string, hold func() error) error) (kept string, err error) {
-	lock, err := lockDir(dir)
+	lock, err := filelock.LockDir(dir)
 	if err != nil {
 		return "", err
 	}
 	defer lock.Close()
 	work := filepath.Join(dir, replacingName)
 	if !halfReplaced(dir) {
-		var held *FileLock
+		var held *filelock.Lock
 		defer func() {
 			if held != nil {
 				_ = held.Close()
@@ -69,8 +72,8 @@ func lacks(path ...string) bool {
 }
 
 // holdStore takes the lock of the store in dir.
-func holdStore(dir string) (*FileLock, error) {
-	lock, err := OpenFileLock(filepath.Join(homeStore(dir), "LOCK"))
+func holdStore(dir string) (*filelock.Lock, error) {
+	lock, err := filelock.Open(filepath.Join(datadir.StorePath(dir), "LOCK"))
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +92,7 @@ func prepareHome(dir, work string, create func(next string) error) error {
 		return err
 	}
 	if storeIsElsewhere(dir) {
-		return fmt.Errorf("%s is a link or a mount point, and cannot be moved: use parleyd backup create, then backup restore", homeStore(dir))
+		return fmt.Errorf("%s is a link or a mount point, and cannot be moved: use parleyd backup create, then backup restore", datadir.StorePath(dir))
 	}
 	next := filepath.Join(work, "new")
 	if err := create(next); err != nil {
@@ -97,21 +100,21 @@ func prepareHome(dir, work string, create func(next string) error) error {
 	}
 	key, err := os.ReadFile(filepath.Join(dir, keyName))
 	if err == nil {
-		err = replaceFile(filepath.Join(next, keyName), key)
+		err = datadir.ReplaceFile(filepath.Join(next, keyName), key)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first version had no keys
 		return err
 	}
-	return errors.Join(MakeKey(next), giveToOwner(dir, work), fsyncDir(work), fsyncDir(dir))
+	return errors.Join(MakeKey(next), datadir.GiveToOwner(dir, work), datadir.Sync(work), datadir.Sync(dir))
 }
 
 // storeIsElsewhere tells whether the store is behind a link, or on another file system than dir.
 func storeIsElsewhere(dir string) bool {
-	if _, err := os.Readlink(homeStore(dir)); err == nil {
+	if _, err := os.Readlink(datadir.StorePath(dir)); err == nil {
 		return true
 	}
 	// The system compares the file systems before it looks for the file.
-	return errors.Is(os.Rename(filepath.Join(homeStore(dir), replacingName), filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
+	return errors.Is(os.Rename(filepath.Join(datadir.StorePath(dir), replacingName), filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
 }
 
 // fileMove is a rename that is made durable.
@@ -124,7 +127,7 @@ func (m fileMove) do() error {
 	if err := os.Rename(m.from, m.to); err != nil {
 		return err
 	}
-	return errors.Join(fsyncDir(filepath.Dir(m.to)), fsyncDir(filepath.Dir(m.from)))
+	return errors.Join(datadir.Sync(filepath.Dir(m.to)), datadir.Sync(filepath.Dir(m.from)))
 }
 
 // movesLeft lists what remains of steps 2 to 4.
@@ -149,7 +152,7 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 }
 
 // serverFiles are what a server makes in its directory. All else there is the operator's, and stays.
-var serverFiles = []string{storeName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName, adminName}
+var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName, adminName}
 
 // appendMoves adds the moves of chosen files other than node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/realnet/internal/datadir"
 )
 
 // Wherever ReplaceHome is interrupted, no server starts with half of its files, and the same call finishes the work.
@@ -44,7 +45,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		}
 		for dir, epoch := range map[string]uint64{dir: want, kept: 1} {
 			h, err := LoadHome(dir)
-			data, _ := os.ReadFile(filepath.Join(homeStore(dir), "data"))
+			data, _ := os.ReadFile(filepath.Join(datadir.StorePath(dir), "data"))
 			keys, _ := ReadKeys(dir)
 			if err != nil || h.Epoch != epoch || string(data) != string(rune(epoch)) || !keys.Has(before.Servers["127.0.0.1:1"]) {
 				t.Errorf("after %d moves %s has data %v and keys %v, %v; want epoch %d and the old key", done, dir, data, keys, err, epoch)

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/logfilter"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -138,7 +141,7 @@ func (r *roster) run(ctx context.Context) {
 			ended = true // after one more write
 		}
 		removed := r.now().Removed(s.home.ID)
-		if err := r.write(); err != nil && s.refusals.isNews(rosterName, s.now()) {
+		if err := r.write(); err != nil && s.refusals.IsNews(rosterName, s.now()) {
 			s.log.Warn("cannot save the members and their addresses", "err", err)
 		}
 		if removed {
@@ -175,8 +178,8 @@ func (r *roster) tell() *wire.Roster {
 }
 
 // hear takes what a server tells whose key was checked. In clear text anybody may have written it.
-func (r *roster) hear(from raft.ID, key Key, w *wire.Roster) error {
-	if !key.known() {
+func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
+	if !fingerprint.Known(key) {
 		return nil
 	}
 	c, err := raft.DecodeMembers(w.GetMembers())
@@ -189,7 +192,7 @@ func (r *roster) hear(from raft.ID, key Key, w *wire.Roster) error {
 
 // hearNewcomer is hear for a server that has joined since this one last heard of the members. The secret alone does not make it
 // one, as removed servers know that, too.
-func (r *roster) hearNewcomer(from raft.ID, key Key, w *wire.Roster) error {
+func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
 	if s.keys.vouched(w.GetVoucher(), from, key) {
 		if err := r.hear(from, key, w); err != nil || r.peer(from) != nil {
@@ -225,7 +228,7 @@ func (r *roster) forClients() (members []*wire.Member, index uint64) {
 	c := r.now()
 	for _, s := range c.Servers {
 		members = slices.DeleteFunc(members, func(m *wire.Member) bool { return m.Address == s.Address })
-		members = append(members, &wire.Member{Id: uint64(s.ID), Address: s.Address, Key: r.server.keys.of(s.ID).bytes()})
+		members = append(members, &wire.Member{Id: uint64(s.ID), Address: s.Address, Key: fingerprint.Bytes(r.server.keys.of(s.ID))})
 	}
 	return members, uint64(c.Index)
 }
@@ -243,7 +246,7 @@ func (l *loop) noteLeaderless() {
 	if l.warnAt = cmp.Or(l.warnAt, now+leaderlessFor); now < l.warnAt {
 		return
 	}
-	l.warnAt = now + newsAge
+	l.warnAt = now + logfilter.Age
 	var missing []Member
 	for _, m := range serversOf(l.roster.now()) {
 		if p := l.roster.peer(m.ID); p != nil && (p.linked.Load() == 0 || p.main.linked.Load() == nil) {

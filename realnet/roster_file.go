@@ -8,8 +8,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"parley/core/raft"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/hostport"
+	"parley/realnet/trust"
 )
 
 // rosterName is the file with a server's roster. There is none until members or addresses change.
@@ -26,16 +30,16 @@ type rosterFile struct {
 }
 
 type serverFile struct {
-	ID        raft.ID `json:"id"`
-	Address   string  `json:"address"`
-	Key       Key     `json:"key"`
-	InsteadOf raft.ID `json:"instead_of,omitempty"`
+	ID        raft.ID   `json:"id"`
+	Address   string    `json:"address"`
+	Key       trust.Key `json:"key"`
+	InsteadOf raft.ID   `json:"instead_of,omitempty"`
 }
 
 func rosterFileOf(c *raft.Members) rosterFile {
 	f := rosterFile{Index: c.Index, Next: c.Next, Voters: c.Voters, Old: c.Old}
 	for _, s := range c.Servers {
-		f.Servers = append(f.Servers, serverFile{s.ID, s.Address, Key(s.Key), s.InsteadOf})
+		f.Servers = append(f.Servers, serverFile{s.ID, s.Address, trust.Key(s.Key), s.InsteadOf})
 	}
 	return f
 }
@@ -52,7 +56,7 @@ func writeRoster(dir string, c *raft.Members, listen string) error {
 	f := rosterFileOf(c)
 	f.Listen = listen
 	text, _ := json.MarshalIndent(f, "", "  ") // plain data
-	return replaceFile(filepath.Join(dir, rosterName), append(text, '\n'))
+	return datadir.ReplaceFile(filepath.Join(dir, rosterName), append(text, '\n'))
 }
 
 func readRoster(dir string) (c *raft.Members, listen string, err error) {
@@ -133,4 +137,18 @@ func serversOf(c *raft.Members) (list []Member) {
 		list = append(list, Member{s.ID, s.Address})
 	}
 	return list
+}
+
+// CheckAdvertised says why others could not reach a server at an address.
+func CheckAdvertised(address string) error {
+	host, port, err := net.SplitHostPort(address)
+	switch n, _ := net.LookupPort("tcp", port); {
+	case err != nil || len(address) > raft.MaxAddress || strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("/,#=", r) }):
+		return fmt.Errorf("%.80q is no address: write HOST:PORT, without spaces", address)
+	case host == "" || net.ParseIP(host).IsUnspecified():
+		return fmt.Errorf("%q names no machine: write the address at which the others reach this one", address)
+	case n == 0:
+		return fmt.Errorf("%s: %q is no port: 1 to 65535, usually %s", address, port, hostport.DefaultPort)
+	}
+	return nil
 }

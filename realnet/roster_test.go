@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/testport"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -18,7 +21,7 @@ import (
 func tells(as raft.ID, cert tls.Certificate, voucher []byte, ids ...raft.ID) dialer {
 	c := raft.Founders(ids)
 	c.Index = 100
-	c.Servers[c.Place(as)] = raft.Server{ID: as, Address: "127.0.0.1:1", Key: raft.Key(keyOf(cert.Leaf))}
+	c.Servers[c.Place(as)] = raft.Server{ID: as, Address: "127.0.0.1:1", Key: raft.Key(fingerprint.Of(cert.Leaf))}
 	d := showing(cert)
 	d.as, d.alter = as, func(h *wire.PeerHello) { h.Roster = &wire.Roster{Members: c.Encode(), Voucher: voucher} }
 	return d
@@ -26,7 +29,7 @@ func tells(as raft.ID, cert tls.Certificate, voucher []byte, ids ...raft.ID) dia
 
 func (p *pair) voucher(by raft.ID, signer tls.Certificate, own []byte, id raft.ID, cert tls.Certificate) []byte {
 	k := serverKeys{cert: signer, home: &Home{Birth: p.birth, ID: by, joined: &joinedFile{Voucher: own}}}
-	return k.vouch(id, keyOf(cert.Leaf))
+	return k.vouch(id, fingerprint.Of(cert.Leaf))
 }
 
 const noMember = "is not another member"
@@ -77,10 +80,10 @@ func TestMembersInClearText(t *testing.T) {
 func TestJoinNeedsKeys(t *testing.T) {
 	p := newPair(t, true)
 	request := &wire.JoinRequest{Address: "127.0.0.1:1"}
-	if _, err := askToJoin(t.Context(), p.n1.Addr(), Key{1}, p.n2, request); !errors.As(err, new(*TLSError)) {
+	if _, err := askToJoin(t.Context(), p.n1.Addr(), trust.Key{1}, p.n2, request); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("with another key in the token: %v", err)
 	}
-	cc := must(dialServer(connKey{address: p.n1.Addr(), keys: NewKeyring(ClusterKeys{}, nil)}))
+	cc := must(dialClear(p.n1.Addr()))
 	defer cc.Close()
 	if _, err := wire.NewPeersClient(cc).Join(t.Context(), request); err == nil || !strings.Contains(err.Error(), "shows its key") {
 		t.Errorf("in clear text: %v", err)
@@ -108,7 +111,7 @@ func TestListenFollowsAddress(t *testing.T) {
 			t.Errorf("from %s to %s, want %s", listen, got, want)
 		}
 	}
-	p, there := newPair(t, false), listen(t)
+	p, there := newPair(t, false), testport.Listen(t)
 	_ = there.Close()
 	for _, cfg := range []ServerConfig{{Advertise: "127.0.0.1:1", Listen: there.Addr().String()}, {}} {
 		p.stop()
@@ -123,7 +126,7 @@ func TestListenFollowsAddress(t *testing.T) {
 func TestTwinLinksWithNobody(t *testing.T) {
 	p := newPair(t, false)
 	three := raft.Founders([]raft.ID{1, 2, 3})
-	three.Index, three.Servers[2].Address = 9, listen(t).Addr().String()
+	three.Index, three.Servers[2].Address = 9, testport.Listen(t).Addr().String()
 	p.n1.roster.adopt(three)
 	p.n1.roster.peer(3).twinUntil.Store(int64(time.Hour))
 	p.link(showing(p.n2), "n3 has a link from another n1")
@@ -131,7 +134,7 @@ func TestTwinLinksWithNobody(t *testing.T) {
 
 // What is read as a token is written and read again as the same.
 func FuzzJoinToken(f *testing.F) {
-	f.Add("'" + JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []Key{{1}}, Code: make([]byte, wire.InviteLen)}.String() + "'\r\n")
+	f.Add("'" + JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []trust.Key{{1}}, Code: make([]byte, wire.InviteLen)}.String() + "'\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		if token, err := ParseJoinToken(text); err == nil && must(ParseJoinToken(token.String())).String() != token.String() {
 			t.Errorf("%q changes when it is read again", token)
@@ -141,7 +144,7 @@ func FuzzJoinToken(f *testing.F) {
 
 // A new address is saved even if the server is stopped right after its start.
 func TestRosterIsSavedAtTheEnd(t *testing.T) {
-	p, moved := newPair(t, false), freeAddress(t)
+	p, moved := newPair(t, false), testport.FreeAddress(t)
 	p.stop()
 	home := must(LoadHome(p.cfg.Dir))
 	p.cfg.Advertise = moved

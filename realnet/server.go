@@ -20,6 +20,11 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/buildinfo"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/heap"
+	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/transport"
 	"parley/realnet/search"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
@@ -27,6 +32,10 @@ import (
 
 // Version is that of the first release. BuildVersion tells builds apart.
 const Version = "0.1.0"
+
+// BuildVersion tells this program from other builds. It is the git tag, or else the commit's pseudo-version.
+// If there were uncommitted changes, or Go recorded no commit, it ends with a checksum of the build ID.
+func BuildVersion() string { return buildinfo.Version() }
 
 // ServerConfig is fixed for the life of a Server.
 type ServerConfig struct {
@@ -96,7 +105,7 @@ type Server struct {
 	keys     *serverKeys
 	index    *search.Index
 	space    *space
-	refusals news
+	refusals logfilter.News
 	guests   *guests
 	started  time.Time // the origin of the monotonic time the machine is given
 
@@ -164,7 +173,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 
 // giveToOwner is for who runs a server as root, and does not go on as root.
 func (s *Server) giveToOwner() {
-	if err := giveToOwner(s.cfg.Dir, s.cfg.Dir); err != nil {
+	if err := datadir.GiveToOwner(s.cfg.Dir, s.cfg.Dir); err != nil {
 		s.log.Warn("not all files belong to the directory's owner", "err", err)
 	}
 }
@@ -196,7 +205,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 
 // recover opens the store and makes the replica of what it holds.
 func (s *Server) recover() error {
-	store, err := s.cfg.OpenStore(homeStore(s.cfg.Dir), s.home)
+	store, err := s.cfg.OpenStore(datadir.StorePath(s.cfg.Dir), s.home)
 	if err != nil {
 		return fmt.Errorf("open the store: %w", err)
 	}
@@ -222,7 +231,7 @@ func (s *Server) recover() error {
 		}
 		if rec.Aside {
 			s.log.Warn("the data as it was before a repair is kept, until a majority of the servers is known to hold everything",
-				"in", filepath.Join(homeStore(s.cfg.Dir), sqlite.Aside))
+				"in", filepath.Join(datadir.StorePath(s.cfg.Dir), sqlite.Aside))
 		}
 		now := s.now()
 		s.lives, err = openLives(s.cfg.Dir, &rec)
@@ -266,7 +275,7 @@ func (s *Server) ID() raft.ID { return s.home.ID }
 // returns, all goroutines have ended and the store is closed, unless the error is ErrHung.
 func (s *Server) Serve(ctx context.Context) error {
 	defer s.abort()
-	s.grpc = grpc.NewServer(append(serverOptions(), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
+	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
 
@@ -278,7 +287,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { s.keepIndex(dialing) })
-	helpers.Go(func() { paceHeap(dialing, s.sessions.Load) })
+	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })

@@ -19,13 +19,11 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
 
-// What one session may hold here. Honest clients that share one keep within.
 const (
-	maxSubs     = 4096             // feeds
-	maxOpen     = 16 << 10         // calls not answered
 	helloWithin = 10 * time.Second // from the beginning of the stream
 	comeAgain   = time.Second      // who is turned away may try again then, and has said by then what he wanted
 )
@@ -374,8 +372,8 @@ func (c *chatSession) sendNow() bool {
 // admit counts a call; false: there are too many unanswered ones, and the session ends.
 func (c *chatSession) admit(n int) bool {
 	c.open += n
-	if c.open > maxOpen {
-		c.finish(status.Errorf(codes.ResourceExhausted, "more than %d calls wait for answers", maxOpen))
+	if c.open > transport.MaxOpenCalls {
+		c.finish(status.Errorf(codes.ResourceExhausted, "more than %d calls wait for answers", transport.MaxOpenCalls))
 		return false
 	}
 	return true
@@ -387,8 +385,8 @@ func (c *chatSession) addSub(sub uint64) bool {
 		c.finish(status.Errorf(codes.InvalidArgument, "feed %d is open already", sub))
 		return false
 	}
-	if len(c.subs) >= maxSubs {
-		c.finish(status.Errorf(codes.ResourceExhausted, "more than %d feeds", maxSubs))
+	if len(c.subs) >= transport.MaxFeeds {
+		c.finish(status.Errorf(codes.ResourceExhausted, "more than %d feeds", transport.MaxFeeds))
 		return false
 	}
 	c.subs[sub] = struct{}{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/realnet/internal/fdlimit"
 	"parley/realnet/sqlite"
 )
 
@@ -35,7 +36,7 @@ func Judged(err error) error {
 func Shortage(err error) (what, remedy string) {
 	switch {
 	case errors.Is(err, syscall.EMFILE):
-		return fmt.Sprintf("file descriptors: this process may have %d", descriptors()), "raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit"
+		return fmt.Sprintf("file descriptors: this process may have %d", fdlimit.Current()), "raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit"
 	case errors.Is(err, syscall.ENFILE):
 		return "file descriptors of the whole system", "stop programs that have too many files open, or raise the limit: sysctl fs.file-max"
 	case errors.Is(err, syscall.ENOMEM):

@@ -2,8 +2,6 @@ package realnet
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
 
@@ -63,14 +62,14 @@ func (s *space) has() int64 {
 // copies the WAL.
 func (s *space) drop() {
 	free, _, err := sqlite.DiskSpace(s.dir)
-	if err == nil && free < s.soft/4+sqlite.WALSize(homeStore(s.dir)) {
+	if err == nil && free < s.soft/4+sqlite.WALSize(datadir.StorePath(s.dir)) {
 		s.release(free)
 	}
 }
 
 func (s *space) release(free int64) {
-	_ = os.RemoveAll(filepath.Join(homeStore(s.dir), sqlite.StageName)) // a snapshot that was arriving comes again
-	_ = os.RemoveAll(filepath.Join(s.dir, searchName))                  // and the index is built again
+	_ = os.RemoveAll(filepath.Join(datadir.StorePath(s.dir), sqlite.StageName)) // a snapshot that was arriving comes again
+	_ = os.RemoveAll(filepath.Join(s.dir, searchName))                          // and the index is built again
 	if has := s.has(); has > 0 && os.Remove(s.path()) == nil {
 		s.log.Warn("the disk is full: the ballast file was deleted so that the server can start", "free", free, "ballast", has)
 		s.missing.Store(s.ballast)
@@ -84,26 +83,11 @@ func (s *space) load() {
 	if err != nil || has == s.ballast || free+has < s.ballast+2*s.soft {
 		return
 	}
-	if err := makeBallast(s.path(), s.ballast); err != nil {
+	if err := datadir.MakeBallast(s.path(), s.ballast); err != nil {
 		s.log.Warn("no ballast: should the disk fill up, this server may need help to start", "err", err)
 		s.ballast = s.has()
 	}
 	s.missing.Store(max(0, s.ballast-s.has()))
-}
-
-func makeBallast(path string, size int64) error {
-	if size == 0 {
-		return os.Remove(path)
-	}
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	inheritOwner(path)
-	if err := errors.Join(allocate(f, size), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
 }
 
 // free is what there is beyond the reserve; not ok: this system does not say.
@@ -151,18 +135,4 @@ func (s *Server) watchSpace(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// writeAll fills f with what no file system can store as nothing.
-func writeAll(f *os.File, size int64) error {
-	block := make([]byte, 1<<20)
-	for size > 0 {
-		rand.Read(block) // never fails
-		n, err := f.Write(block[:min(size, int64(len(block)))])
-		if err != nil {
-			return err
-		}
-		size -= int64(n)
-	}
-	return nil
 }

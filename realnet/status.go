@@ -5,10 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc"
-	grpcpeer "google.golang.org/grpc/peer"
-
 	"parley/core/raft"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -47,7 +46,7 @@ func (l *loop) status() *wire.StatusReply {
 }
 
 func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Progress) *wire.MemberStatus {
-	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1, Key: l.keys.of(m.ID).bytes()}
+	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1, Key: fingerprint.Bytes(l.keys.of(m.ID))}
 	w.Learner, w.Leaving = !c.Votes(m.ID), c.Votes(m.ID) && !slices.Contains(c.Voters, m.ID)
 	if w.Learner && c.Votes(m.InsteadOf) {
 		w.InsteadOf = uint64(m.InsteadOf)
@@ -74,27 +73,5 @@ func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Prog
 
 // AskStatus asks the server at an address how it is. It takes whatever key the server shows: the question holds no secret.
 func AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
-	return ClusterKeys{}.AskStatus(ctx, address)
-}
-
-// AskStatus asks the server at an address how it is, and checks its key if that is known.
-func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
-	key := connKey{address: address, keys: NewKeyring(k, nil), insecure: true}
-	cc, err := dialServer(key)
-	if err != nil {
-		return nil, err
-	}
-	defer cc.Close()
-	return key.askStatus(ctx, cc)
-}
-
-// askStatus asks a server how it is, and learns the keys that it tells.
-func (key connKey) askStatus(ctx context.Context, cc *grpc.ClientConn) (*wire.StatusReply, error) {
-	var server grpcpeer.Peer
-	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{}, grpc.Peer(&server))
-	if err != nil {
-		return nil, key.keys.explain(key.address, err)
-	}
-	key.keys.learn(key.address, shownKey(&server), keysTold(key.address, r.GetCluster(), r.GetId(), r.GetMembers()))
-	return r, nil
+	return trust.ClusterKeys{}.AskStatus(ctx, address)
 }

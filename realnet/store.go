@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"parley/core/replica"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
 
@@ -77,7 +78,7 @@ func lookInto(ctx context.Context, dir string, look func(*Home, *sqlite.Store, r
 	if err != nil {
 		return err
 	}
-	s, err := sqlite.OpenWithProgress(ctx, homeStore(dir), h.identity(), replica.Catalogue())
+	s, err := sqlite.OpenWithProgress(ctx, datadir.StorePath(dir), h.identity(), replica.Catalogue())
 	if err != nil {
 		return err
 	}
@@ -85,5 +86,5 @@ func lookInto(ctx context.Context, dir string, look func(*Home, *sqlite.Store, r
 	if err == nil {
 		err = look(h, s, rec)
 	}
-	return errors.Join(err, s.Close(), giveToOwner(dir, dir))
+	return errors.Join(err, s.Close(), datadir.GiveToOwner(dir, dir))
 }

@@ -5,137 +5,38 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net"
 	"slices"
-	"syscall"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	grpcpeer "google.golang.org/grpc/peer"
+
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/transport"
+	"parley/realnet/trust"
 )
 
-// TLSError says why a server that can be reached is not spoken to.
-type TLSError struct {
-	Server    string
-	Problem   TLSProblem
-	Got, Want Key // what it shows, and what is known of it
+// startTLS encrypts a connection to another server whose certificates accept takes, or closes it. want is its key, if that is known.
+func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key, accept func([]*x509.Certificate) error,
+	own ...tls.Certificate) (*transport.Conn, error) {
+	return transport.StartTLS(ctx, conn, address, &trust.TLSError{Server: address, Problem: trust.NoTLS, Want: want}, accept, own...)
 }
 
-// TLSProblem is what is wrong with a server's encryption.
-type TLSProblem uint8
-
-// The problems of a TLSError.
-const (
-	NoTLS        TLSProblem = iota + 1 // it speaks clear text only
-	UnknownKey                         // no key is known for it
-	ChangedKey                         // another one is
-	OtherCluster                       // and it says that it belongs to another cluster
-)
-
-func (e *TLSError) Error() string { return e.Server + ": " + e.Reason() }
-
-// Reason is the error without the server's address.
-func (e *TLSError) Reason() string {
+// wrongKey is the error for a server of the given cluster that shows another key than want.
+func wrongKey(server string, cert *x509.Certificate, want trust.Key, cluster string) *trust.TLSError {
+	e := &trust.TLSError{Server: server, Problem: trust.ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {
-	case e.Problem == NoTLS && e.Want.known():
-		return "it speaks without TLS, though it has had a key"
-	case e.Problem == NoTLS:
-		return "it speaks without TLS"
-	case e.Problem == UnknownKey:
-		return fmt.Sprintf("its key %v is not known here", e.Got)
-	case e.Problem == OtherCluster:
-		return fmt.Sprintf("another cluster answers there, with key %v instead of %v", e.Got, e.Want)
-	}
-	return fmt.Sprintf("its key has changed from %v to %v", e.Want, e.Got)
-}
-
-// wrongKey is the error for a server of the given cluster that shows a key which is not accepted.
-func wrongKey(server string, cert *x509.Certificate, want Key, cluster string) *TLSError {
-	e := &TLSError{Server: server, Problem: ChangedKey, Got: keyOf(cert), Want: want}
-	switch says := cert.Subject.SerialNumber; {
-	case !want.known():
-		e.Problem = UnknownKey
-	case cluster != "" && says != "" && says != cluster:
-		e.Problem = OtherCluster
+	case !fingerprint.Known(want):
+		e.Problem = trust.UnknownKey
+	case transport.OfOtherCluster(cert, cluster):
+		e.Problem = trust.OtherCluster
 	}
 	return e
 }
-
-// tlsConfig is what both ends have in common. Connections last long, so sessions are not resumed.
-func tlsConfig(own ...tls.Certificate) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{"h2"}, Certificates: own,
-		ClientAuth: tls.RequestClientCert, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
-	}
-}
-
-// ---- The end that dials.
-
-// startTLS encrypts a connection to a server whose certificates accept takes, or closes it. want is its key, if that is known.
-func startTLS(ctx context.Context, conn net.Conn, address string, want Key, accept func([]*x509.Certificate) error,
-	own ...tls.Certificate) (*dialedConn, error) {
-	cfg := tlsConfig(own...)
-	cfg.ServerName, _, _ = net.SplitHostPort(address)
-	cfg.InsecureSkipVerify = true // VerifyConnection does it instead
-	cfg.VerifyConnection = func(s tls.ConnectionState) error { return accept(s.PeerCertificates) }
-	c := tls.Client(conn, cfg)
-	if err := c.HandshakeContext(ctx); err != nil {
-		_ = conn.Close()
-		if errors.As(err, new(tls.RecordHeaderError)) {
-			err = &TLSError{Server: address, Problem: NoTLS, Want: want}
-		}
-		return nil, err
-	}
-	return &dialedConn{Conn: c, key: keyOf(c.ConnectionState().PeerCertificates[0])}, nil
-}
-
-// hungUp says that the other end has closed a connection.
-func hungUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
-}
-
-// dialedConn is a connection to a server. It is also what gRPC tells a stream of its connection.
-type dialedConn struct {
-	net.Conn
-	key Key // that the server has shown; none: clear text
-}
-
-// AuthType implements credentials.AuthInfo.
-func (*dialedConn) AuthType() string { return "parley" }
-
-// shownKey is the key that the server of a call has shown.
-func shownKey(p *grpcpeer.Peer) Key {
-	if p != nil {
-		if c, ok := p.AuthInfo.(*dialedConn); ok {
-			return c.key
-		}
-	}
-	return Key{}
-}
-
-// dialerCredentials are for dialers that make a *dialedConn. They choose between TLS and clear text anew for each connection.
-type dialerCredentials struct {
-	credentials.TransportCredentials
-}
-
-func (dialerCredentials) ClientHandshake(_ context.Context, _ string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return conn, conn.(*dialedConn), nil
-}
-
-// rawCredentials are for connections that gRPC dials itself. They put a rawConn below TLS.
-type rawCredentials struct {
-	credentials.TransportCredentials
-}
-
-func (r rawCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return r.TransportCredentials.ClientHandshake(ctx, authority, newRawConn(conn))
-}
-
-// ---- The end that listens.
 
 // portCredentials let one port speak TLS and clear text.
 type portCredentials struct {
@@ -144,7 +45,7 @@ type portCredentials struct {
 }
 
 func newPortCredentials(own tls.Certificate) portCredentials {
-	return portCredentials{insecure.NewCredentials(), tlsConfig(own)}
+	return portCredentials{insecure.NewCredentials(), transport.TLSConfig(own)}
 }
 
 const (
@@ -166,7 +67,7 @@ func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 		}
 		c.data, c.encrypted = encrypted, true
 		if certs := encrypted.ConnectionState().PeerCertificates; len(certs) > 0 {
-			c.key = keyOf(certs[0])
+			c.key = fingerprint.Of(certs[0])
 		}
 	}
 	in.N = math.MaxInt64
@@ -182,16 +83,16 @@ type readFrom struct {
 func (c readFrom) Read(b []byte) (int, error) { return c.in.Read(b) }
 
 // shown is the key that the other end has shown, if any.
-func (c *guestConn) shown() Key {
+func (c *guestConn) shown() trust.Key {
 	if c == nil {
-		return Key{}
+		return trust.Key{}
 	}
 	return c.key
 }
 
 // exposed says that others on the network can read along.
 func (c *guestConn) exposed() bool {
-	return c != nil && !c.encrypted && !isLoopback(c.RemoteAddr().String())
+	return c != nil && !c.encrypted && !hostport.IsLoopback(c.RemoteAddr().String())
 }
 
 // checkClear refuses clear text from other machines, unless the operator allows it.
@@ -199,7 +100,7 @@ func (s *Server) checkClear(c *guestConn) error {
 	if !c.exposed() || s.cfg.Insecure {
 		return nil
 	}
-	if s.refusals.isNews(c.origin+" clear text", s.now()) {
+	if s.refusals.IsNews(c.origin+" clear text", s.now()) {
 		s.log.Warn("refused clear text from another machine. Upgrade the program there, or allow it with --insecure", "from", c.origin)
 	}
 	return fmt.Errorf("%s wants TLS from other machines: upgrade this program, or start %[1]s with --insecure",

@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"parley/realnet/internal/transport"
 )
 
 // A copy of a directory looks like its server after a restart, and whoever met it would take the original for the older one. So
@@ -15,7 +17,7 @@ import (
 // ErrTwin ends a server of which another copy runs.
 var ErrTwin = errors.New("another server with the same directory runs, and was there first")
 
-// twinFor is longer than the link of a machine stands that has lost its power: see serverOptions.
+// twinFor is longer than the link of a machine stands that has lost its power: see transport.ServerOptions.
 const twinFor = 20 * time.Second
 
 // countLife counts a link in or out.
@@ -55,7 +57,7 @@ func (s *Server) mayMeet(p *peer) error {
 func (s *sender) noteTwin(err error) {
 	srv := s.peer.server
 	if status.Code(err) == codes.AlreadyExists {
-		s.peer.twinUntil.Store(int64(srv.now() + 3*maxBackoff))
+		s.peer.twinUntil.Store(int64(srv.now() + 3*transport.MaxBackoff))
 	}
 	switch {
 	case status.Code(err) != codes.AlreadyExists:

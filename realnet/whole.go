@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
 
@@ -38,13 +39,13 @@ func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
-	path := filepath.Join(made, storeName)
-	if err := sqlite.Copy(ctx, homeStore(dir), path); err != nil {
+	path := filepath.Join(made, datadir.StoreName)
+	if err := sqlite.Copy(ctx, datadir.StorePath(dir), path); err != nil {
 		return err
 	}
 	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), replica.Catalogue())
 	if err != nil { // it names the copy, which nobody knows
-		return fmt.Errorf("open a copy of store %q: %w", homeStore(dir), errors.Unwrap(err))
+		return fmt.Errorf("open a copy of store %q: %w", datadir.StorePath(dir), errors.Unwrap(err))
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	w := &Whole{Home: h, Store: s}

@@ -16,6 +16,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/datadir"
 )
 
 // witness remembers what was seen of each peer's store, so that one that was restored from a copy, made anew,
@@ -183,7 +184,7 @@ func (w *witness) write(seen map[raft.ID]replica.Seen) error {
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(w.path, append(text, '\n')); err != nil {
+	if err := datadir.ReplaceFile(w.path, append(text, '\n')); err != nil {
 		return err
 	}
 	w.written = seen

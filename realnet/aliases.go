@@ -1,0 +1,167 @@
+package realnet
+
+import (
+	"context"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// Released programs find the names of packages client and trust here. Their documentation is in those packages. New names
+// are not added to this file.
+
+// Types of package client.
+type (
+	Client          = client.Client
+	ClientConfig    = client.Config
+	ClientPool      = client.Pool
+	ClientStore     = client.Store
+	Feed            = client.Feed
+	FeedEndedError  = client.FeedEndedError
+	FileLock        = client.FileLock
+	GapError        = client.GapError
+	LeaderError     = client.LeaderError
+	LimitError      = client.LimitError
+	NotAppliedError = client.NotAppliedError
+	Note            = client.Note
+	NoteKind        = client.NoteKind
+	Observation     = client.Observation
+	ObservationKind = client.ObservationKind
+	OutboxDamage    = client.OutboxDamage
+	OutboxFile      = client.OutboxFile
+	Outcome         = client.Outcome
+	PendingLine     = client.PendingLine
+	Request         = client.Request
+	ServerMember    = client.ServerMember
+	ServerPolicy    = client.ServerPolicy
+	ServerStatus    = client.ServerStatus
+	UnknownError    = client.UnknownError
+	Unreachable     = client.Unreachable
+	VersionError    = client.VersionError
+	WatchFrom       = client.WatchFrom
+)
+
+// Constants of package client.
+const (
+	DefaultPort = client.DefaultPort
+	MaxKeys     = client.MaxKeys
+
+	ServerLost    = client.ServerLost
+	ServerBack    = client.ServerBack
+	NoMajority    = client.NoMajority
+	NeedsPassword = client.NeedsPassword
+	Halted        = client.Halted
+	Settled       = client.Settled
+	Restored      = client.Restored
+	FeedRefused   = client.FeedRefused
+
+	Called     = client.Called
+	Tried      = client.Tried
+	Answered   = client.Answered
+	Failed     = client.Failed
+	Unsettled  = client.Unsettled
+	LateAnswer = client.LateAnswer
+	FeedOpened = client.FeedOpened
+	Pushed     = client.Pushed
+	Acked      = client.Acked
+	FeedClosed = client.FeedClosed
+)
+
+// Errors of package client. They are the same values, so == and errors.Is take either name.
+var (
+	ErrClosed      = client.ErrClosed
+	ErrKeyUsed     = client.ErrKeyUsed
+	ErrOlderEpoch  = client.ErrOlderEpoch
+	ErrOutboxMoved = client.ErrOutboxMoved
+)
+
+// DefaultServers are those that NewClient takes if it is given none. They begin as [client.DefaultServers].
+var DefaultServers = client.DefaultServers
+
+// NewClient is [client.New], with this package's DefaultServers: a program may have assigned others.
+func NewClient(cfg ClientConfig) (*Client, error) {
+	if len(cfg.Servers) == 0 {
+		cfg.Servers = DefaultServers
+	}
+	return client.New(cfg)
+}
+
+// NewClientPool is [client.NewPool].
+func NewClientPool(owners, perConn int) *ClientPool { return client.NewPool(owners, perConn) }
+
+// OpenOutbox is [client.OpenOutbox].
+func OpenOutbox(path, lockPath string, device session.DeviceID) (*OutboxFile, error) {
+	return client.OpenOutbox(path, lockPath, device)
+}
+
+// OpenOutboxUnder is [client.OpenOutboxUnder].
+func OpenOutboxUnder(lock *FileLock, path string, device session.DeviceID) (*OutboxFile, error) {
+	return client.OpenOutboxUnder(lock, path, device)
+}
+
+// CreateOutbox is [client.CreateOutbox].
+func CreateOutbox(lock *FileLock, path string, device session.DeviceID) error {
+	return client.CreateOutbox(lock, path, device)
+}
+
+// RepairOutbox is [client.RepairOutbox].
+func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside string, err error) {
+	return client.RepairOutbox(lock, path, device)
+}
+
+// OpenFileLock is [client.OpenFileLock].
+func OpenFileLock(path string) (*FileLock, error) { return client.OpenFileLock(path) }
+
+// OpenFileLocks is [client.OpenFileLocks].
+func OpenFileLocks(path string, also ...string) (*FileLock, error) {
+	return client.OpenFileLocks(path, also...)
+}
+
+// ServerAddresses is [client.ServerAddresses].
+func ServerAddresses(list []string) ([]string, error) { return client.ServerAddresses(list) }
+
+// WhyText is [client.WhyText].
+func WhyText(why replica.Why, by string) string { return client.WhyText(why, by) }
+
+// Types of package trust.
+type (
+	ClusterKeys = trust.ClusterKeys
+	Invitation  = trust.Invitation
+	Key         = trust.Key
+	Keyring     = trust.Keyring
+	Lifetime    = trust.Lifetime
+	TLSError    = trust.TLSError
+	TLSProblem  = trust.TLSProblem
+)
+
+// Constants of package trust.
+const (
+	ServersPath = trust.ServersPath
+
+	NoTLS        = trust.NoTLS
+	UnknownKey   = trust.UnknownKey
+	ChangedKey   = trust.ChangedKey
+	OtherCluster = trust.OtherCluster
+)
+
+// NewKeyring is [trust.NewKeyring].
+func NewKeyring(known ClusterKeys, save func(ClusterKeys)) *Keyring {
+	return trust.NewKeyring(known, save)
+}
+
+// NewInvite is [trust.NewInvite].
+func NewInvite(uses int, life time.Duration, admin bool) (code []byte, cmd chat.CreateInvite) {
+	return trust.NewInvite(uses, life, admin)
+}
+
+// ParseInvitation is [trust.ParseInvitation].
+func ParseInvitation(text string) (in Invitation, err error) { return trust.ParseInvitation(text) }
+
+// ResolveInvitation is [trust.ResolveInvitation].
+func ResolveInvitation(ctx context.Context, text string) (Invitation, error) {
+	return trust.ResolveInvitation(ctx, text)
+}

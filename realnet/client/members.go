@@ -1,0 +1,123 @@
+package client
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/session"
+	"parley/realnet/wire"
+)
+
+// Servers come, go and move. Each says hello again when that happens, and a client keeps one connection to hear it. The client
+// has as many places as it was given addresses. Other members are spare, and take the place of a server that is of no use.
+
+// learnMembers takes in the members that a server names, unless newer ones are known.
+func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
+	before, was := c.hello, c.members
+	if cmp.Or(cmp.Compare(h.GetEpoch(), before.GetEpoch()), cmp.Compare(h.GetMembersIndex(), before.GetMembersIndex())) < 0 ||
+		c.cfg.FollowRestore && h.GetEpoch() != 0 && h.GetEpoch() < c.pos.Epoch {
+		return
+	}
+	c.hello, c.members = h, nil
+	for _, m := range before.GetMembers() {
+		if id := raft.ID(m.GetId()); addressIn(h, id) != m.GetAddress() {
+			delete(c.nodes, id)
+		}
+	}
+	c.unlearn(l.server)
+	c.nodes[raft.ID(h.GetId())] = l.server
+	for _, m := range h.GetMembers() {
+		c.member(raft.ID(m.GetId()), m.GetAddress())
+		if m.GetAddress() != "" {
+			c.members = append(c.members, m.GetAddress())
+		}
+	}
+	if before == nil || slices.Equal(was, c.members) {
+		return
+	}
+	// A server may announce a new address on a connection to its old one.
+	if own := addressIn(h, raft.ID(h.GetId())); !slices.Contains(was, own) {
+		c.keepSpare(own)
+	}
+	c.former = slices.DeleteFunc(append(c.former, was...), func(a string) bool { return slices.Contains(c.members, a) })
+	c.spare = slices.DeleteFunc(c.spare, func(a string) bool { return slices.Contains(c.former, a) })
+	for i, s := range c.servers {
+		if s.link == nil && slices.Contains(c.former, s.address) {
+			c.replace(i)
+		}
+	}
+	if c.cfg.MembersChanged != nil {
+		c.cfg.MembersChanged(slices.Clone(c.members))
+	}
+}
+
+func addressIn(h *wire.ServerHello, node raft.ID) string {
+	for _, m := range h.GetMembers() {
+		if raft.ID(m.GetId()) == node {
+			return m.GetAddress()
+		}
+	}
+	return ""
+}
+
+// member learns of a server of the cluster. One that is in no place is kept for when a place is free.
+func (c *Client) member(node raft.ID, address string) {
+	if i := c.placeOf(address); i >= 0 {
+		c.nodes[node] = i
+	}
+	if _, ok := c.nodes[node]; !ok {
+		c.keepSpare(address)
+	}
+}
+
+func (c *Client) keepSpare(address string) {
+	if address != "" && c.placeOf(address) < 0 && !slices.Contains(c.spare, address) {
+		c.spare = append(c.spare, address)
+	}
+}
+
+// replace gives a place without a link to the next spare server, if there is one.
+func (c *Client) replace(place int) {
+	if len(c.spare) == 0 {
+		return
+	}
+	old := c.servers[place].address
+	c.servers[place].address, c.spare = c.spare[0], c.spare[1:]
+	c.unlearn(place)
+	if slices.Contains(c.former, old) {
+		delete(c.reach.failed, old)
+	} else {
+		c.keepSpare(old)
+	}
+}
+
+// spareFailed tells of an outage once the spare servers have failed, too. The machine knows only of places.
+func (c *Client) spareFailed() {
+	if c.untried == 1 {
+		c.note(&session.ClientNote{Kind: session.NoMajority, Kept: len(c.machine.Outbox())})
+	}
+	c.untried = max(c.untried-1, 0)
+}
+
+// redial connects a client that has lost its last connection and has nothing to ask.
+func (c *Client) redial(now time.Duration) {
+	if c.redialAt == 0 || now < c.redialAt {
+		return
+	}
+	c.redialAt = 0
+	if len(c.feeds) == 0 && c.machine.Idle() && !slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil }) {
+		c.redials++
+		c.useLink(c.machine.Server())
+	} else if len(c.feeds) > 0 || !c.machine.Idle() {
+		c.redialLater()
+	}
+}
+
+// redialLater has redial look after a pause, unless there is a connection or never was one.
+func (c *Client) redialLater() {
+	if c.hello != nil && !slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil }) {
+		c.redialAt = clock() + backOff(1+c.redials/len(c.servers))
+	}
+}

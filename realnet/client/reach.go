@@ -1,0 +1,77 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/trust"
+)
+
+// Unreachable is a server that no connection can be made to, and why.
+type Unreachable struct {
+	Server string
+	Err    error
+}
+
+// unreachable gives all servers, if none of them can be reached.
+func (c *Client) unreachable() (list []Unreachable) {
+	for _, s := range c.servers {
+		if s.trouble == nil {
+			return nil
+		}
+		list = append(list, Unreachable{s.address, s.trouble})
+	}
+	return list
+}
+
+// LeaderError says that the cluster has a leader, and that this client cannot reach the address which the others give for it.
+type LeaderError Unreachable
+
+func (e *LeaderError) Error() string {
+	return fmt.Sprintf("the leader cannot be reached from here: %v", e.Err)
+}
+func (e *LeaderError) Unwrap() error { return e.Err }
+
+// reach tells an outage of the cluster from trouble that only this client has.
+type reach struct {
+	failed map[string]error // why there is no connection, by address
+	leader string           // the address that the last answer named, if no connection has been lost since
+}
+
+func (r *reach) lost(address string, why error) {
+	if r.failed == nil {
+		r.failed = map[string]error{}
+	}
+	if r.failed[address] == nil { // it may be the leader, or who named it: then nobody will name it again
+		r.leader = ""
+	}
+	r.failed[address] = why
+}
+
+// obstacle is what keeps this client from a cluster that may be well; nil: nothing is known to.
+func (r *reach) obstacle() error {
+	if err := r.failed[r.leader]; err != nil {
+		return &LeaderError{r.leader, err}
+	}
+	for _, address := range slices.Sorted(maps.Keys(r.failed)) {
+		if err := r.failed[address]; errors.As(err, new(*trust.TLSError)) || errors.Is(err, ErrOlderEpoch) {
+			return err
+		}
+	}
+	return nil
+}
+
+// cause goes with the code of a request that got no decision.
+func (c *Client) cause(code string) error {
+	switch code {
+	case "", string(replica.Unavailable), string(replica.NotLeader), string(session.Timeout):
+		if err := c.reach.obstacle(); err != nil {
+			return err
+		}
+	}
+	return c.trouble
+}

@@ -1,0 +1,105 @@
+//go:build unix
+
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+)
+
+// Everything in a server's directory belongs to whoever owns the directory, also what root makes there: else the
+// server could not open it.
+
+// GiveToOwner gives what root owns in dir, a server's directory or a part of it, to the owner of that directory.
+func GiveToOwner(dir, part string) error {
+	owner, err := statOf(dir)
+	if err != nil || os.Geteuid() != 0 || owner.Uid == 0 {
+		return err
+	}
+	return walk(part, func(path string, st *syscall.Stat_t) error {
+		if st.Uid != 0 {
+			return nil
+		}
+		if err := os.Lchown(path, int(owner.Uid), int(owner.Gid)); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
+}
+
+// inheritOwner does the same for one new file. If that fails, GiveToOwner says so when the server ends.
+func inheritOwner(path string) {
+	if owner, err := statOf(filepath.Dir(path)); err == nil && os.Geteuid() == 0 && owner.Uid != 0 {
+		_ = os.Lchown(path, int(owner.Uid), int(owner.Gid))
+	}
+}
+
+// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name of
+// its owner, and ours. Nothing, if there is none.
+func NotOurs(dir string) (path, owner, us string) {
+	me := os.Geteuid()
+	if me == 0 {
+		return "", "", ""
+	}
+	_ = walk(dir, func(p string, st *syscall.Stat_t) error { // what cannot be read belongs to whoever was found before
+		if int(st.Uid) == me || path != "" {
+			return nil
+		}
+		path, owner, us = p, userName(int(st.Uid)), userName(me)
+		return nil
+	})
+	return path, owner, us
+}
+
+// walk visits dir and all that is in it, and in the store, which may be a link to another disk.
+func walk(dir string, visit func(path string, st *syscall.Stat_t) error) error {
+	for _, root := range []string{dir, StorePath(dir)} {
+		real, err := filepath.EvalSymlinks(root)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err == nil {
+			err = filepath.WalkDir(real, func(path string, e fs.DirEntry, err error) error {
+				switch {
+				case e == nil:
+					return err
+				case e.IsDir() && e.Name() == LostAndFound:
+					return fs.SkipDir
+				}
+				info, gone := e.Info()
+				if gone != nil { // SQLite removes files of its own
+					return nil
+				}
+				if done := visit(path, info.Sys().(*syscall.Stat_t)); done != nil {
+					return done
+				}
+				return err
+			})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func statOf(path string) (*syscall.Stat_t, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	return info.Sys().(*syscall.Stat_t), nil
+}
+
+func userName(id int) string {
+	if u, err := user.LookupId(strconv.Itoa(id)); err == nil {
+		return u.Username
+	}
+	return fmt.Sprint("user ", id)
+}

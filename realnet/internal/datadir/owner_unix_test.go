@@ -1,0 +1,36 @@
+//go:build unix
+
+package datadir
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed. A link does not
+// give that user a file of root's.
+func TestNewFilesBelongToTheOwner(t *testing.T) {
+	const nobody = 65534
+	dir := t.TempDir()
+	if err := os.Chown(dir, nobody, nobody); err != nil {
+		t.Skipf("skipped: it needs root: %v", err)
+	}
+	seen, ballast := filepath.Join(dir, "seen.json"), filepath.Join(dir, "ballast")
+	roots, link := filepath.Join(t.TempDir(), "file"), filepath.Join(dir, "link")
+	if err := errors.Join(os.WriteFile(roots, []byte("x"), 0o600), os.Symlink(roots, link)); err != nil {
+		t.Fatal(err)
+	}
+	inheritOwner(link)
+	if err := errors.Join(ReplaceFile(seen, nil), MakeBallast(ballast, 1)); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]uint32{seen: nobody, ballast: nobody, roots: 0} {
+		if st, err := statOf(path); err != nil {
+			t.Error(err)
+		} else if st.Uid != want {
+			t.Errorf("%s belongs to user %d", path, st.Uid)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package fdlimit asks the system how many file descriptors this process may have.
+package fdlimit

@@ -1,0 +1,38 @@
+package hostport
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Addresses are completed where only one thing can be meant, and otherwise the error says what is wrong.
+func TestServerAddresses(t *testing.T) {
+	for in, want := range map[string]string{
+		"127.0.0.1:2056":       "127.0.0.1:2056",
+		"127.0.0.1":            "127.0.0.1:2056",
+		" a:1, b ,":            "a:1 b:2056",
+		"[::1]:3056,[::1]":     "[::1]:3056 [::1]:2056",
+		"::1":                  "! [::1]:2056",
+		"localhost:99999":      "! is no port",
+		"localhost:0":          "! is no port",
+		"localhost:":           "! is no port",
+		":2056":                "! is no server",
+		"http://localhost":     "! is no server",
+		"http://localhost:80/": "! is no server",
+		"127.0.0.1 2056":       "! is no server",
+		"":                     "! no server is named",
+		" , ":                  "! no server is named",
+	} {
+		got, err := Complete(strings.Split(in, ","))
+		if part, bad := strings.CutPrefix(want, "! "); bad {
+			if err == nil || !strings.Contains(err.Error(), part) {
+				t.Errorf("%q: %v, %v, want an error with %q", in, got, err, part)
+			}
+			continue
+		}
+		if err != nil || !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("%q: %q, %v, want %s", in, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+//go:build !race
+
+package socket
+
+import (
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"unsafe"
+)
+
+// rawConn is a TCP connection that reads and writes without telling Go's scheduler. The socket never blocks, so the scheduler
+// need not know. If it does know, a busy machine pays for it: the kernel often preempts a thread whose write has woken a reader, and
+// the scheduler then moves that thread's goroutines to another.
+type rawConn struct {
+	net.Conn
+	socket syscall.RawConn
+	in     transfer
+	out    transfer
+}
+
+// transfer is the Read or the Write that is under way.
+type transfer struct {
+	mu    sync.Mutex
+	try   func(fd uintptr) (done bool) // made once: a closure for each call would be allocated
+	bytes []byte
+	count int // of bytes, so far
+	errno syscall.Errno
+}
+
+// Raw gives conn itself, unless that is a bare TCP connection.
+func Raw(conn net.Conn) net.Conn {
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return conn
+	}
+	socket, err := tcp.SyscallConn()
+	if err != nil {
+		return conn
+	}
+	c := &rawConn{Conn: conn, socket: socket}
+	c.in.try, c.out.try = c.in.read, c.out.write
+	return c
+}
+
+func (c *rawConn) Read(b []byte) (int, error) {
+	n, err := c.do("read", &c.in, c.socket.Read, b)
+	if n == 0 && err == nil && len(b) > 0 {
+		return 0, io.EOF
+	}
+	return n, err
+}
+
+func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.out, c.socket.Write, b) }
+
+// do has poll repeat a transfer whenever the socket is ready, until it is done. Errors are those of package net.
+func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error, b []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.bytes, t.count, t.errno = b, 0, 0
+	err := poll(t.try)
+	t.bytes = nil
+	if failed, ok := err.(*net.OpError); ok {
+		failed.Op = op
+	} else if t.errno != 0 {
+		err = &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, t.errno)}
+	}
+	return t.count, err
+}
+
+func (t *transfer) read(fd uintptr) (done bool) {
+	if len(t.bytes) > 0 {
+		t.call(syscall.SYS_READ, fd)
+	}
+	return t.errno != syscall.EAGAIN
+}
+
+func (t *transfer) write(fd uintptr) (done bool) {
+	for t.errno = 0; t.errno == 0 && t.count < len(t.bytes); {
+		t.call(syscall.SYS_WRITE, fd)
+	}
+	return t.errno != syscall.EAGAIN
+}
+
+// call makes one system call for the bytes that are left.
+func (t *transfer) call(trap, fd uintptr) {
+	for {
+		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.bytes[t.count])), uintptr(len(t.bytes)-t.count))
+		if t.errno = errno; errno == 0 {
+			t.count += int(n)
+		}
+		if errno != syscall.EINTR {
+			return
+		}
+	}
+}

@@ -1,0 +1,9 @@
+//go:build !linux || race
+
+package socket
+
+import "net"
+
+// Raw leaves a connection as it is. Only Linux has stable system calls, and the race detector needs syscall.Read and
+// syscall.Write to learn that a read follows a write.
+func Raw(conn net.Conn) net.Conn { return conn }

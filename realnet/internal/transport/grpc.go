@@ -1,0 +1,82 @@
+// Package transport makes the connections of clients and servers: TLS with keys that the caller checks, and gRPC with the settings
+// that both ends agree on.
+package transport
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+
+	"parley/realnet/wire"
+)
+
+// gRPC's defaults were made for someone else's network; these are ours. (docs: dependencies)
+
+// Each of a thousand connections holds a buffer to read, and after a commit one to write. Most frames are short, long ones are read
+// past the buffer, and TLS has buffers of its own.
+const (
+	readBuffer  = 1 << 10
+	writeBuffer = 8 << 10
+)
+
+// What one session may hold at a server. Honest clients that share one keep within.
+const (
+	MaxFeeds     = 4096
+	MaxOpenCalls = 16 << 10 // that are not answered
+)
+
+// The pauses between attempts to connect, and the time for one attempt.
+const (
+	MinBackoff = 50 * time.Millisecond
+	MaxBackoff = time.Second
+
+	ConnectWithin = 2 * time.Second // three round trips: TCP, TLS and HTTP/2
+)
+
+// ServerOptions are those of a server that closes a connection which has had no stream for the time idle.
+func ServerOptions(idle time.Duration) []grpc.ServerOption {
+	return []grpc.ServerOption{
+		grpc.ForceServerCodecV2(wire.Codec{}),
+		grpc.MaxRecvMsgSize(wire.MaxFrame), grpc.MaxSendMsgSize(wire.MaxServerFrame),
+		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(5 * time.Second),
+		grpc.MaxHeaderListSize(16 << 10),
+		// Static windows: gRPC would otherwise ping to estimate them.
+		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
+		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 10 * time.Second, Timeout: 3 * time.Second, MaxConnectionIdle: idle}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
+			MinTime: 5 * time.Second, PermitWithoutStream: true,
+		}),
+		grpc.WaitForHandlers(true),
+	}
+}
+
+// maxStreams is how many sessions one TCP connection may carry.
+const maxStreams = 4096
+
+// DialPeer makes a connection to another server. It does not wait, and goes on trying for ever.
+func DialPeer(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///"+address,
+		grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}), grpc.WithContextDialer(dial),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: MinBackoff, Multiplier: 1.6, Jitter: 0.2, MaxDelay: MaxBackoff},
+			MinConnectTimeout: ConnectWithin,
+		}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{
+			Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true,
+		}),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{}),
+			grpc.MaxCallRecvMsgSize(wire.MaxFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)),
+		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
+		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
+}
+
+// SmallBuffers are the options for a connection that only one client uses.
+func SmallBuffers() []grpc.DialOption {
+	return []grpc.DialOption{grpc.WithReadBufferSize(readBuffer), grpc.WithWriteBufferSize(writeBuffer)}
+}

@@ -1,0 +1,86 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+	grpcpeer "google.golang.org/grpc/peer"
+
+	"parley/realnet/internal/hostport"
+	"parley/realnet/wire"
+)
+
+// Target is a server, and how a client speaks to it. Clients may share a connection only if their targets are equal.
+type Target struct {
+	Address  string
+	TLS      *tls.Config // nil: Keys decide
+	Keys     Keys        // nil if TLS is set
+	Insecure bool
+}
+
+// Dial makes a connection by the rules of docs: quick to notice, quick to try again, and no
+// retries behind the session's back.
+func (t Target) Dial(more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	creds := insecure.NewCredentials()
+	if t.TLS != nil || !t.Insecure && !hostport.IsLoopback(t.Address) { // a proxy may want to see the scheme https
+		creds = rawCredentials{credentials.NewTLS(t.TLS)}
+	}
+	dialer := grpc.DialOption(grpc.EmptyDialOption{})
+	if t.TLS == nil {
+		creds = dialerCredentials{creds}
+		dialer = grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			return t.Keys.Dial(ctx, address, t.Insecure)
+		})
+	}
+	return grpc.NewClient("passthrough:///"+t.Address, append(more,
+		grpc.WithTransportCredentials(creds), dialer,
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff: backoff.Config{
+				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
+			},
+			MinConnectTimeout: ConnectWithin,
+		}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{}),
+			grpc.MaxCallRecvMsgSize(wire.MaxServerFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)),
+		// Static windows: gRPC would otherwise ping to estimate them.
+		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
+		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
+		grpc.WithNoProxy())...)
+}
+
+// AskStatus asks the server how it is, and learns the keys that it tells.
+func (t Target) AskStatus(ctx context.Context, cc *grpc.ClientConn) (*wire.StatusReply, error) {
+	var server grpcpeer.Peer
+	r, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{}, grpc.Peer(&server))
+	if err != nil {
+		return nil, t.Explain(err)
+	}
+	if t.Keys != nil {
+		t.Keys.LearnStatus(t.Address, ShownKey(&server), r)
+	}
+	return r, nil
+}
+
+// Learn takes the keys that the server tells in its hello on a stream.
+func (t Target) Learn(stream grpc.ClientStream, h *wire.ServerHello) {
+	if t.Keys != nil {
+		server, _ := grpcpeer.FromContext(stream.Context())
+		t.Keys.LearnHello(t.Address, ShownKey(server), h)
+	}
+}
+
+// Explain gives the reason for which a call failed with err: gRPC keeps only the text of a dialer's error.
+func (t Target) Explain(err error) error {
+	if t.Keys == nil {
+		return err
+	}
+	return t.Keys.Explain(t.Address, err)
+}

@@ -1,5 +1,0 @@
-//go:build !linux && !darwin
-
-package realnet
-
-func descriptors() int { return 0 }

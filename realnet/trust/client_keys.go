@@ -1,0 +1,35 @@
+package trust
+
+import (
+	"context"
+
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/transport"
+	"parley/realnet/wire"
+)
+
+// handle gives the field in Keyring an unexported name.
+type handle = transport.Handle
+
+// clientKeys is a Keyring as a client's connections use it. These methods are not on Keyring, where they would be public.
+type clientKeys struct{ ring *Keyring }
+
+func (k clientKeys) Dial(ctx context.Context, address string, insecure bool) (*transport.Conn, error) {
+	return k.ring.dial(ctx, address, insecure)
+}
+
+func (k clientKeys) LearnHello(address string, shown fingerprint.Key, h *wire.ServerHello) {
+	told := keysTold(address, h.GetCluster(), h.GetId(), h.GetMembers())
+	told.Epoch, told.Index = h.GetEpoch(), h.GetMembersIndex()
+	k.ring.learn(address, shown, told)
+}
+
+func (k clientKeys) LearnStatus(address string, shown fingerprint.Key, r *wire.StatusReply) {
+	k.ring.learn(address, shown, keysTold(address, r.GetCluster(), r.GetId(), r.GetMembers()))
+}
+
+func (k clientKeys) Explain(address string, err error) error { return k.ring.explain(address, err) }
+
+func (k clientKeys) WhomToAsk() []string { return k.ring.whomToAsk() }
+
+func (k clientKeys) SpeakClearOnLoopback() { k.ring.clearHere = true }

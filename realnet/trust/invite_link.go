@@ -1,0 +1,96 @@
+package trust
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"parley/realnet/internal/hostport"
+	"parley/realnet/wire"
+)
+
+// ServersPath is where a page names its cluster's addresses and keys, as an Invitation without a code.
+const ServersPath = "/api/servers"
+
+// Link is the invitation as a link to the page at the given URL: https://NAME/join#CODE.
+func (in Invitation) Link(page string) string {
+	return strings.TrimSuffix(page+"/join#"+base64.RawURLEncoding.EncodeToString(in.Code), "#")
+}
+
+// Text is the form to pass on: Link if other machines can open the page, else String.
+func (in Invitation) Text(page string) string {
+	if strings.HasPrefix(page, "https://") && len(in.Code) > 0 {
+		return in.Link(page)
+	}
+	return in.String()
+}
+
+// ResolveInvitation reads an invitation in either form. For a link it asks the page for addresses and keys, and trusts them as it
+// trusts the page's certificate. The code is not sent there, and is in no error.
+func ResolveInvitation(ctx context.Context, text string) (Invitation, error) {
+	link := trimInvitation(text)
+	if !strings.HasPrefix(link, "https://") && !strings.HasPrefix(link, "http://") {
+		return ParseInvitation(text)
+	}
+	page, code, err := parseInviteLink(link)
+	if err != nil {
+		return Invitation{}, err
+	}
+	in, err := fetchServers(ctx, page)
+	if err != nil {
+		return Invitation{}, fmt.Errorf("ask %s for its servers: %w", page, err)
+	}
+	in.Code = code
+	return in, nil
+}
+
+// trimInvitation removes the quotes, brackets and line breaks that mail adds.
+func trimInvitation(text string) string {
+	return strings.Trim(strings.Join(strings.Fields(text), ""), "'\"`<>“”‘’.")
+}
+
+func parseInviteLink(link string) (page string, code []byte, err error) {
+	link, codeText, coded := strings.Cut(link, "#")
+	u, err := url.Parse(link)
+	if err != nil || u.Host == "" || u.Path != "/join" {
+		return "", nil, fmt.Errorf("this is not an invite: those begin with %s, or look like https://NAME/join#CODE", invitationScheme)
+	}
+	if u.Scheme != "https" && !hostport.IsLoopback(u.Hostname()) {
+		return "", nil, fmt.Errorf("the invite leads to %q without TLS: ask for one that begins with https://", u.Host)
+	}
+	if coded {
+		if code, err = base64.RawURLEncoding.DecodeString(codeText); err != nil || len(code) != wire.InviteLen {
+			return "", nil, errDamagedInvitation
+		}
+	}
+	return u.Scheme + "://" + u.Host, code, nil
+}
+
+func fetchServers(ctx context.Context, page string) (Invitation, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, page+ServersPath, nil)
+	if err != nil {
+		return Invitation{}, err
+	}
+	request.Close = true
+	client := http.Client{Timeout: 30 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse // it could lead to clear text
+	}}
+	answer, err := client.Do(request)
+	if err != nil {
+		return Invitation{}, err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return Invitation{}, fmt.Errorf("it answers with HTTP status %d", answer.StatusCode)
+	}
+	text, err := io.ReadAll(io.LimitReader(answer.Body, 16<<10))
+	if err != nil {
+		return Invitation{}, err
+	}
+	return ParseInvitation(string(text))
+}
