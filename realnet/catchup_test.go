@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -79,27 +79,27 @@ func TestMemoryDoesNotGrowWithHistory(t *testing.T) {
 	}
 }
 
-func signedUp(t *testing.T, c *realnettest.Cluster, name string, n byte) *realnet.Client {
+func signedUp(t *testing.T, c *realnettest.Cluster, name string, n byte) *client.Client {
 	t.Helper()
-	client, err := realnet.NewClient(realnet.ClientConfig{
+	device, err := client.New(client.Config{
 		Servers: c.Addresses(), Device: session.DeviceID{n}, Secret: [32]byte{n}, Agent: "test", Timeout: realnettest.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = client.Close() })
-	if _, err := client.Do(patient(t), chat.Signup{Name: name}); err != nil {
+	t.Cleanup(func() { _ = device.Close() })
+	if _, err := device.Do(patient(t), chat.Signup{Name: name}); err != nil {
 		t.Fatal(err)
 	}
-	return client
+	return device
 }
 
 // flood has each of two send to the other, some hundred at a time.
-func flood(t *testing.T, ada, bob *realnet.Client, n int) { t.Helper(); floodOf(t, ada, bob, n, 250) }
+func flood(t *testing.T, ada, bob *client.Client, n int) { t.Helper(); floodOf(t, ada, bob, n, 250) }
 
-func floodOf(t *testing.T, ada, bob *realnet.Client, n, size int) {
+func floodOf(t *testing.T, ada, bob *client.Client, n, size int) {
 	t.Helper()
 	body := strings.Repeat("m", size)
-	var under []<-chan realnet.Outcome
+	var under []<-chan client.Outcome
 	settle := func(left int) {
 		for ; len(under) > left; under = under[1:] {
 			if o := <-under[0]; o.Err != nil || o.Reply.Code != "" {

@@ -14,7 +14,9 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -27,27 +29,27 @@ func byInvite(o realnettest.Options) realnettest.Options {
 
 // invitee is a client that has tried to sign up.
 type invitee struct {
-	*realnet.Client
+	*client.Client
 	t *testing.T
 }
 
 func signUpWith(t *testing.T, c *realnettest.Cluster, name string, invite []byte, want chat.Code) invitee {
 	t.Helper()
-	cfg := realnet.ClientConfig{Servers: c.Addresses(), Timeout: realnettest.Patience}
+	cfg := client.Config{Servers: c.Addresses(), Timeout: realnettest.Patience}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
-	client, err := realnet.NewClient(cfg)
+	device, err := client.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { client.Close() })
-	done := make(chan realnet.Outcome, 1)
-	client.Start(realnet.Request{Command: chat.Signup{Name: name}, Password: name + "-first-password", Invite: invite,
-		Timeout: realnettest.Patience, Done: func(o realnet.Outcome) { done <- o }})
+	t.Cleanup(func() { device.Close() })
+	done := make(chan client.Outcome, 1)
+	device.Start(client.Request{Command: chat.Signup{Name: name}, Password: name + "-first-password", Invite: invite,
+		Timeout: realnettest.Patience, Done: func(o client.Outcome) { done <- o }})
 	if o := <-done; o.Err != nil || o.Reply.Code != string(want) {
 		t.Fatalf("signup of %s: %q, %v; want %q", name, o.Reply.Code, o.Err, want)
 	}
-	return invitee{client, t}
+	return invitee{device, t}
 }
 
 func (p invitee) must(cmd chat.Command) {
@@ -82,7 +84,7 @@ func TestInviteOnlyCluster(t *testing.T) {
 		t.Errorf("policy %+v, %v", s.Policy, err)
 	}
 
-	code, cmd := realnet.NewInvite(1, time.Hour, false)
+	code, cmd := trust.NewInvite(1, time.Hour, false)
 	ada.must(cmd)
 	signUpWith(t, c, "cat", code, chat.OK)
 	signUpWith(t, c, "eve", code, chat.NoSuchInvite)

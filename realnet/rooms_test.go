@@ -9,7 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -64,7 +64,7 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	if msg, _, err := bob.Quote(ctx, room.ID, 1); err != nil || msg != nil {
 		t.Errorf("quote from before the join: %+v, %v", msg, err)
 	}
-	feed, err := bob.Watch(ctx, realnet.WatchFrom{Rooms: true})
+	feed, err := bob.Watch(ctx, client.WatchFrom{Rooms: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,28 +97,28 @@ func benchmarkRoomDelivery(b *testing.B, connected int) {
 	settings.OpenAuth = true
 	c := realnettest.Start(b, realnettest.Options{Settings: &settings, Tuning: realnettest.Patient})
 	awaitRooms(c)
-	pool := realnet.NewClientPool(2, 1)
+	pool := client.NewPool(2, 1)
 	defer pool.Close()
 	must := func(err error) {
 		if err != nil {
 			b.Fatal(err)
 		}
 	}
-	var clients []*realnet.Client
-	var feeds []*realnet.Feed
+	var clients []*client.Client
+	var feeds []*client.Feed
 	for i := range chat.MaxMembers {
-		client, err := realnet.NewClient(realnet.ClientConfig{Servers: c.Addresses(), Device: [16]byte{byte(i), byte(i >> 8), 1}, Pool: pool})
+		device, err := client.New(client.Config{Servers: c.Addresses(), Device: [16]byte{byte(i), byte(i >> 8), 1}, Pool: pool})
 		must(err)
-		defer client.Close()
-		_, err = client.Do(b.Context(), chat.Signup{Name: fmt.Sprint("u", i)})
+		defer device.Close()
+		_, err = device.Do(b.Context(), chat.Signup{Name: fmt.Sprint("u", i)})
 		must(err)
 		if i >= connected {
-			client.Close()
+			device.Close()
 			continue
 		}
-		feed, err := client.Watch(b.Context(), realnet.WatchFrom{Rooms: true})
+		feed, err := device.Watch(b.Context(), client.WatchFrom{Rooms: true})
 		must(err)
-		clients, feeds = append(clients, client), append(feeds, feed)
+		clients, feeds = append(clients, device), append(feeds, feed)
 	}
 	var took []float64
 	pace := time.Tick(time.Second / 20)

@@ -16,12 +16,12 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/wire"
 )
 
 // Puppet is a client without a mind of its own: one stream to one server, on which a test says
-// exactly what is sent. It is no relation of realnet.Client, so that the two are not wrong together.
+// exactly what is sent. It is no relation of client.Client, so that the two are not wrong together.
 type Puppet struct {
 	Stream grpc.BidiStreamingClient[wire.ClientFrame, wire.ServerFrame]
 	Hello  *wire.ServerHello
@@ -221,7 +221,7 @@ type Person struct {
 	Secrets wire.Secrets
 	DSeq    uint64
 	Pos     replica.Pos
-	Record  func(realnet.Observation) // if set, is told of every call and what came of it
+	Record  func(client.Observation) // if set, is told of every call and what came of it
 
 	at     int // the server to try
 	puppet *Puppet
@@ -268,13 +268,13 @@ func (p *Person) recorded(ctx context.Context, call replica.Call) (replica.Reply
 	if p.Record == nil {
 		return p.ask(ctx, call)
 	}
-	o := realnet.Observation{Kind: realnet.Called, Op: operations.Add(1), Device: p.Device, DSeq: call.DSeq,
+	o := client.Observation{Kind: client.Called, Op: operations.Add(1), Device: p.Device, DSeq: call.DSeq,
 		Command: call.Command, Query: call.Query}
 	p.Record(o)
 	r, err := p.ask(ctx, call)
-	o.Kind, o.Reply = realnet.Answered, r
+	o.Kind, o.Reply = client.Answered, r
 	if err != nil {
-		o.Kind, o.Why = realnet.Unsettled, err.Error()
+		o.Kind, o.Why = client.Unsettled, err.Error()
 	}
 	p.Record(o)
 	return r, err

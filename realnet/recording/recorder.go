@@ -22,7 +22,7 @@ import (
 	"parley/core/session"
 	lin "parley/linearizability"
 	"parley/linearizability/transcribe"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Recorder writes one history. It is safe for concurrent use.
@@ -91,25 +91,25 @@ func (r *Recorder) write(e lin.Event) {
 	}
 }
 
-// Observe is realnet.ClientConfig.Record.
-func (r *Recorder) Observe(o realnet.Observation) {
+// Observe is client.Config.Record.
+func (r *Recorder) Observe(o client.Observation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch o.Kind {
-	case realnet.Called:
+	case client.Called:
 		r.called(&o)
-	case realnet.Answered:
+	case client.Answered:
 		r.answered(&o)
-	case realnet.Failed:
+	case client.Failed:
 		r.failed(&o)
-	case realnet.Unsettled:
+	case client.Unsettled:
 		r.unsettled(&o)
-	case realnet.LateAnswer:
+	case client.LateAnswer:
 		r.resolve(request{o.Device, o.DSeq}, &o.Reply)
-	case realnet.FeedOpened:
+	case client.FeedOpened:
 		r.feeds[o.Feed] = true
 		r.write(lin.Event{E: lin.Sub, Sub: o.Feed, Dev: deviceName(o.Device), After: o.After})
-	case realnet.Pushed, realnet.Acked, realnet.FeedClosed:
+	case client.Pushed, client.Acked, client.FeedClosed:
 		if r.feeds[o.Feed] { // a feed that was never granted has nothing to say
 			r.feed(&o)
 		}
@@ -120,7 +120,7 @@ func deviceName(d session.DeviceID) string { return hex.EncodeToString(d[:]) }
 
 // called begins an operation. A command that was given up and is taken up again goes on as the
 // operation it was; a Void of its number is an operation of its own.
-func (r *Recorder) called(o *realnet.Observation) {
+func (r *Recorder) called(o *client.Observation) {
 	e := transcribe.Command(o.Command)
 	if o.Query != nil {
 		e = transcribe.Query(o.Query)
@@ -154,7 +154,7 @@ func (r *Recorder) process() uint64 {
 
 // over takes an operation off the list of those under way. late: it has been given up before, and
 // its process is gone.
-func (r *Recorder) over(o *realnet.Observation) (c call, late, ok bool) {
+func (r *Recorder) over(o *client.Observation) (c call, late, ok bool) {
 	if c, ok = r.calls[o.Op]; !ok {
 		return c, false, false
 	}
@@ -163,7 +163,7 @@ func (r *Recorder) over(o *realnet.Observation) (c call, late, ok bool) {
 	return c, given && was.id == c.id, true
 }
 
-func (r *Recorder) answered(o *realnet.Observation) {
+func (r *Recorder) answered(o *client.Observation) {
 	c, late, ok := r.over(o)
 	again := request{o.Device, o.DSeq}
 	switch {
@@ -219,7 +219,7 @@ func (r *Recorder) never(again request) {
 }
 
 // failed ends an operation that certainly left no trace.
-func (r *Recorder) failed(o *realnet.Observation) {
+func (r *Recorder) failed(o *client.Observation) {
 	c, late, ok := r.over(o)
 	switch {
 	case !ok:
@@ -233,7 +233,7 @@ func (r *Recorder) failed(o *realnet.Observation) {
 
 // unsettled ends an operation of which nobody knows what became. A read changed nothing, so it is
 // as if it had never been; a command retires its process.
-func (r *Recorder) unsettled(o *realnet.Observation) {
+func (r *Recorder) unsettled(o *client.Observation) {
 	c, late, ok := r.over(o)
 	switch {
 	case !ok || late:
@@ -258,13 +258,13 @@ func (r *Recorder) result(kind lin.Kind, c call, reply *replica.Reply) {
 }
 
 // feed is what happens on a feed that was granted.
-func (r *Recorder) feed(o *realnet.Observation) {
+func (r *Recorder) feed(o *client.Observation) {
 	switch o.Kind {
-	case realnet.Pushed:
+	case client.Pushed:
 		r.write(transcribe.Push(o.Feed, o.Push))
-	case realnet.Acked:
+	case client.Acked:
 		r.write(lin.Event{E: lin.Ack, Sub: o.Feed, N: o.N})
-	case realnet.FeedClosed:
+	case client.FeedClosed:
 		delete(r.feeds, o.Feed)
 		r.write(lin.Event{E: lin.Close, Sub: o.Feed, Why: o.Why})
 	}

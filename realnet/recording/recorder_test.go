@@ -11,7 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 type closer struct{ io.Writer }
@@ -41,56 +41,56 @@ var (
 
 // What a client observed becomes a history that passes; want stands in it once each.
 func TestRecord(t *testing.T) {
-	begin := []realnet.Observation{
-		{Kind: realnet.Called, Op: 1, DSeq: 1, Command: signup},
-		{Kind: realnet.Tried, Op: 1, DSeq: 1},
-		{Kind: realnet.Answered, Op: 1, DSeq: 1, Reply: at(5, chat.Result{UID: 5})},
-		{Kind: realnet.Called, Op: 2, DSeq: 2, Command: send},
+	begin := []client.Observation{
+		{Kind: client.Called, Op: 1, DSeq: 1, Command: signup},
+		{Kind: client.Tried, Op: 1, DSeq: 1},
+		{Kind: client.Answered, Op: 1, DSeq: 1, Reply: at(5, chat.Result{UID: 5})},
+		{Kind: client.Called, Op: 2, DSeq: 2, Command: send},
 	}
-	lookAfter := func(r replica.Reply) []realnet.Observation {
-		return []realnet.Observation{{Kind: realnet.Called, Op: 90, Query: read}, {Kind: realnet.Answered, Op: 90, Reply: r}}
+	lookAfter := func(r replica.Reply) []client.Observation {
+		return []client.Observation{{Kind: client.Called, Op: 90, Query: read}, {Kind: client.Answered, Op: 90, Reply: r}}
 	}
-	void := realnet.Observation{Kind: realnet.Called, Op: 8, DSeq: 2, Command: chat.Void{}}
-	unsettled := realnet.Observation{Kind: realnet.Unsettled, Op: 2, DSeq: 2, Why: "timeout"}
+	void := client.Observation{Kind: client.Called, Op: 8, DSeq: 2, Command: chat.Void{}}
+	unsettled := client.Observation{Kind: client.Unsettled, Op: 2, DSeq: 2, Why: "timeout"}
 	resolved := `"e":"resolved","id":2,"t":T,"pos":6,"conv":[5],"seq":1`
 	for _, test := range []struct {
 		name string
-		then []realnet.Observation
+		then []client.Observation
 		last replica.Reply
 		want string
 	}{
-		{"answered", []realnet.Observation{{Kind: realnet.Answered, Op: 2, DSeq: 2, Reply: at(6, sent)}}, page, `"e":"ok","id":2`},
-		{"failed", []realnet.Observation{{Kind: realnet.Failed, Op: 2, DSeq: 2, Why: "E_UNAVAILABLE"}}, empty, `"e":"fail","id":2`},
-		{"unknown, and it happened", []realnet.Observation{unsettled}, page, `"e":"info","id":2`},
-		{"unknown, and it never happened", []realnet.Observation{unsettled}, empty, `"e":"info","id":2`},
-		{"late", []realnet.Observation{unsettled, {Kind: realnet.LateAnswer, DSeq: 2, Reply: at(6, sent)}}, page, resolved},
-		{"taken up again and answered", []realnet.Observation{unsettled,
-			{Kind: realnet.Called, Op: 5, DSeq: 2, Command: send},
-			{Kind: realnet.Unsettled, Op: 5, DSeq: 2, Why: "timeout"},
-			{Kind: realnet.Called, Op: 6, DSeq: 2, Command: send},
-			{Kind: realnet.Answered, Op: 6, DSeq: 2, Reply: at(6, sent)}}, page, resolved},
-		{"taken up again and never to happen", []realnet.Observation{unsettled,
-			{Kind: realnet.Called, Op: 5, DSeq: 2, Command: send},
-			{Kind: realnet.Failed, Op: 5, DSeq: 2, Why: "E_VOIDED"}}, empty, `"e":"resolved","id":2,"t":T,"never":true`},
-		{"voided", []realnet.Observation{unsettled, void,
-			{Kind: realnet.Answered, Op: 8, DSeq: 2, Reply: at(7, chat.Result{})}}, empty, `"e":"resolved","id":2,"t":T,"never":true`},
-		{"voided too late", []realnet.Observation{unsettled, void,
-			{Kind: realnet.Answered, Op: 8, DSeq: 2, Reply: reused(6, sent)}}, page, resolved},
-		{"voided too late while it was under way", []realnet.Observation{void,
-			{Kind: realnet.Answered, Op: 2, DSeq: 2, Reply: reused(6, sent)},
-			{Kind: realnet.Answered, Op: 8, DSeq: 2, Reply: reused(6, sent)}}, page, `"e":"ok","id":2,"t":T,"pos":6,"conv":[5],"seq":1`},
-		{"voided too late, heard of late", []realnet.Observation{unsettled,
-			{Kind: realnet.LateAnswer, DSeq: 2, Reply: reused(6, sent)}}, page, resolved},
-		{"a void of unknown outcome", []realnet.Observation{unsettled, void,
-			{Kind: realnet.Unsettled, Op: 8, DSeq: 2, Why: "timeout"}}, page, `"e":"info","id":8`},
-		{"the number was used for something else", []realnet.Observation{
-			{Kind: realnet.Answered, Op: 2, DSeq: 2, Reply: reused(6, sent)}}, empty, `"e":"err","id":2,"t":T,"pos":6,"code":"E_SEQ_REUSED"`},
-		{"reads without an answer", []realnet.Observation{
-			{Kind: realnet.Called, Op: 4, Query: replica.List{Limit: 10}},
-			{Kind: realnet.Unsettled, Op: 4, Why: "timeout"}}, empty, `"e":"fail","id":4`},
-		{"what has no word is left out", []realnet.Observation{
-			{Kind: realnet.Called, Op: 3, Query: replica.Whoami{}}, {Kind: realnet.Answered, Op: 3},
-			{Kind: realnet.Acked, Feed: 9, N: 1}, {Kind: realnet.FeedClosed, Feed: 9}}, empty, `"e":"end"`},
+		{"answered", []client.Observation{{Kind: client.Answered, Op: 2, DSeq: 2, Reply: at(6, sent)}}, page, `"e":"ok","id":2`},
+		{"failed", []client.Observation{{Kind: client.Failed, Op: 2, DSeq: 2, Why: "E_UNAVAILABLE"}}, empty, `"e":"fail","id":2`},
+		{"unknown, and it happened", []client.Observation{unsettled}, page, `"e":"info","id":2`},
+		{"unknown, and it never happened", []client.Observation{unsettled}, empty, `"e":"info","id":2`},
+		{"late", []client.Observation{unsettled, {Kind: client.LateAnswer, DSeq: 2, Reply: at(6, sent)}}, page, resolved},
+		{"taken up again and answered", []client.Observation{unsettled,
+			{Kind: client.Called, Op: 5, DSeq: 2, Command: send},
+			{Kind: client.Unsettled, Op: 5, DSeq: 2, Why: "timeout"},
+			{Kind: client.Called, Op: 6, DSeq: 2, Command: send},
+			{Kind: client.Answered, Op: 6, DSeq: 2, Reply: at(6, sent)}}, page, resolved},
+		{"taken up again and never to happen", []client.Observation{unsettled,
+			{Kind: client.Called, Op: 5, DSeq: 2, Command: send},
+			{Kind: client.Failed, Op: 5, DSeq: 2, Why: "E_VOIDED"}}, empty, `"e":"resolved","id":2,"t":T,"never":true`},
+		{"voided", []client.Observation{unsettled, void,
+			{Kind: client.Answered, Op: 8, DSeq: 2, Reply: at(7, chat.Result{})}}, empty, `"e":"resolved","id":2,"t":T,"never":true`},
+		{"voided too late", []client.Observation{unsettled, void,
+			{Kind: client.Answered, Op: 8, DSeq: 2, Reply: reused(6, sent)}}, page, resolved},
+		{"voided too late while it was under way", []client.Observation{void,
+			{Kind: client.Answered, Op: 2, DSeq: 2, Reply: reused(6, sent)},
+			{Kind: client.Answered, Op: 8, DSeq: 2, Reply: reused(6, sent)}}, page, `"e":"ok","id":2,"t":T,"pos":6,"conv":[5],"seq":1`},
+		{"voided too late, heard of late", []client.Observation{unsettled,
+			{Kind: client.LateAnswer, DSeq: 2, Reply: reused(6, sent)}}, page, resolved},
+		{"a void of unknown outcome", []client.Observation{unsettled, void,
+			{Kind: client.Unsettled, Op: 8, DSeq: 2, Why: "timeout"}}, page, `"e":"info","id":8`},
+		{"the number was used for something else", []client.Observation{
+			{Kind: client.Answered, Op: 2, DSeq: 2, Reply: reused(6, sent)}}, empty, `"e":"err","id":2,"t":T,"pos":6,"code":"E_SEQ_REUSED"`},
+		{"reads without an answer", []client.Observation{
+			{Kind: client.Called, Op: 4, Query: replica.List{Limit: 10}},
+			{Kind: client.Unsettled, Op: 4, Why: "timeout"}}, empty, `"e":"fail","id":4`},
+		{"what has no word is left out", []client.Observation{
+			{Kind: client.Called, Op: 3, Query: replica.Whoami{}}, {Kind: client.Answered, Op: 3},
+			{Kind: client.Acked, Feed: 9, N: 1}, {Kind: client.FeedClosed, Feed: 9}}, empty, `"e":"end"`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var out strings.Builder
@@ -141,9 +141,9 @@ func TestProcesses(t *testing.T) {
 	var out strings.Builder
 	r := New(closer{&out}, lin.LoginExclusive, "c-1")
 	for i := range uint64(9) {
-		r.Observe(realnet.Observation{Kind: realnet.Called, Op: i + 1, DSeq: i + 1, Command: send})
-		kind := []realnet.ObservationKind{realnet.Answered, realnet.Unsettled, realnet.Tried}[i%3]
-		r.Observe(realnet.Observation{Kind: kind, Op: i + 1, DSeq: i + 1})
+		r.Observe(client.Observation{Kind: client.Called, Op: i + 1, DSeq: i + 1, Command: send})
+		kind := []client.ObservationKind{client.Answered, client.Unsettled, client.Tried}[i%3]
+		r.Observe(client.Observation{Kind: kind, Op: i + 1, DSeq: i + 1})
 	}
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
@@ -159,7 +159,7 @@ func TestProcesses(t *testing.T) {
 // A recording that cannot be written ends with an error, not in silence.
 func TestFailingWriter(t *testing.T) {
 	r := New(closer{failingWriter{}}, lin.LoginExclusive, "c-1")
-	r.Observe(realnet.Observation{Kind: realnet.Called, Op: 1, DSeq: 1, Command: chat.Logout{}})
+	r.Observe(client.Observation{Kind: client.Called, Op: 1, DSeq: 1, Command: chat.Logout{}})
 	if err := r.Close(); err == nil || !strings.Contains(err.Error(), "disk full") {
 		t.Errorf("close: %v", err)
 	}
