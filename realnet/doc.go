@@ -1,5 +1,8 @@
-// Package realnet runs the machines of the core on real things: sockets, disks, clocks, goroutines.
-// A Server is one replica, a Client one device of a person; nothing here decides, it carries.
+// Package realnet is the server: it connects a replica of the core to sockets, disks and clocks, and decides nothing.
+// It also has what operators do with a server's directory.
+//
+// The client is in package realnet/client, and keys and invitations are in realnet/trust. Their released names are
+// aliases here.
 //
 // # The server
 //

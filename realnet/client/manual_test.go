@@ -1,4 +1,4 @@
-package realnet_test
+package client_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 
 // buildManualClient builds the program of docs/client.md.
 func buildManualClient(t *testing.T) string {
-	page, err := os.ReadFile("../docs/client.md")
+	page, err := os.ReadFile("../../docs/client.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,128 @@
+package client_test
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// Ada signs up and writes to Bob, who reads his feed.
+func Example() {
+	invitation, stop := startCluster() // in real life: what "parley invite" prints
+	defer stop()
+	bob := signUp(newDevice(invitation), "bob") // the same steps as for Ada
+	defer bob.Close()
+
+	invite := must(trust.ParseInvitation(invitation))
+	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil)}
+	rand.Read(cfg.Device[:])
+	rand.Read(cfg.Secret[:])
+	ada := must(client.New(cfg))
+	defer ada.Close()
+	signup := chat.Signup{Name: "ada", Token: sha256.Sum256(cfg.Secret[:])}
+	if o := <-ada.Submit(signup, "her password"); o.Err != nil || o.Reply.Code != "" {
+		log.Panicln("sign up:", o.Reply.Code, o.Err)
+	}
+	ada.Submit(chat.Send{To: "bob", Body: "Hello, Bob."})
+	ada.Submit(chat.Send{To: "bob", Body: "Lunch at noon?"})
+
+	ctx := context.Background()
+	feed := must(bob.Watch(ctx, client.WatchFrom{Cursor: true, Rooms: true}))
+	for range 2 {
+		push := must(feed.Next(ctx))
+		fmt.Println(push.Message.Body)
+		feed.Ack(push.Event.N)
+	}
+	// Output:
+	// Hello, Bob.
+	// Lunch at noon?
+}
+
+// A refusal is an answer, not an error. An error says whether the command may have been applied.
+func ExampleClient_Do() {
+	invitation, stop := startCluster()
+	defer stop()
+	ada, bob := signUp(newDevice(invitation), "ada"), signUp(newDevice(invitation), "bob")
+	defer ada.Close()
+	defer bob.Close()
+
+	for _, to := range []string{"bob", "nobody"} {
+		reply, err := ada.Do(context.Background(), chat.Send{To: to, Body: "Hello."})
+		switch unknown, inDoubt := errors.AsType[*client.UnknownError](err); {
+		case inDoubt:
+			fmt.Println("to", to, "in doubt: Retry or Void number", unknown.DSeq)
+		case err != nil:
+			fmt.Println("to", to, "failed:", err)
+		case reply.Code != "":
+			fmt.Println("to", to, "refused:", reply.Code)
+		default:
+			fmt.Println("to", to, "sent as message", reply.Result.Seq)
+		}
+	}
+	// Output:
+	// to bob sent as message 1
+	// to nobody refused: E_NO_SUCH_USER
+}
+
+// A query that is not stale sees every command that was answered before it.
+func ExampleClient_Ask() {
+	invitation, stop := startCluster()
+	defer stop()
+	ada, bob := signUp(newDevice(invitation), "ada"), signUp(newDevice(invitation), "bob")
+	defer ada.Close()
+	defer bob.Close()
+
+	ctx := context.Background()
+	sent := must(ada.Do(ctx, chat.Send{To: "bob", Body: "Hello, Bob."}))
+	reply := must(bob.Ask(ctx, replica.History{Conversation: sent.Result.Conversation, Limit: 10}, false))
+	for i, message := range reply.Thread.Messages {
+		fmt.Printf("%s: %s\n", reply.Thread.Author(i), message.Body)
+	}
+	// Output:
+	// ada: Hello, Bob.
+}
+
+// A program runs twice with the same device and outbox. Its command has a key, so the second run gets the first run's answer,
+// and sends nothing.
+func ExampleOpenOutbox() {
+	invitation, stop := startCluster()
+	defer stop()
+	bob := signUp(newDevice(invitation), "bob")
+	defer bob.Close()
+	dir := must(os.MkdirTemp("", "outbox"))
+	defer os.RemoveAll(dir)
+
+	cfg := newDevice(invitation) // a real program keeps Device and Secret in a file
+	for run := 1; run <= 2; run++ {
+		outbox := must(client.OpenOutbox(filepath.Join(dir, "outbox"), filepath.Join(dir, "lock"), cfg.Device))
+		cfg.Store = outbox
+		var c *client.Client
+		if run == 1 {
+			c = signUp(cfg, "builds")
+		} else {
+			c = must(client.New(cfg))
+		}
+		done := make(chan client.Outcome, 1)
+		c.Start(client.Request{
+			Command: chat.Send{To: "bob", Body: "Build 17 has passed."},
+			Key:     "build-17",
+			Done:    func(o client.Outcome) { done <- o },
+		})
+		o := <-done
+		fmt.Printf("run %d: message %d, error %v\n", run, o.Reply.Result.Seq, o.Err)
+		check(errors.Join(c.Close(), outbox.Close()))
+	}
+	// Output:
+	// run 1: message 1, error <nil>
+	// run 2: message 1, error <nil>
+}
