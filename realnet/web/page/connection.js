@@ -8,6 +8,8 @@ const ANSWER_MS = 20000;
 const SILENCE_MS = 50000; // servers send a frame every 20 seconds
 const LOST = { class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' };
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
+// The page acts on these events. It skips and acknowledges all others, also those of later versions.
+const EVENTS = ['EVENT_KIND_MESSAGE', 'EVENT_KIND_UNDELIVERABLE', 'EVENT_KIND_CATCH_UP', 'EVENT_KIND_EDIT', 'EVENT_KIND_REMOVED'];
 const ENDINGS = {
   WHY_TAKEN_OVER: 'E_FENCED',
   WHY_FENCED: 'E_FENCED',
@@ -137,9 +139,10 @@ function takePushes(pushes) {
       emit('summary', push.read, push.index);
       continue;
     }
+    if (!push.event) continue; // of a later version; only events have numbers to acknowledge
     const { n, kind, index, conversation, to } = push.event;
     if (n !== ++feed.n) return drop('The server has skipped an event.');
-    emit('push', push, index > feed.since);
+    if (EVENTS.includes(kind)) emit('push', push, index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
     if (marks.size === 100) acknowledge(); // more do not fit into a frame
   }
