@@ -17,7 +17,7 @@ func signupCommand(a *app) *cobra.Command {
 	pw := &passwords{app: a}
 	c := contact{signup: true}
 	cmd := &cobra.Command{
-		Use: "signup NAME", Short: "Make an account, and log in", Args: args(cobra.ExactArgs(1)),
+		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			c.name = list[0]
 			return a.enter(cmd.Context(), c, pw)
@@ -32,7 +32,7 @@ func loginCommand(a *app) *cobra.Command {
 	pw := &passwords{app: a}
 	var c contact
 	cmd := &cobra.Command{
-		Use: "login NAME", Short: "Log in", Args: args(cobra.ExactArgs(1)),
+		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			c.name = list[0]
 			return a.enter(cmd.Context(), c, pw)
@@ -95,7 +95,7 @@ func (s *seat) account(state string, queued uint64) jsonAccount {
 
 func logoutCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "Close this device", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {
@@ -114,7 +114,7 @@ func logoutCommand(a *app) *cobra.Command {
 
 func whoamiCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "whoami", Short: "Who this device is logged in as", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {
@@ -175,7 +175,7 @@ func passwdCommand(a *app) *cobra.Command {
 	pw := &passwords{app: a}
 	var closeOthers bool
 	cmd := &cobra.Command{
-		Use: "passwd", Short: "Change the password", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		Long: `Change the password. --password-stdin and --password-file take two lines: the present password,
 then the new one.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -219,7 +219,7 @@ func deleteCommand(a *app) *cobra.Command {
 	pw := &passwords{app: a}
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "delete-account", Short: "Delete the account, for good", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {

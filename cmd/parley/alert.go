@@ -38,15 +38,3 @@ func (m *lineMode) alert(a alert) {
 		m.console.notify(a.from, a.text)
 	}
 }
-
-// notify is \notify [HOW]. The choice is tried at once.
-func (d *dialogue) notify(how, line string) []act {
-	const choices = `\notify off, \notify bell or \notify desktop`
-	switch {
-	case how == "":
-		return d.hint(choices)
-	case notices[how] == "":
-		return d.invalid(line, choices)
-	}
-	return []act{choose{how}, note{notices[how]}, alert{"parley", "this is how you are told of new messages"}}
-}

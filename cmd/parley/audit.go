@@ -23,7 +23,7 @@ const auditHint = "parley audit --resend sends them again, parley audit --dismis
 func auditCommand(a *app) *cobra.Command {
 	var resend, dismiss bool
 	cmd := &cobra.Command{
-		Use: "audit", Short: "Check that the cluster has each message that it acknowledged", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		Long: `Compare this profile's receipts with the cluster, and print each message that is not there any more.
 That happens when a cluster is restored from a backup. The exit code is 1 if one is missing.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

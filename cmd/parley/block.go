@@ -13,7 +13,7 @@ import (
 
 func blockCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "block [NAME]", Short: "Block messages from NAME; without NAME, list who is blocked", Args: args(cobra.MaximumNArgs(1)),
+		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Block messages from NAME, on every device of the account, until parley unblock NAME. NAME is not
 told, and can go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to
 NAME either, because no answer would reach you. Without NAME, list who is blocked.`,
@@ -34,7 +34,7 @@ NAME either, because no answer would reach you. Without NAME, list who is blocke
 
 func unblockCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "unblock NAME", Short: "Stop blocking NAME", Args: args(cobra.ExactArgs(1)),
+		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {

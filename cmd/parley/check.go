@@ -33,7 +33,7 @@ type checker struct {
 func checkCommand(a *app) *cobra.Command {
 	c := &checker{app: a, html: output{flag: "html", suffix: ".html"}, core: output{flag: "core", suffix: ".core.jsonl"}}
 	cmd := &cobra.Command{
-		Use: "check FILE…", Short: "Judge recorded histories", Args: args(cobra.MinimumNArgs(1)),
+		Args: args(cobra.MinimumNArgs(1)),
 		Long: `Decide of each history whether a correct server, doing one thing at a time, could have shown it; if
 not, say why. - is standard input. A history holds everything that the clients of a cluster did
 since it was empty (parley --record, parleybench --record, the simulator): see
@@ -51,9 +51,6 @@ The exit code is that of the worst file:
  65  a file is no history         (if none is worse than unknown)
  66  a file could not be read     (the same)`,
 		Annotations: map[string]string{offline: "it reads what others recorded"},
-		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
-		},
 		RunE: func(cmd *cobra.Command, files []string) error {
 			switch {
 			case c.options.Budget < 0:

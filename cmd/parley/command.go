@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"parley/core/chat"
@@ -18,7 +17,7 @@ func (d *dialogue) command(line string) []act {
 		return d.plain(line[1:])
 	case strings.HasPrefix(line, `\`), strings.HasPrefix(line, `/`):
 		word, rest := cutWord(line[1:])
-		return d.backslash(word, rest, line)
+		return d.backslash(verbCall{word, rest, line})
 	case strings.HasPrefix(line, "@"):
 		return append(d.notAMention(line), d.at(line)...)
 	case chat.IsRoom(line):
@@ -36,57 +35,14 @@ func cutWord(s string) (word, rest string) {
 	return word, rest
 }
 
-func (d *dialogue) backslash(word, rest, line string) []act {
-	if strings.Contains(line, "\n") && word != "send" {
-		return d.invalid(line, "several lines need a recipient: type @NAME, then paste")
+func (d *dialogue) backslash(c verbCall) []act {
+	switch v := d.verbs.find(c.verb); {
+	case strings.Contains(c.line, "\n") && !v.multiline:
+		return d.invalid(c.line, "several lines need a recipient: type @NAME, then paste")
+	case v.do != nil:
+		return v.do(d, c)
 	}
-	switch arg := strings.TrimSpace(rest); word {
-	case "send":
-		return d.send(rest)
-	case "list":
-		if arg == "" {
-			d.mode = atQuery
-			return d.hint("the first letters of names; Enter alone lists all")
-		}
-		return d.work(showNames{arg})
-	case "logout":
-		return d.work(logout{})
-	case "delete":
-		d.mode = atConfirm
-		return nil
-	case "history":
-		return d.history(arg, line)
-	case "outbox":
-		return d.work(showOutbox{})
-	case "status":
-		return d.work(showStatus{})
-	case "passwd":
-		return d.withPassword(atPresent)
-	case "help":
-		return d.help()
-	case "notify":
-		if d.terminal {
-			return d.notify(arg, line)
-		}
-	case "quit":
-		return []act{quit{exitOK}}
-	}
-	return d.shortForm(word, rest, line)
-}
-
-// send asks for what the line does not say.
-func (d *dialogue) send(rest string) []act {
-	to, text := cutWord(strings.TrimLeft(rest, " "))
-	if to == "" {
-		d.mode = atTo
-		return nil
-	}
-	d.draftTo = strings.TrimPrefix(to, "@")
-	if text == "" {
-		d.mode = atText
-		return nil
-	}
-	return d.write(d.draftTo, text)
+	return d.unknownCommand(c.verb, c.line)
 }
 
 // at is @NAME: from now on plain lines go there. @ alone ends it. So does a name that cannot be: what is
@@ -178,25 +134,4 @@ func (d *dialogue) post(to, text string) []act {
 		return []act{send{d.sent.beginFor(d.toUID, to, text)}}
 	}
 	return []act{send{d.sent.begin(to, text)}}
-}
-
-// history is \history [NAME] [N].
-func (d *dialogue) history(arg, line string) []act {
-	ask := showPast{with: d.to, limit: 20}
-	named := false
-	for _, word := range strings.Fields(arg) {
-		if n, err := strconv.Atoi(word); err == nil && n > 0 && ask.with != "" {
-			ask.limit = min(n, 1000)
-			continue
-		}
-		if named {
-			return d.failure(&problem{exit: exitUsage, text: strconv.Quote(word) + " is not a number of messages",
-				hint: `\history ` + ask.with + " 50 shows the last 50"}, "")
-		}
-		ask.with, named = strings.TrimPrefix(word, "@"), true
-	}
-	if ask.with == "" {
-		return d.invalid(line, `with whom? \history NAME`)
-	}
-	return d.work(ask)
 }

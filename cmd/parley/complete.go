@@ -13,8 +13,14 @@ import (
 // completeWithin is how long Tab may wait for names.
 const completeWithin = 300 * time.Millisecond
 
-// roomFollows matches a line whose last word can only be a room.
-var roomFollows = regexp.MustCompile(`^[\\/](join|leave|archive|members) +\S*$`)
+// firstArgument matches a line that ends in the first argument of a verb.
+var firstArgument = regexp.MustCompile(`^[\\/](\S+) +\S*$`)
+
+// roomFollows reports whether the last word of a line can only be a room.
+func (d dialogue) roomFollows(line string) bool {
+	m := firstArgument.FindStringSubmatch(line)
+	return m != nil && d.verbs.find(m[1]).roomOnly
+}
 
 // wordBefore is the word that Tab completes.
 func wordBefore(line string, pos int) (word string, first bool) {
@@ -31,14 +37,14 @@ func (d dialogue) completions(line string, pos int, names func(prefix string) []
 	}
 	var fit []string
 	switch {
-	case d.mode == atWork && mark == "" && roomFollows.MatchString(line[:pos]):
+	case d.mode == atWork && mark == "" && d.roomFollows(line[:pos]):
 		fit = names(roomName(word))
 	case d.mode == atText, mark == "" && word == "":
 		return nil
 	case mark == "" || mark == "@":
 		fit = names(word)
 	case first && d.mode == atWork:
-		for _, name := range commandNames {
+		for _, name := range d.verbs.names() {
 			if strings.HasPrefix(name, word) {
 				fit = append(fit, name)
 			}

@@ -161,3 +161,11 @@ func (s *seat) allPages(ctx context.Context, after func(chat.Summary) replica.Qu
 		}
 	}
 }
+
+// cutConversation splits off a first word that is #ROOM or @NAME.
+func cutConversation(words []string) (name string, rest []string) {
+	if len(words) == 0 || words[0][0] != '#' && words[0][0] != '@' {
+		return "", words
+	}
+	return strings.TrimPrefix(words[0], "@"), words[1:]
+}

@@ -21,7 +21,7 @@ import (
 func demoCommand(a *app) *cobra.Command {
 	var o demoOptions
 	cmd := &cobra.Command{
-		Use: "demo", Short: "Three servers, two people, kill -9, and a check of what they saw", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		Long: `Start three server processes in a temporary directory, let ada write to bob, kill the leader with
 SIGKILL halfway, stop and start all, and have the recorded history judged. Exit code 0 if everything
 held, else 1: then the line that broke is named, and directory and history stay.`,

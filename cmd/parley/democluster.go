@@ -23,7 +23,7 @@ import (
 // whatever becomes of its parent.
 func replicaCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "demo-replica DIR", Hidden: true, Args: args(cobra.ExactArgs(1)),
+		Hidden: true, Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			ctx, cancel := context.WithCancel(cmd.Context())
 			defer cancel()

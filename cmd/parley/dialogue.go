@@ -41,6 +41,7 @@ type dialogue struct {
 	seen readMarks // shown, and not marked as read yet; the shell takes them
 	told []uint64  // positions of the commands whose results jobs have shown
 
+	verbs lineVerbs
 	sent  letters
 	paint painter
 }
@@ -289,7 +290,7 @@ func (d *dialogue) step(in input) []act {
 
 // door goes back to the first prompt.
 func (d *dialogue) door() {
-	*d = dialogue{open: d.open, sent: d.sent, paint: d.paint, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
+	*d = dialogue{verbs: d.verbs, open: d.open, sent: d.sent, paint: d.paint, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
 }
 
 func (d *dialogue) over(in feedOver) []act {

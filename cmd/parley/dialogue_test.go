@@ -51,6 +51,7 @@ type exchange struct {
 
 func play(t *testing.T, d *dialogue, turns []exchange) {
 	t.Helper()
+	d.verbs = forLineMode()
 	for i, x := range turns {
 		got := told(d.step(x.in))
 		prompt, _ := d.prompt()

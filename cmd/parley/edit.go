@@ -14,13 +14,12 @@ import (
 )
 
 func editCommand(a *app) *cobra.Command {
-	return withRoomFlag(&cobra.Command{
-		Use: "edit CONV SEQ|last TEXT…", Short: "Change a message of yours, within a day", Args: args(cobra.MinimumNArgs(3)),
+	return &cobra.Command{
+		Args: args(cobra.MinimumNArgs(3)),
 		Long: `Give a message of yours another text, within a day. CONV is alice or '#ops'. SEQ is the number that
 parley history shows; last is the last one that you wrote there. - as the text is all of standard input.`,
-		Example:           "  parley edit '#ops' last the deploy is at ten",
-		ValidArgsFunction: a.people(1),
-		Annotations:       map[string]string{takesText: "CONV SEQ"},
+		Example:     "  parley edit '#ops' last the deploy is at ten",
+		Annotations: map[string]string{takesText: "CONV SEQ"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			seq, err := parseSeq(list[1])
 			if err != nil {
@@ -35,15 +34,14 @@ parley history shows; last is the last one that you wrote there. - as the text i
 			}
 			return a.runJob(cmd.Context(), revise(strings.TrimPrefix(list[0], "@"), seq, body))
 		},
-	})
+	}
 }
 
 func unsendCommand(a *app) *cobra.Command {
-	return withRoomFlag(&cobra.Command{
-		Use: "unsend CONV SEQ|last", Short: "Take a message of yours back, within a day", Args: args(cobra.ExactArgs(2)),
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(2)),
 		Long: `Take a message of yours back, within a day. It keeps its number and loses its text. Others may have read
 it already, and the text stays in the servers' logs and in backups until those are gone.`,
-		ValidArgsFunction: a.people(1),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			seq, err := parseSeq(list[1])
 			if err != nil {
@@ -51,7 +49,46 @@ it already, and the text stays in the servers' logs and in backups until those a
 			}
 			return a.runJob(cmd.Context(), revise(strings.TrimPrefix(list[0], "@"), seq, ""))
 		},
-	})
+	}
+}
+
+// typedAboutMessage is \edit, \unsend and \reply, in the conversation of the prompt. Alone, each shows the numbers.
+func typedAboutMessage(d *dialogue, c verbCall) []act {
+	rest := strings.TrimLeft(c.rest, " ")
+	how := `\` + c.verb + " N TEXT; without N, or with . for it, the last message is meant"
+	if c.verb == "unsend" {
+		how = `\unsend N takes message N back, \unsend . your last one`
+	}
+	first, text := cutWord(rest)
+	seq, err := strconv.ParseUint(first, 10, 63)
+	if first != "." && (err != nil || seq == 0) {
+		seq, text = lastMessage, rest
+	}
+	switch bad := checkBody(text); {
+	case d.conversation() == "":
+		return d.invalid(c.line, "in which conversation? Type @NAME or #ROOM first")
+	case rest == "":
+		return d.run(showNumbers(d.conversation(), how))
+	case (c.verb == "unsend") != (text == ""):
+		return d.invalid(c.line, how)
+	case text != "" && bad != nil:
+		return d.refuse(bad)
+	case c.verb == "reply":
+		return d.reply(seq, text)
+	case seq == lastMessage && d.unanswered(): // the one before it would be changed
+		return d.refuse(&problem{exit: exitNotApplied, text: "your last message is still on its way", hint: "try again when it is sent"})
+	}
+	return d.run(revise(d.conversation(), seq, text))
+}
+
+// showNumbers shows the last messages with their numbers, and how to use those.
+func showNumbers(name, how string) job {
+	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
+		list, err := s.messages(ctx, replica.History{With: name, Latest: true}, 10)
+		r.addMessages(s.painter(), list)
+		r.notes = []string{how}
+		return r, err
+	}
 }
 
 // lastMessage stands for "last" where the number of a message is expected.

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -84,7 +83,7 @@ func (d *dialogue) remedy(p *problem) []act {
 	case !strings.HasPrefix(p.hint, "parley "):
 		return d.hint("%s", safe(p.hint))
 	case strings.HasPrefix(p.hint, "parley room "):
-		return d.hint("%s", safe(shortHint.Replace(p.hint)))
+		return d.hint("%s", safe(d.verbs.shortHint(p.hint)))
 	case p.code == "E_NO_SUCH_MESSAGE", p.code == "E_NOT_ALLOWED":
 		return d.hint(`\reply or \edit alone shows the numbers`)
 	case p.exit == exitNotApplied && d.me == "":
@@ -99,8 +98,8 @@ func (d *dialogue) remedy(p *problem) []act {
 func (d *dialogue) toWhom(text string) []act {
 	switch word := strings.ToLower(text); {
 	case d.terminal && (word == "help" || word == "?"):
-		return d.help()
-	case slices.Contains(commandNames, word):
+		return d.helpVerb(verbCall{})
+	case slices.Contains(d.verbs.names(), word):
 		return d.invalid(text, `commands begin with \: `+`\`+word)
 	}
 	if len(text) > 20 || strings.Contains(text, "\n") {
@@ -115,21 +114,5 @@ func (d *dialogue) unknownCommand(word, line string) []act {
 	if line[0] == '/' {
 		otherwise += ", // begins a text with /"
 	}
-	return d.invalid(line, "there is no "+line[:1]+safe(word)+": "+didYouMean(line[:1], similar(word, commandNames), otherwise))
+	return d.invalid(line, "there is no "+line[:1]+safe(word)+": "+didYouMean(line[:1], similar(word, d.verbs.names()), otherwise))
 }
-
-// help is \help. Its first part is the released text.
-func (d *dialogue) help() []act {
-	if !d.terminal {
-		return []act{hello{commandHelp}}
-	}
-	return []act{say{text: commandHelp + "\n" + terminalHelp, hang: strings.Index(commandHelp, "send a")}}
-}
-
-// commandNames are those that the help explains.
-var commandNames = func() (names []string) {
-	for _, m := range regexp.MustCompile(`(?m)^  \\(\w+)`).FindAllStringSubmatch(commandHelp+"\n"+terminalHelp, -1) {
-		names = append(names, m[1])
-	}
-	return names
-}()

@@ -15,8 +15,7 @@ func historyCommand(a *app) *cobra.Command {
 	var before uint64
 	var limit int
 	cmd := &cobra.Command{
-		Use: "history CONV", Short: "Print the last messages of a conversation", Args: args(cobra.ExactArgs(1)),
-		ValidArgsFunction: a.people(1),
+		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			s, err := a.sitLoggedIn(nil)
 			if err != nil {
@@ -29,7 +28,7 @@ func historyCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().Uint64Var(&before, "before", 0, "the messages before number `SEQ`")
 	cmd.Flags().IntVar(&limit, "limit", 50, "at most `N` messages (0: all)")
-	return withRoomFlag(cmd)
+	return cmd
 }
 
 // historyPage is how many messages are asked for at once; the cluster may give fewer.

@@ -21,7 +21,7 @@ func inviteCommand(a *app) *cobra.Command {
 	var admin, noCode bool
 	life := realnet.Lifetime(7 * 24 * time.Hour)
 	cmd := &cobra.Command{
-		Use: "invite", Short: "Print a string with which somebody can join", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		Long: `Print an invite for parley join. It holds the servers' addresses and keys, and a secret code that lets
 somebody sign up. Only administrators can make one.
 
@@ -89,7 +89,7 @@ func joinCommand(a *app) *cobra.Command {
 	var c contact
 	var login bool
 	cmd := &cobra.Command{
-		Use: "join [INVITE]", Short: "Sign up with an invite", Args: args(cobra.MaximumNArgs(1)),
+		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Sign up with an invite. The profile remembers the servers and their keys, so no command needs an
 address again. Without an argument, join asks for the invite or reads one line of standard input.
 That is safer: others on this machine can see a command line.

@@ -58,7 +58,7 @@ const (
 )
 
 // lineMode is parley without a command.
-func (a *app) lineMode(ctx context.Context) error {
+func (a *app) lineMode(ctx context.Context, verbs lineVerbs) error {
 	s, err := a.sit()
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (a *app) lineMode(ctx context.Context) error {
 		return err
 	}
 	m := &lineMode{seat: s, ctx: ctx, mail: newMailbox(), nodes: map[string]string{}}
-	m.dialogue.paint = a.painter()
+	m.dialogue.verbs, m.dialogue.paint = verbs, a.painter()
 	if m.reader, err = s.openReader(); err != nil {
 		return err
 	}

@@ -12,10 +12,9 @@ func listCommand(a *app) *cobra.Command {
 	var q replica.List
 	var limit int
 	cmd := &cobra.Command{
-		Use: "list [PREFIX]", Short: "Print the names that begin with PREFIX", Args: args(cobra.MaximumNArgs(1)),
+		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Print the names that begin with PREFIX, or all. It is a prefix and nothing else: *, ? and [ stand
 for themselves, so no name matches.`,
-		ValidArgsFunction: a.people(1),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) > 0 {
 				q.Prefix = list[0]

@@ -14,9 +14,8 @@ import (
 )
 
 func outboxCommand(a *app) *cobra.Command {
-	pw := &passwords{app: a}
-	cmd := &cobra.Command{
-		Use: "outbox", Short: "Commands whose outcome is not known", Args: noArgs,
+	return &cobra.Command{
+		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withOutbox(func(s *seat) error {
 				for _, line := range s.link.Pending() {
@@ -28,22 +27,27 @@ func outboxCommand(a *app) *cobra.Command {
 			})
 		},
 	}
-	retry := &cobra.Command{
-		Use: "retry", Short: "Ask again until they are settled", Args: args(cobra.NoArgs),
+}
+
+func retryCommand(a *app) *cobra.Command {
+	pw := &passwords{app: a}
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withOutbox(func(s *seat) error { return s.retryAll(cmd.Context(), pw) })
 		},
 	}
-	pw.flags(retry.Flags())
-	void := &cobra.Command{
-		Use: "void", Short: "Cancel them, or print the result of those that were already applied",
+	pw.flags(cmd.Flags())
+	return cmd
+}
+
+func voidCommand(a *app) *cobra.Command {
+	return &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withOutbox(func(s *seat) error { return s.voidAll(cmd.Context()) })
 		},
 	}
-	cmd.AddCommand(retry, void)
-	return cmd
 }
 
 // withOutbox opens the profile's outbox, if it has one. Nothing in it is sent by itself.
@@ -125,24 +129,6 @@ func (s *seat) secretsFor(ctx context.Context, line realnet.PendingLine, pw *pas
 	}
 	next, err := pw.next(ctx, "New password: ", true)
 	return []string{present, next}, err
-}
-
-func detailsOf(cmd chat.Command) details {
-	switch c := cmd.(type) {
-	case chat.Send:
-		return details{name: c.To}
-	case chat.Signup:
-		return details{name: c.Name}
-	case chat.Login:
-		return details{name: c.Name}
-	case chat.ChangeRoom:
-		return details{name: c.User, room: c.Room.Name}
-	case chat.Edit:
-		return details{name: c.In.Name, seq: c.Seq}
-	case chat.Unsend:
-		return details{name: c.In.Name, seq: c.Seq}
-	}
-	return details{}
 }
 
 // settled does what a late answer asks for, and tells it.

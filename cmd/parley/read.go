@@ -23,11 +23,10 @@ func readCommand(a *app) *cobra.Command {
 	var o reading
 	var unread bool
 	cmd := &cobra.Command{
-		Use: "read [CONV]", Short: "Print new messages", Args: args(cobra.MaximumNArgs(1)),
+		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Print the messages that have come and were not printed before: all, or those of one conversation
 (alice, @alice or '#ops'). They then count as read on all your devices: see parley unread.
 With --since, those of the conversation after that number, printed before or not.`,
-		ValidArgsFunction: a.people(1),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) > 0 {
 				o.with = strings.TrimPrefix(list[0], "@")
@@ -51,7 +50,7 @@ With --since, those of the conversation after that number, printed before or not
 	cmd.Flags().Uint64Var(&o.since, "since", 0, "messages after number `SEQ`")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "at most `N` messages (0: all)")
 	cmd.Flags().BoolVar(&o.peek, "peek", false, "leave them unread")
-	return withRoomFlag(cmd)
+	return cmd
 }
 
 // read brings the inbox up to the end that the feed has now, and shows what is unread.

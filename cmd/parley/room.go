@@ -13,57 +13,52 @@ import (
 	"parley/core/replica"
 )
 
-// roomVerb is a command about one room: parley room NAME, and \NAME in line mode.
+// roomVerb is what the verbs about one room have in common: parley room join, \join and the like.
 type roomVerb struct {
-	name        string
 	op          chat.RoomOp // 0: it only reads
 	arguments   string      // behind the room
 	least, most int         // how many of them
-	short       string
-	state       string // for JSON
-	done        string // for people; details fill it in
+	state       string      // for JSON
+	done        string      // for people; details fill it in
 }
 
-var roomVerbs = []roomVerb{
-	{"create", chat.CreateRoom, " [TOPIC…]", 0, math.MaxInt - 1, "Make a room, and be its owner", "created", "{room} is created."},
-	{"join", chat.JoinRoom, "", 0, 0, "Become a member of a public room", "joined", "You are a member of {room}."},
-	{"leave", chat.LeaveRoom, "", 0, 0, "Leave a room", "left", "You have left {room}."},
-	{"invite", chat.InviteMember, " NAME", 1, 1, "Add NAME to a room that you are in", "invited", "{bare} is invited to {room}."},
-	{"remove", chat.RemoveMember, " NAME", 1, 1, "For owners: take NAME out of a room", "removed", "{bare} is removed from {room}."},
-	{"role", chat.SetMemberRole, " NAME owner|member", 2, 2, "For owners: make NAME an owner, or a plain member", "role set", "In {room}, {bare} has the role "},
-	{"topic", chat.SetTopic, " [TEXT…]", 0, math.MaxInt - 1, "Print the topic; owners set it, or remove it with ''", "topic set", "The topic of {room} is changed."},
-	{"archive", chat.ArchiveRoom, "", 0, 0, "For owners: close a room for good, and free its name", "archived", "{room} is archived."},
-	{"members", 0, "", 0, 0, "Print who is in a room", "", ""},
+// roomRow gives a row of the table the functions of a roomVerb.
+func roomRow(op chat.RoomOp, state, done string, row verb) verb {
+	v := roomVerb{op: op, state: state, done: done, least: len(row.arguments) - 1, most: len(row.arguments) - 1}
+	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
+	if slices.Contains(row.arguments, argText) {
+		v.least, v.most = v.least-1, math.MaxInt-1
+	}
+	row.command, row.typed = v.command, v.typed
+	return row
 }
 
 func roomCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "room", Short: "Create, join and manage rooms", Args: noArgs,
-		Long: `Create, join and manage rooms. ROOM is ops or '#ops': without quotes a shell takes #ops for a comment.
+	cmd := parentCommand(a)
+	cmd.Long = `Create, join and manage rooms. ROOM is ops or '#ops': without quotes a shell takes #ops for a comment.
 
 Everybody can read and join a public room. A private one is known only to its members, who read what was
-said since they were invited. Administrators manage a room that has no owner.`,
-		Example: "  parley room create ops deploys and alarms\n  parley room invite ops bob\n  parley send '#ops' hello @bob",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	for _, v := range roomVerbs {
-		cmd.AddCommand(withRoomFlag(v.command(a)))
-	}
-	var mine bool
-	list := &cobra.Command{
-		Use: "list", Short: "Print the public rooms and your private ones", Args: args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), listRooms(mine)) },
-	}
-	list.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
-	cmd.AddCommand(list)
+said since they were invited. Administrators manage a room that has no owner.`
+	cmd.Example = "  parley room create ops deploys and alarms\n  parley room invite ops bob\n  parley send '#ops' hello @bob"
 	return cmd
 }
+
+func listRoomsCommand(a *app) *cobra.Command {
+	var mine bool
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), listRooms(mine)) },
+	}
+	cmd.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
+	return cmd
+}
+
+func typedRooms(d *dialogue, _ verbCall) []act { return d.run(listRooms(false)) }
 
 func (v roomVerb) command(a *app) *cobra.Command {
 	var private bool
 	cmd := &cobra.Command{
-		Use: v.name + " ROOM" + v.arguments, Short: v.short, Args: args(cobra.RangeArgs(1+v.least, 1+v.most)),
-		ValidArgsFunction: a.roomArguments(v),
+		Args: args(cobra.RangeArgs(1+v.least, 1+v.most)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			do, err := v.job(roomName(list[0]), list[1:], private)
 			if err != nil {
@@ -79,6 +74,39 @@ func (v roomVerb) command(a *app) *cobra.Command {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
 	}
 	return cmd
+}
+
+// typed is \join and the like. Most are about the room in the prompt unless they name another.
+func (v roomVerb) typed(d *dialogue, c verbCall) []act {
+	words, private := strings.Fields(c.rest), false
+	if i := slices.Index(words, "--private"); v.op == chat.CreateRoom && i >= 0 {
+		private, words = true, slices.Delete(words, i, i+1)
+	}
+	room, enters := d.conversation(), v.op == chat.CreateRoom || v.op == chat.JoinRoom
+	switch {
+	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.most):
+		room, words = roomName(words[0]), words[1:]
+	case enters, v.op == chat.ArchiveRoom:
+		room = ""
+	}
+	switch {
+	case !chat.IsRoom(room) || len(words) < v.least || len(words) > v.most:
+		return d.invalid(c.line, `it is \`+c.verb+" #ROOM"+v.arguments)
+	case v.op == chat.CreateRoom && !private && len(words) == 1 && strings.TrimLeft(words[0], "-") == "private":
+		return d.invalid(c.line, `\create `+safe(room)+" --private makes a private room")
+	case v.op == chat.SetTopic && slices.Equal(words, []string{"''"}):
+		words[0] = ""
+	}
+	do, err := v.job(room, words, private)
+	switch {
+	case err != nil:
+		return d.refuse(err)
+	case enters:
+		return d.runAndEnter(do, room)
+	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
+		return d.runAndLeave(do, room)
+	}
+	return d.run(do)
 }
 
 // job checks the words behind the room, of which the caller has counted least to most.
@@ -245,13 +273,4 @@ func listMembers(room string) job {
 		}
 		return r, nil
 	}
-}
-
-// describeRoomChange is describe for a change of a room.
-func describeRoomChange(c chat.ChangeRoom) string {
-	verb := "change"
-	if i := slices.IndexFunc(roomVerbs, func(v roomVerb) bool { return v.op == c.Op }); i >= 0 {
-		verb = roomVerbs[i].name
-	}
-	return strings.TrimSpace("room " + verb + " " + c.Room.Name + " " + c.User)
 }

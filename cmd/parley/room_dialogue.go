@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
 	"parley/core/chat"
-	"parley/core/replica"
 )
 
-// What can be typed in line mode about rooms, edits, replies, read marks and search.
+// What can be typed in line mode about rooms and replies, and how a job is shown.
 
 type (
 	// runJob asks for a job. If it succeeds, the dialogue goes on with then.
@@ -96,128 +94,6 @@ func (d *dialogue) notAMention(line string) []act {
 	return nil
 }
 
-// shortForm takes the commands that are short forms of parley room, edit and so on.
-func (d *dialogue) shortForm(word, rest, line string) []act {
-	if i := slices.IndexFunc(roomVerbs, func(v roomVerb) bool { return v.name == word }); i >= 0 {
-		return d.roomVerb(roomVerbs[i], strings.Fields(rest), line)
-	}
-	switch word {
-	case "rooms":
-		return d.work(runJob{do: listRooms(false)})
-	case "unread":
-		return d.work(runJob{do: countUnread(strings.TrimPrefix(strings.TrimSpace(rest), "@"))})
-	case "mark":
-		return d.mark(strings.Fields(rest), line)
-	case "search":
-		in, words := cutConversation(strings.Fields(rest))
-		if len(words) == 0 {
-			return d.invalid(line, `\search WORDS, \search #ROOM WORDS or \search @NAME WORDS`)
-		}
-		return d.work(runJob{do: search(strings.Join(words, " "), in, usualHits)})
-	case "edit", "unsend", "reply":
-		return d.aboutMessage(word, strings.TrimLeft(rest, " "), line)
-	}
-	return d.unknownCommand(word, line)
-}
-
-// cutConversation splits off a first word that is #ROOM or @NAME.
-func cutConversation(words []string) (name string, rest []string) {
-	if len(words) == 0 || words[0][0] != '#' && words[0][0] != '@' {
-		return "", words
-	}
-	return strings.TrimPrefix(words[0], "@"), words[1:]
-}
-
-// roomVerb is \join and the like. Most are about the room in the prompt unless they name another.
-func (d *dialogue) roomVerb(v roomVerb, words []string, line string) []act {
-	private := false
-	if i := slices.Index(words, "--private"); v.op == chat.CreateRoom && i >= 0 {
-		private, words = true, slices.Delete(words, i, i+1)
-	}
-	room, enters := d.to, v.op == chat.CreateRoom || v.op == chat.JoinRoom
-	switch {
-	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.most):
-		room, words = roomName(words[0]), words[1:]
-	case enters, v.op == chat.ArchiveRoom:
-		room = ""
-	}
-	switch {
-	case !chat.IsRoom(room) || len(words) < v.least || len(words) > v.most:
-		return d.invalid(line, `it is \`+v.name+" #ROOM"+v.arguments)
-	case v.op == chat.CreateRoom && !private && len(words) == 1 && strings.TrimLeft(words[0], "-") == "private":
-		return d.invalid(line, `\create `+safe(room)+" --private makes a private room")
-	case v.op == chat.SetTopic && slices.Equal(words, []string{"''"}):
-		words[0] = ""
-	}
-	do, err := v.job(room, words, private)
-	if err != nil {
-		return d.failure(err, "")
-	}
-	return d.work(runJob{do, func(d *dialogue) []act {
-		if enters {
-			d.to, d.toUID = "", 0
-			return d.work(findRoom{room})
-		}
-		if (v.op == chat.LeaveRoom || v.op == chat.ArchiveRoom) && sameName(room, d.to) {
-			d.to, d.toUID = "", 0
-		}
-		return nil
-	}})
-}
-
-// mark is \mark read|unread [CONV] [N].
-func (d *dialogue) mark(words []string, line string) []act {
-	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
-	if len(words) == 0 {
-		return d.invalid(line, how)
-	}
-	move := map[string]func(string, uint64) job{"read": markRead, "unread": markUnread}[words[0]]
-	name, words := cutConversation(words[1:])
-	seq, err := parseSeq(cmp.Or(strings.Join(words, " "), "last"))
-	if name = cmp.Or(name, d.to); move == nil || name == "" || err != nil {
-		return d.invalid(line, how)
-	}
-	return d.work(runJob{do: move(name, seq)})
-}
-
-// aboutMessage is \edit, \unsend and \reply, in the conversation of the prompt. Alone, each shows the numbers.
-func (d *dialogue) aboutMessage(verb, rest, line string) []act {
-	how := `\` + verb + " N TEXT; without N, or with . for it, the last message is meant"
-	if verb == "unsend" {
-		how = `\unsend N takes message N back, \unsend . your last one`
-	}
-	first, text := cutWord(rest)
-	seq, err := strconv.ParseUint(first, 10, 63)
-	if first != "." && (err != nil || seq == 0) {
-		seq, text = lastMessage, rest
-	}
-	switch bad := checkBody(text); {
-	case d.to == "":
-		return d.invalid(line, "in which conversation? Type @NAME or #ROOM first")
-	case rest == "":
-		return d.work(runJob{do: showNumbers(d.to, how)})
-	case (verb == "unsend") != (text == ""):
-		return d.invalid(line, how)
-	case text != "" && bad != nil:
-		return d.failure(bad, "")
-	case verb == "reply":
-		return d.reply(seq, text)
-	case seq == lastMessage && len(d.sent.under) > 0: // the one before it would be changed
-		return d.failure(&problem{exit: exitNotApplied, text: "your last message is still on its way", hint: "try again when it is sent"}, "")
-	}
-	return d.work(runJob{do: revise(d.to, seq, text)})
-}
-
-// showNumbers shows the last messages with their numbers, and how to use those.
-func showNumbers(name, how string) job {
-	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
-		list, err := s.messages(ctx, replica.History{With: name, Latest: true}, 10)
-		r.addMessages(s.painter(), list)
-		r.notes = []string{how}
-		return r, err
-	}
-}
-
 // reply looks the message up, for its quote, and then sends like any other line.
 func (d *dialogue) reply(seq uint64, text string) []act {
 	to, uid := d.to, d.toUID
@@ -262,6 +138,3 @@ func (d *dialogue) echoes(e *event) bool {
 	d.told = slices.DeleteFunc(d.told, func(pos uint64) bool { return pos < e.Pos })
 	return e.Kind != kindSkipped && slices.Contains(d.told, e.Pos)
 }
-
-// shortHint turns a hint about parley room into one for line mode.
-var shortHint = strings.NewReplacer("parley room list", `\rooms`, "parley room ", `\`, "'", "")

@@ -18,7 +18,7 @@ func searchCommand(a *app) *cobra.Command {
 	var in, room string
 	var limit int
 	cmd := &cobra.Command{
-		Use: "search WORDS…", Short: "Find messages, newest first", Args: args(cobra.MinimumNArgs(1)),
+		Args: args(cobra.MinimumNArgs(1)),
 		Long: `Print the messages that have all these words, newest first, among all that you may read. Case and accents
 do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding nothing is no error.`,
 		Example:     "  parley search deploy friday\n  parley search 'roll*' --in '#ops'",
@@ -39,6 +39,14 @@ do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding
 	cmd.Flags().StringVar(&room, "room", "", "only in the room `NAME`")
 	cmd.Flags().IntVar(&limit, "limit", usualHits, "at most `N` messages (0: all)")
 	return cmd
+}
+
+func typedSearch(d *dialogue, c verbCall) []act {
+	in, words := cutConversation(strings.Fields(c.rest))
+	if len(words) == 0 {
+		return d.invalid(c.line, `\search WORDS, \search #ROOM WORDS or \search @NAME WORDS`)
+	}
+	return d.run(search(strings.Join(words, " "), in, usualHits))
 }
 
 func search(words, in string, limit int) job {

@@ -18,7 +18,7 @@ import (
 func sendCommand(a *app) *cobra.Command {
 	var o sending
 	cmd := &cobra.Command{
-		Use: "send TO TEXT…", Short: "Send a message", Args: args(cobra.MinimumNArgs(1)),
+		Args: args(cobra.MinimumNArgs(1)),
 		Long: `Send a message to alice or @alice. Several words are joined by spaces; - instead of them is all of
 standard input. With --lines each line of standard input is a message: empty ones are left out, and
 if it has to stop, it says at which line.
@@ -40,8 +40,7 @@ does not know the later ones.`,
   tail -f build.log | parley send bob --lines
   parley send bob --id backup-2026-12-21 backup is done
   parley send bob -- --json is a flag`,
-		ValidArgsFunction: a.people(1),
-		Annotations:       map[string]string{takesText: "TO"},
+		Annotations: map[string]string{takesText: "TO"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			o.to = strings.TrimPrefix(list[0], "@")
 			if err := o.check(list[1:]); err != nil {
@@ -73,7 +72,7 @@ does not know the later ones.`,
 	cmd.Flags().Uint64Var(&o.reply, "reply", 0, "answer message `SEQ` of the conversation")
 	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
 	cmd.Flags().StringVar(&o.wait, "wait", "applied", "wait until the message is applied")
-	return withRoomFlag(cmd)
+	return cmd
 }
 
 // sending is what the flags of send say.

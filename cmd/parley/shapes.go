@@ -38,7 +38,7 @@ type jsonRoom struct {
 	T        string `json:"t"` // room
 	Conv     string `json:"conv"`
 	ID       uint64 `json:"id"`
-	State    string `json:"state,omitempty"` // see roomVerbs
+	State    string `json:"state,omitempty"` // joined, left, created and so on
 	Pos      uint64 `json:"pos,omitempty"`
 	Name     string `json:"name,omitempty"` // whom state and role are about; empty: this account
 	Role     string `json:"role,omitempty"` // owner, member

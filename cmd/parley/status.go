@@ -15,7 +15,7 @@ import (
 
 func statusCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "The servers, as seen from here", Args: args(cobra.NoArgs),
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			link, err := a.dial(a.clientConfig())
 			if err != nil {
@@ -98,7 +98,7 @@ func nodeName(id uint64) string { return fmt.Sprintf("n%d", id) }
 
 func versionCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "The version of parley", Args: args(cobra.NoArgs),
+		Args:        args(cobra.NoArgs),
 		Annotations: map[string]string{offline: "here is nobody to talk to"},
 		RunE: func(*cobra.Command, []string) error {
 			return a.show(jsonVersion{1, "version", version(), goVersion()}, "parley "+version()+" "+goVersion())

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,14 +20,33 @@ import (
 // tabPatience is how long the servers have to name people.
 const tabPatience = 700 * time.Millisecond
 
-// people completes names of accounts, and behind a # those of rooms, in the first so many arguments.
-func (a *app) people(most int) cobra.CompletionFunc {
+// completeArguments completes what stands behind a command that takes these arguments.
+func (a *app) completeArguments(kinds []argument) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
-		if len(list) >= most || a.configure(cmd.Flags()) != nil {
-			return nil, cobra.ShellCompDirectiveNoFileComp
+		kind := kinds[min(len(list), len(kinds)-1)]
+		switch {
+		case kind == argHistories:
+			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
+		case kind == argConversations:
+			return a.people(cmd, list, begun)
+		case len(list) >= len(kinds):
+		case kind == argPerson, kind == argConversation:
+			return a.people(cmd, list, begun)
+		case kind == argRoom:
+			return a.rooms(cmd, list, begun)
+		case kind == argRole:
+			return []string{"owner", "member"}, cobra.ShellCompDirectiveNoFileComp
 		}
-		return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
+		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
+}
+
+// people completes names of accounts, and behind a # those of rooms.
+func (a *app) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	if a.configure(cmd.Flags()) != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
 }
 
 func (a *app) namesOnTab(ctx context.Context, begun string) (names []string) {
@@ -82,26 +100,11 @@ func roomsOnTab(ctx context.Context, link cluster, prefix string) (names []strin
 
 // rooms completes the name of a room, with a # or without.
 func (a *app) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-	names, directive := a.people(1)(cmd, nil, roomName(begun))
+	names, directive := a.people(cmd, nil, roomName(begun))
 	for i := range names {
 		names[i] = begun + names[i][len(roomName(begun)):]
 	}
 	return names, directive
-}
-
-// roomArguments completes what stands behind parley room VERB.
-func (a *app) roomArguments(v roomVerb) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
-		switch {
-		case len(list) > v.least || v.op == chat.CreateRoom:
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		case len(list) == 0:
-			return a.rooms(cmd, list, begun)
-		case len(list) == 1:
-			return a.people(2)(cmd, list, begun)
-		}
-		return []string{"owner", "member"}, cobra.ShellCompDirectiveNoFileComp
-	}
 }
 
 // profiles completes --profile.
@@ -132,7 +135,7 @@ func (a *app) completeFlags(cmd *cobra.Command) {
 		case f.Name == "room":
 			complete = a.rooms
 		case f.Name == "in":
-			complete = a.people(math.MaxInt)
+			complete = a.people
 		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
 			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +14,9 @@ import (
 var monday = time.Date(2026, 12, 21, 9, 0, 0, 0, time.FixedZone("", -5*3600))
 
 // atTerminal is ada's dialogue with somebody who reads along.
-func atTerminal() *dialogue { return &dialogue{mode: atWork, me: "ada", terminal: true, now: monday} }
+func atTerminal() *dialogue {
+	return &dialogue{verbs: forLineMode(), mode: atWork, me: "ada", terminal: true, now: monday}
+}
 
 // from is a message to ada, so long before monday.
 func from(name string, seq uint64, ago time.Duration, body string) event {
@@ -149,17 +152,23 @@ func TestCompletions(t *testing.T) {
 	}
 }
 
-// The help names every command, and every command is in it.
+// Each verb is taken as the help shows it, and the verbs of released versions stay.
 func TestHelpNamesAllCommands(t *testing.T) {
-	for _, name := range commandNames {
+	optional := regexp.MustCompile(` \[[^]]*]+`)
+	samples := strings.NewReplacer("#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell", " N", " 1")
+	for _, v := range forLineMode() {
 		d := atTerminal()
 		d.to = "#ops"
-		rest := map[string]string{"join": "ops", "create": "ops", "archive": "ops", "search": "x", "mark": "read", "invite": "bob", "remove": "bob", "role": "bob owner"}
-		if acts := d.step(typed{`\` + name + " " + rest[name]}); slices.ContainsFunc(acts, func(a act) bool { _, bad := a.(fail); return bad }) {
-			t.Errorf(`\%s is in the help, and refused: %s`, name, told(acts))
+		line := samples.Replace(optional.ReplaceAllString(v.usage, ""))
+		if acts := d.step(typed{line}); slices.ContainsFunc(acts, func(a act) bool { _, bad := a.(fail); return bad }) {
+			t.Errorf(`%s is in the help, and refused: %s`, line, told(acts))
 		}
 	}
-	if len(commandNames) != 27 {
-		t.Errorf("the help names %v", commandNames)
+	const released = `send list history outbox status logout delete help quit passwd notify rooms join create archive
+		unread search reply edit unsend mark members topic invite remove role leave`
+	for _, name := range strings.Fields(released) {
+		if !strings.Contains(forLineMode().fullHelp(), `  \`+name+" ") || forLineMode().find(name).do == nil {
+			t.Errorf(`\%s is gone`, name)
+		}
 	}
 }

@@ -25,7 +25,7 @@ ends, for people and scripts.`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			return a.begin(cmd)
 		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.lineMode(cmd.Context()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.lineMode(cmd.Context(), forLineMode()) },
 	}
 	a.settings = settings{}
 	a.settings.flags(root.PersistentFlags())
@@ -35,19 +35,7 @@ ends, for people and scripts.`,
 	root.SetIn(a.stdin)
 	root.SetOut(a.stdout)
 	root.SetErr(a.stderr)
-	group := func(title string, list ...*cobra.Command) {
-		root.AddGroup(&cobra.Group{ID: title, Title: title})
-		for _, cmd := range list {
-			cmd.GroupID = title
-		}
-		root.AddCommand(list...)
-	}
-	group("Messages:", sendCommand(a), readCommand(a), watchCommand(a), historyCommand(a), listCommand(a), outboxCommand(a), auditCommand(a),
-		blockCommand(a), unblockCommand(a), roomCommand(a), editCommand(a), unsendCommand(a), unreadCommand(a), markCommand(a), searchCommand(a))
-	group("Account:", joinCommand(a), signupCommand(a), loginCommand(a), logoutCommand(a), whoamiCommand(a), passwdCommand(a), deleteCommand(a))
-	group("Administration:", inviteCommand(a), userCommand(a))
-	group("Servers and proof:", statusCommand(a), checkCommand(a), demoCommand(a))
-	root.AddCommand(versionCommand(a), replicaCommand(a))
+	addCommands(root, a)
 	root.AddCommand(topics()...)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
@@ -123,7 +111,7 @@ func topics() []*cobra.Command {
 	return []*cobra.Command{
 		{Use: "environment", Short: "Variables and files", Long: environmentHelp},
 		{Use: "exit-codes", Short: "What the exit codes mean", Long: exitHelp},
-		{Use: "line-mode", Short: "What can be typed in line mode", Long: lineModeHelp},
+		{Use: "line-mode", Short: "What can be typed in line mode", Long: lineModeHelp + forLineMode().fullHelp()},
 	}
 }
 
@@ -172,54 +160,9 @@ message, it is 0, though the disk here is full; a warning says so. A dialogue in
 number of the first line that was not done. watch ends with 0 when SIGHUP or SIGTERM tells it to
 leave; so does a dialogue at a terminal, unless something waits in the outbox: then it is 75.`
 
+// lineModeHelp stands above the verbs.
 const lineModeHelp = `At the first prompt:
   1|NAME   sign up          2|NAME   log in          2|NAME!   log in, and end the login elsewhere
 
 Then (a / works for the \):
-` + commandHelp + "\n" + terminalHelp
-
-// commandHelp is what \help prints.
-const commandHelp = `  \send [NAME [TEXT]]   send a message; asks for what is missing
-  @NAME [TEXT]          the same, and plain lines go to NAME from then on; @ alone ends that
-  \list [PREFIX]        names that begin with PREFIX
-  \history [NAME [N]]   the last messages with NAME
-  \outbox               what is not acknowledged yet
-  \status               the servers
-  \logout               log out
-  \delete               delete the account
-  \help                 this
-  \quit                 leave, and stay logged in`
-
-// terminalHelp is what \help prints below that at a terminal.
-const terminalHelp = `  \passwd               change the password
-  \notify HOW           tell of new messages: off, bell or desktop
-
-  #ROOM [TEXT]          like @NAME, for a room that you are in
-  \rooms                the rooms
-  \join #ROOM           become a member
-  \create #ROOM         make a room; --private and a topic may follow
-  \archive #ROOM        close a room for good
-  \unread               count what you have read on no device
-  \search WORDS         find messages; #ROOM or @NAME may come first
-
-In the conversation of the prompt (N is a message's number, . the last):
-  \reply [N] TEXT       answer with a quote; alone, show the numbers
-  \edit [N] TEXT        change your message
-  \unsend N             take your message back
-  \mark unread [N]      mark as unread; also \mark read
-
-In the room of the prompt, or with #ROOM first:
-  \members              who is in it
-  \topic [TEXT]         show or set the topic
-  \invite NAME          add somebody
-  \remove NAME          take somebody out
-  \role NAME ROLE       make somebody an owner or a member
-  \leave                leave it
-
-  Tab        completes commands, names and rooms; twice: shows them all
-  Ctrl+C     clears the line; logs out on an empty one
-  Ctrl+D     leaves; you stay logged in
-  Ctrl+R     searches what you typed earlier; Up and Down go through it
-  \\ or //   begin a text with \ or /
-
-S[NAME] is what you sent to NAME, R[NAME] what you received.`
+`

@@ -19,12 +19,11 @@ import (
 func unreadCommand(a *app) *cobra.Command {
 	var show bool
 	cmd := &cobra.Command{
-		Use: "unread [CONV]", Short: "Count what you have read on none of your devices", Args: args(cobra.MaximumNArgs(1)),
+		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Count the messages that you have read on none of your devices, and those of them that mention you.
 The conversation with the newest message comes first.
 
 parley read, line mode and parley mark move the read mark. parley watch, history and search do not.`,
-		ValidArgsFunction: a.people(1),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name := strings.TrimPrefix(strings.Join(list, ""), "@")
 			if !show {
@@ -36,17 +35,18 @@ parley read, line mode and parley mark move the read mark. parley watch, history
 		},
 	}
 	cmd.Flags().BoolVar(&show, "show", false, "print these messages, and mark them as read")
-	return withRoomFlag(cmd)
+	return cmd
 }
 
-func markCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "mark", Short: "Mark messages as read or unread, on all your devices", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	add := func(use, short string, mark func(string, uint64) job) {
-		cmd.AddCommand(withRoomFlag(&cobra.Command{
-			Use: use, Short: short, Args: args(cobra.RangeArgs(1, 2)), ValidArgsFunction: a.people(1),
+func typedUnread(d *dialogue, c verbCall) []act {
+	return d.run(countUnread(strings.TrimPrefix(strings.TrimSpace(c.rest), "@")))
+}
+
+// markCommand makes parley mark read and parley mark unread.
+func markCommand(mark func(string, uint64) job) func(*app) *cobra.Command {
+	return func(a *app) *cobra.Command {
+		return &cobra.Command{
+			Args: args(cobra.RangeArgs(1, 2)),
 			RunE: func(cmd *cobra.Command, list []string) error {
 				name := strings.TrimPrefix(list[0], "@")
 				seq, err := parseSeq(append(list, "last")[1])
@@ -55,15 +55,31 @@ func markCommand(a *app) *cobra.Command {
 				}
 				return a.runJob(cmd.Context(), mark(name, seq))
 			},
-		}))
+		}
 	}
-	add("read CONV [SEQ]", "Mark a conversation as read, to its end or up to SEQ", markRead)
-	add("unread CONV [SEQ]", "Mark it as unread, from SEQ or from the last message that you received", markUnread)
-	cmd.AddCommand(&cobra.Command{
-		Use: "all-read", Short: "Mark every conversation as read", Args: args(cobra.NoArgs),
+}
+
+func markAllCommand(a *app) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), markRead("", lastMessage)) },
-	})
-	return cmd
+	}
+}
+
+// typedMark is \mark read|unread [CONV] [N].
+func typedMark(d *dialogue, c verbCall) []act {
+	const how = `\mark unread or \mark read, then #ROOM or @NAME, then perhaps the number of a message`
+	words := strings.Fields(c.rest)
+	if len(words) == 0 {
+		return d.invalid(c.line, how)
+	}
+	move := map[string]func(string, uint64) job{"read": markRead, "unread": markUnread}[words[0]]
+	name, words := cutConversation(words[1:])
+	seq, err := parseSeq(cmp.Or(strings.Join(words, " "), "last"))
+	if name = cmp.Or(name, d.conversation()); move == nil || name == "" || err != nil {
+		return d.invalid(c.line, how)
+	}
+	return d.run(move(name, seq))
 }
 
 // unread lists the conversation that is named, or else all with unread messages.

@@ -13,19 +13,15 @@ import (
 )
 
 func userCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "user", Short: "For administrators: suspend and resume people, reset passwords, give roles", Args: noArgs,
-		Long: `Change the account of somebody else. Only administrators may; parley whoami says whether you are one.
-Whoever runs a server can make one: parleyd user role NAME admin --data DIR.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(suspendCommand(a), resumeCommand(a), resetPasswordCommand(a), roleCommand(a))
+	cmd := parentCommand(a)
+	cmd.Long = `Change the account of somebody else. Only administrators may; parley whoami says whether you are one.
+Whoever runs a server can make one: parleyd user role NAME admin --data DIR.`
 	return cmd
 }
 
 func suspendCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "suspend NAME", Short: "Log NAME out everywhere, and refuse new logins", Args: args(cobra.ExactArgs(1)),
+		Args: args(cobra.ExactArgs(1)),
 		Long: `Log NAME out everywhere, and refuse new logins until parley user resume NAME. Messages to NAME wait.
 Invites that NAME has made end.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -38,7 +34,7 @@ Invites that NAME has made end.`,
 
 func resumeCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "resume NAME", Short: "Let NAME log in again", Args: args(cobra.ExactArgs(1)),
+		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return a.withUser(list[0], func(s *seat, name string) error {
 				return s.changeUser(cmd.Context(), chat.Resume{Name: name}, jsonAccount{Name: name, State: "resumed"}, "may log in again.")
@@ -50,7 +46,7 @@ func resumeCommand(a *app) *cobra.Command {
 func resetPasswordCommand(a *app) *cobra.Command {
 	pw := &passwords{app: a}
 	cmd := &cobra.Command{
-		Use: "passwd NAME", Short: "Give NAME a new password, and log NAME out everywhere", Args: args(cobra.ExactArgs(1)),
+		Args: args(cobra.ExactArgs(1)),
 		Long: `Give NAME a new password, and log NAME out everywhere. It is asked for, or read with --password-stdin or
 --password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -79,7 +75,6 @@ func (s *seat) resetPassword(ctx context.Context, name string, pw *passwords) er
 
 func roleCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use: "role NAME admin|member", Short: "Make NAME an administrator, or a member again",
 		Long: "Make NAME an administrator, or a member again. A demoted administrator's invites end.",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) != 2 || list[1] != "admin" && list[1] != "member" {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 
@@ -24,7 +23,7 @@ type watching struct {
 func watchCommand(a *app) *cobra.Command {
 	var o watching
 	cmd := &cobra.Command{
-		Use: "watch [CONV…]", Short: "Print messages as they arrive", Args: args(cobra.ArbitraryArgs),
+		Args: args(cobra.ArbitraryArgs),
 		Long: `Print messages as they come, one JSON object per line, until stopped. It begins with what was not
 printed before, goes on through failures of servers, and continues where it was stopped. With
 conversations (alice, @alice or '#ops'), those only; the others stay unread. With --from now, what came
@@ -39,7 +38,6 @@ With --text each message is a line of text: R[alice] hello is from alice, S[alic
 her. A newline in a message is shown as \n.`,
 		Example: `  parley watch --others | jq --unbuffered -r 'select(.t == "msg") | .from + ": " + .body'
   parley watch alice --text`,
-		ValidArgsFunction: a.people(math.MaxInt),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if o.from != "cursor" && o.from != "now" {
 				return usage("--from %s: cursor or now", o.from)
@@ -68,7 +66,7 @@ her. A newline in a message is shown as \n.`,
 	cmd.Flags().StringVar(&o.from, "from", "cursor", "where to begin: cursor or now")
 	cmd.Flags().BoolVar(&o.text, "text", false, "print lines of text instead of JSON")
 	cmd.Flags().BoolVar(&o.others, "others", false, "leave out what this account wrote itself")
-	return withRoomFlag(cmd)
+	return cmd
 }
 
 func (s *seat) watch(ctx context.Context, o watching) error {
