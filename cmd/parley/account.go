@@ -20,7 +20,7 @@ func signupCommand(a *app) *cobra.Command {
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			c.name = list[0]
-			return a.enter(cmd.Context(), c, pw)
+			return logIn(cmd.Context(), a, c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -35,7 +35,7 @@ func loginCommand(a *app) *cobra.Command {
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			c.name = list[0]
-			return a.enter(cmd.Context(), c, pw)
+			return logIn(cmd.Context(), a, c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -44,12 +44,12 @@ func loginCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// enter is signup and login.
-func (a *app) enter(ctx context.Context, c contact, pw *passwords) error {
+// logIn is signup and login.
+func logIn(ctx context.Context, a *app, c contact, pw *passwords) error {
 	if !goodName(c.name) {
 		return refusal(0, "E_BAD_NAME", details{name: c.name}).local()
 	}
-	s, err := a.sit()
+	s, err := openSeat(a)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (a *app) enter(ctx context.Context, c contact, pw *passwords) error {
 	queued := reply.Result.Queued
 	if a.settings.json {
 		me := chat.Identity{UID: reply.Result.UID, Cursor: reply.Result.Cursor, Queued: queued}
-		if n, _, err := s.waiting(ctx, me); err == nil { // logged in is logged in
+		if n, _, err := countWaiting(ctx, s, me); err == nil { // logged in is logged in
 			queued = n
 		}
 	}
@@ -97,7 +97,7 @@ func logoutCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
@@ -116,7 +116,7 @@ func whoamiCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
@@ -125,7 +125,7 @@ func whoamiCommand(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			waiting, more, err := s.waiting(cmd.Context(), me)
+			waiting, more, err := countWaiting(cmd.Context(), s, me)
 			if err != nil {
 				return err
 			}
@@ -140,9 +140,9 @@ func whoamiCommand(a *app) *cobra.Command {
 	}
 }
 
-// waiting counts what others sent and this device has not received. Its feed has one's own messages as well, so it is looked
+// countWaiting counts what others sent and this device has not received. Its feed has one's own messages as well, so it is looked
 // at, and nothing in it is acknowledged. A server shows so many events ahead; if there are more, all those count: "up to".
-func (s *seat) waiting(ctx context.Context, me chat.Identity) (n uint64, upTo string, err error) {
+func countWaiting(ctx context.Context, s *seat, me chat.Identity) (n uint64, upTo string, err error) {
 	if me.Queued == 0 {
 		return 0, "", nil
 	}
@@ -179,12 +179,12 @@ func passwdCommand(a *app) *cobra.Command {
 		Long: `Change the password. --password-stdin and --password-file take two lines: the present password,
 then the new one.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
-			return s.passwd(cmd.Context(), pw, closeOthers)
+			return changePassword(cmd.Context(), s, pw, closeOthers)
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -192,7 +192,7 @@ then the new one.`,
 	return cmd
 }
 
-func (s *seat) passwd(ctx context.Context, pw *passwords, closeOthers bool) error {
+func changePassword(ctx context.Context, s *seat, pw *passwords, closeOthers bool) error {
 	policy, err := s.policy(ctx)
 	if err != nil {
 		return err
@@ -221,12 +221,12 @@ func deleteCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
-			return s.deleteCommand(cmd.Context(), pw, yes)
+			return deleteOwnAccount(cmd.Context(), s, pw, yes)
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -234,9 +234,9 @@ func deleteCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-func (s *seat) deleteCommand(ctx context.Context, pw *passwords, yes bool) error {
+func deleteOwnAccount(ctx context.Context, s *seat, pw *passwords, yes bool) error {
 	if !yes {
-		if err := s.confirmDelete(); err != nil {
+		if err := confirmDelete(s); err != nil {
 			return err
 		}
 	}
@@ -257,7 +257,7 @@ func (s *seat) deleteCommand(ctx context.Context, pw *passwords, yes bool) error
 	return nil
 }
 
-func (s *seat) confirmDelete() error {
+func confirmDelete(s *seat) error {
 	if !s.typedAt() {
 		return &problem{exit: exitUsage, text: "cannot ask for confirmation without a terminal", hint: "parley delete-account --yes"}
 	}

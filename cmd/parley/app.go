@@ -33,7 +33,6 @@ type app struct {
 	noFeed   atomic.Pointer[realnet.LimitError] // why a server refused the feed
 	recorder *recording.Recorder
 	input    *textReader // of stdin, once somebody reads text from it
-	signals  chan os.Signal
 }
 
 func main() { os.Exit(mainExit()) }
@@ -42,28 +41,26 @@ func main() { os.Exit(mainExit()) }
 func mainExit() int {
 	signal.Ignore(syscall.SIGPIPE) // a closed pipe is an error of the write, and ends us quietly
 	a := &app{stdin: os.Stdin, stdout: os.Stdout, stderr: ownStderr(), getenv: os.Getenv, dial: dialReal}
-	return a.run(context.Background(), os.Args[1:])
+	return execute(context.Background(), a, os.Args[1:])
 }
 
-// run is one life of the program. The first SIGINT, SIGTERM or SIGHUP cancels what runs, the second
+// run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels what runs, the second
 // ends the process.
-func (a *app) run(ctx context.Context, args []string) int {
+func (a *app) run(ctx context.Context, command func(context.Context) error) int {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	a.signals = make(chan os.Signal, 1)
-	signal.Notify(a.signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer signal.Stop(a.signals)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer signal.Stop(signals)
 	go func() {
 		select {
-		case s := <-a.signals:
-			signal.Stop(a.signals)
+		case s := <-signals:
+			signal.Stop(signals)
 			cancel(signalled{s})
 		case <-ctx.Done():
 		}
 	}()
-	root := newTree(a)
-	root.SetArgs(separate(root, args))
-	err := root.ExecuteContext(ctx)
+	err := command(ctx)
 	if recorded := a.stopRecording(); a.decided.Load() {
 		a.warn("the recorded history is incomplete", recorded)
 	} else {
@@ -98,7 +95,7 @@ func (a *app) end(ctx context.Context, err error) int {
 		p.hint += a.whoseServers()
 	}
 	if a.settings.json && !p.quiet {
-		printJSON(a.stdout, p.shape())
+		printJSON(a.stdout, problemShape(p))
 	}
 	return report(a.stderr, p)
 }

@@ -27,13 +27,13 @@ func auditCommand(a *app) *cobra.Command {
 		Long: `Compare this profile's receipts with the cluster, and print each message that is not there any more.
 That happens when a cluster is restored from a backup. The exit code is 1 if one is missing.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
 			s.audits.Store(true)
-			return s.audit(cmd.Context(), resend, dismiss)
+			return audit(cmd.Context(), s, resend, dismiss)
 		},
 	}
 	cmd.Flags().BoolVar(&resend, "resend", false, "send the missing messages again, each once")
@@ -42,7 +42,7 @@ That happens when a cluster is restored from a backup. The exit code is 1 if one
 	return cmd
 }
 
-func (s *seat) audit(ctx context.Context, resend, dismiss bool) error {
+func audit(ctx context.Context, s *seat, resend, dismiss bool) error {
 	f, err := s.compareReceipts(ctx, s.link)
 	if err != nil {
 		return err
@@ -52,9 +52,9 @@ func (s *seat) audit(ctx context.Context, resend, dismiss bool) error {
 	var failed error
 	for _, r := range f.missing {
 		if resend {
-			err = s.resend(ctx, r)
+			err = resendMessage(ctx, s, r)
 		} else {
-			err = s.show(r.shape(), r.String())
+			err = s.show(lostShape(r), r.String())
 		}
 		if r.Closed = true; err == nil && (resend || dismiss) {
 			err = s.profile.appendReceipt(r)
@@ -71,12 +71,11 @@ func (s *seat) audit(ctx context.Context, resend, dismiss bool) error {
 	return failed
 }
 
-// resend sends a message again, to the account or room that it was for. Its key makes that happen once, even after a crash.
-func (s *seat) resend(ctx context.Context, r receipt) error {
+// resendMessage sends a message again, to the account or room that it was for. Its key makes that happen once, even after a crash.
+func resendMessage(ctx context.Context, s *seat, r receipt) error {
 	if r.Body == "" {
 		return &problem{exit: exitNo, class: "rejected", text: "the version that sent it kept no text", hint: "parley audit --dismiss forgets it"}
 	}
-	o := sending{to: r.To}
 	cmd := chat.Send{To: r.To, ToUID: chat.UID(r.Members[0]), Body: r.Body}
 	if r.inRoom() {
 		cmd.ToUID = chat.UID(r.Conversation)
@@ -86,7 +85,7 @@ func (s *seat) resend(ctx context.Context, r receipt) error {
 	key := fmt.Sprintf("parley audit %d %d", r.Epoch, r.Pos)
 	reply, err := s.await(ctx, realnet.Request{Command: cmd, Key: key, Patient: true}, details{name: r.To}, nil)
 	if err == nil {
-		s.sent(o, r.Body, reply)
+		s.sent(r.To, r.Body, reply)
 	}
 	return err
 }
@@ -98,7 +97,7 @@ func (r receipt) String() string {
 	return fmt.Sprintf("lost: %s to %s: %s", clock(r.Date), safe(r.To), safe(r.Body))
 }
 
-func (r receipt) shape() jsonReceipt {
+func lostShape(r receipt) jsonReceipt {
 	j := jsonReceipt{V: 1, T: "receipt", State: "lost", Pos: r.Pos, Conv: r.To, Seq: r.Seq, Chain: r.Chain, Body: r.Body}
 	if r.To != "" && !r.inRoom() {
 		j.Conv = "@" + r.To

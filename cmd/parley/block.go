@@ -18,16 +18,16 @@ func blockCommand(a *app) *cobra.Command {
 told, and can go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to
 NAME either, because no answer would reach you. Without NAME, list who is blocked.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
 			if len(list) == 0 {
-				return s.blocked(cmd.Context())
+				return listBlocked(cmd.Context(), s)
 			}
 			name := strings.TrimPrefix(list[0], "@")
-			return s.blocking(cmd.Context(), name, chat.Block{Name: name}, "blocked")
+			return changeBlock(cmd.Context(), s, name, chat.Block{Name: name}, "blocked")
 		},
 	}
 }
@@ -36,22 +36,22 @@ func unblockCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
 			name := strings.TrimPrefix(list[0], "@")
-			return s.blocking(cmd.Context(), name, chat.Unblock{Name: name}, "unblocked")
+			return changeBlock(cmd.Context(), s, name, chat.Unblock{Name: name}, "unblocked")
 		},
 	}
 }
 
-func (s *seat) blocking(ctx context.Context, name string, cmd chat.Command, state string) error {
+func changeBlock(ctx context.Context, s *seat, name string, cmd chat.Command, state string) error {
 	if !goodName(name) {
 		return refusal(0, "E_BAD_NAME", details{name: name}).local()
 	}
-	if err := s.allKnowBlocks(ctx); err != nil {
+	if err := allKnowBlocks(ctx, s); err != nil {
 		return err
 	}
 	reply, err := s.decide(ctx, cmd, details{name: name})
@@ -61,9 +61,9 @@ func (s *seat) blocking(ctx context.Context, name string, cmd chat.Command, stat
 	return s.show(jsonAccount{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: state}, safe(name)+" is "+state+".")
 }
 
-// blocked lists whom the account has blocked.
-func (s *seat) blocked(ctx context.Context) error {
-	if err := s.allKnowBlocks(ctx); err != nil {
+// listBlocked lists whom the account has blocked.
+func listBlocked(ctx context.Context, s *seat) error {
+	if err := allKnowBlocks(ctx, s); err != nil {
 		return err
 	}
 	reply, err := s.ask(ctx, replica.ListBlocked{})
@@ -79,7 +79,7 @@ func (s *seat) blocked(ctx context.Context) error {
 }
 
 // allKnowBlocks looks for a server that could not even read what is asked: it would only end the connection.
-func (s *seat) allKnowBlocks(ctx context.Context) error {
+func allKnowBlocks(ctx context.Context, s *seat) error {
 	for _, server := range s.link.Status(ctx) {
 		if server.Err == nil && server.Level == 0 {
 			return refusal(session.NotApplied, "E_OLDER_SERVER", details{why: errOlder(nodeName(server.Node))})

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	lin "parley/linearizability"
 	"parley/realnet/progress"
@@ -31,7 +33,7 @@ type checker struct {
 }
 
 func checkCommand(a *app) *cobra.Command {
-	c := &checker{app: a, html: output{flag: "html", suffix: ".html"}, core: output{flag: "core", suffix: ".core.jsonl"}}
+	c := newChecker(a)
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
 		Long: `Decide of each history whether a correct server, doing one thing at a time, could have shown it; if
@@ -51,26 +53,19 @@ The exit code is that of the worst file:
  65  a file is no history         (if none is worse than unknown)
  66  a file could not be read     (the same)`,
 		Annotations: map[string]string{offline: "it reads what others recorded"},
-		RunE: func(cmd *cobra.Command, files []string) error {
-			switch {
-			case c.options.Budget < 0:
-				return usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
-			case c.lease != 0 && c.lease < time.Millisecond:
-				return usage("--lease %v: at least 1ms", c.lease)
-			case c.skew < 0:
-				return usage("--skew %v: clocks differ by 0 or more", c.skew)
-			}
-			if done, err := c.judgeApart(cmd.Context(), files); done || err != nil {
-				return err
-			}
-			switch {
-			case c.join != "":
-				return c.judgeJoined(files)
-			}
-			return c.judgeAll(files)
-		},
+		RunE:        func(cmd *cobra.Command, files []string) error { return c.run(cmd.Context(), files) },
 	}
-	f := cmd.Flags()
+	c.flags(cmd.Flags())
+	return cmd
+}
+
+// newChecker returns a checker with the default of each flag.
+func newChecker(a *app) *checker {
+	return &checker{app: a, html: output{flag: "html", suffix: ".html"}, core: output{flag: "core", suffix: ".core.jsonl"}}
+}
+
+// flags defines the flags that set the checker's options.
+func (c *checker) flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order that the positions claim")
 	f.BoolVar(&c.options.Search, "search", false, "search for any order, without looking at positions")
 	f.StringVar(&c.core.path, "core", "", "write the few operations that fail alone, as a history: the file `OUT`, or one for each file in the directory OUT")
@@ -80,7 +75,26 @@ The exit code is that of the worst file:
 	f.DurationVar(&c.lease, "lease", 0, "how long the cluster's leases last, usually 30s; one that ends sooner is illegal (default: as the file says)")
 	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster allows `N` devices an account, usually 16 (default: as the file says)")
 	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("`CONFIGURATIONS` per engine, then it gives up; the search adds 16 for each operation (default %d)", lin.DefaultBudget))
-	return cmd
+}
+
+// run judges the files. Its error has the exit code of the worst.
+func (c *checker) run(ctx context.Context, files []string) error {
+	switch {
+	case c.options.Budget < 0:
+		return usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
+	case c.lease != 0 && c.lease < time.Millisecond:
+		return usage("--lease %v: at least 1ms", c.lease)
+	case c.skew < 0:
+		return usage("--skew %v: clocks differ by 0 or more", c.skew)
+	}
+	if done, err := c.judgeApart(ctx, files); done || err != nil {
+		return err
+	}
+	switch {
+	case c.join != "":
+		return c.judgeJoined(files)
+	}
+	return c.judgeAll(files)
 }
 
 // judgeAll goes on after a file that is none, and ends with the exit code of the worst.
@@ -128,7 +142,7 @@ func severity(exit int) int {
 // complain is what end would do, of one file among several.
 func (c *checker) complain(p *problem) {
 	if c.settings.json {
-		printJSON(c.stdout, p.shape())
+		printJSON(c.stdout, problemShape(p))
 	}
 	report(c.stderr, p)
 }

@@ -3,10 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
-
-	"golang.org/x/term"
 )
 
 // console is where line mode asks and prints: a terminal, or a pipe. One question is open at a time.
@@ -26,98 +23,21 @@ type console interface {
 	close()
 }
 
-// terminalConsole is a terminal in raw mode.
-type terminalConsole struct {
-	*editor
-	in    *os.File
-	out   *os.File
-	state *term.State // before
-	stop  func()      // no more signals
-}
+// terminalConsole is a terminal with a line editor.
+type terminalConsole struct{ editor *editor }
 
-// terminal modes: pasted text is marked, and the arrows are sent as everybody expects them.
-const (
-	modesOn  = "\x1b[?1l\x1b[?2004h"
-	modesOff = "\x1b[?2004l"
-)
-
-func newTerminalConsole(in, out *os.File, history *lineHistory) (*terminalConsole, error) {
-	state, err := term.MakeRaw(int(in.Fd()))
-	if err != nil {
-		return nil, fmt.Errorf("open the terminal: %w", err)
-	}
-	c := &terminalConsole{in: in, out: out, state: state}
-	width, height := c.size()
-	c.editor = newEditor(in, out, width, history)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	*c.display.charset = *newCharset(os.Getenv)
-	c.display.height = height
-	c.suspend = suspendAll
-	c.display.send(modesOn)
-	c.stop = keepTerminal(c.enter, c.leave, c.resized)
-	return c, nil
-}
-
-func (c *terminalConsole) size() (width, height int) {
-	width, height, err := term.GetSize(int(c.out.Fd()))
-	if err != nil || width <= 0 {
-		return 80, 0
-	}
-	return width, height
-}
-
-// resized draws the line anew. Of the terminals in use only these do not break lines anew themselves.
-func (c *terminalConsole) resized() {
-	fixed := os.Getenv("XTERM_VERSION") != "" || os.Getenv("STY") != "" || os.Getenv("TERM") == "linux"
-	width, height := c.size()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.display.resize(width, height, !fixed)
-}
-
-// leave gives the terminal to others, with the cursor at the beginning of a line.
-func (c *terminalConsole) leave() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.display.leave()
-	c.display.send(modesOff)
-	term.Restore(int(c.in.Fd()), c.state)
-}
-
-// enter takes it back. Whoever had it may have changed everything.
-func (c *terminalConsole) enter() {
-	width, height := c.size()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	term.MakeRaw(int(c.in.Fd()))
-	c.display.send(modesOn)
-	c.display.enter(width, height)
-}
-
-// ask asks a question. If the one before was answered just when it was withdrawn, that is not meant for this one.
-func (c *terminalConsole) ask(q question) {
-	select {
-	case <-c.withdraw:
-	default:
-	}
-	c.editor.ask <- q
-}
-
-func (c *terminalConsole) lines() <-chan typedLine { return c.editor.lines }
+func (c *terminalConsole) ask(q question)            { c.editor.put(q) }
+func (c *terminalConsole) lines() <-chan typedLine   { return c.editor.answers() }
+func (c *terminalConsole) bell()                     { c.editor.bell() }
+func (c *terminalConsole) notify(title, text string) { c.editor.notify(title, text) }
+func (c *terminalConsole) say(text string) error     { return c.editor.say(text) }
+func (c *terminalConsole) note(text string)          { c.editor.say("-- " + text) }
+func (c *terminalConsole) close()                    { c.editor.close() }
 
 func (c *terminalConsole) redo() bool {
 	c.editor.redo()
 	return true
 }
-
-func (c *terminalConsole) bell() { c.send("\a") }
-func (c *terminalConsole) notify(title, text string) {
-	c.send(notification(title, text, os.Getenv))
-}
-
-func (c *terminalConsole) say(text string) error { return c.editor.say(text) }
-func (c *terminalConsole) note(text string)      { c.editor.say("-- " + text) }
 
 func (c *terminalConsole) fail(words string, p *problem) error {
 	if words == "" {
@@ -129,34 +49,16 @@ func (c *terminalConsole) fail(words string, p *problem) error {
 // aside is standard error while line mode has the terminal: what is written there stands above the line being typed,
 // and does not break it.
 type aside struct {
-	console *terminalConsole
-	stderr  io.Writer // for when the terminal is given back
+	editor *editor
+	stderr io.Writer // for when the terminal is given back
 }
 
 func (a *aside) Write(p []byte) (int, error) {
-	if a.console.away() {
+	if a.editor.away() {
 		return a.stderr.Write(p)
 	}
 	text := strings.TrimPrefix(strings.TrimSuffix(string(p), "\n"), "parley: ")
-	return len(p), a.console.say(wrap("-- "+text, a.console.width(), len("-- ")))
-}
-
-// away reports whether others have the terminal.
-func (c *terminalConsole) away() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.display.away
-}
-
-// close leaves the terminal as it was, with the cursor on a line of its own.
-func (c *terminalConsole) close() {
-	c.stop()
-	c.mu.Lock()
-	if len(c.display.shown) > 0 {
-		c.display.commit()
-	}
-	c.mu.Unlock()
-	c.leave()
+	return len(p), a.editor.say(wrap("-- "+text, a.editor.width(), len("-- ")))
 }
 
 // pipeConsole is for scripts: lines in, lines out. With prompts (--plain) it is a pipe that looks
@@ -202,7 +104,7 @@ func (c *pipeConsole) note(text string) {
 func (c *pipeConsole) fail(words string, p *problem) error {
 	switch {
 	case c.app.settings.json:
-		return printJSON(c.app.stdout, p.shape())
+		return printJSON(c.app.stdout, problemShape(p))
 	case c.prompts && words != "":
 		return c.say(words)
 	case c.prompts:

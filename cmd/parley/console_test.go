@@ -17,7 +17,7 @@ import (
 func atDesk(t *testing.T) (*lineMode, *typist, *bytes.Buffer) {
 	ty, stderr := newTypist(t, 80), &bytes.Buffer{}
 	c := &terminalConsole{editor: ty.editor}
-	m := &lineMode{seat: &seat{app: &app{stderr: &aside{c, stderr}}}, console: c, dialogue: *atTerminal()}
+	m := &lineMode{seat: &seat{app: &app{stderr: &aside{c.editor, stderr}}}, console: c, dialogue: *atTerminal()}
 	return m, ty, stderr
 }
 
@@ -33,9 +33,7 @@ func TestConsoleKeepsTheLineWhole(t *testing.T) {
 	if got := ty.screen.wait("half"); got != want || stderr.Len() > 0 {
 		t.Errorf("screen\n got %q, and %q\nwant %q", got, stderr, want)
 	}
-	ty.mu.Lock()
-	ty.display.leave()
-	ty.mu.Unlock()
+	m.console.close()
 	if m.note("bye"); stderr.String() != "parley: bye\n" {
 		t.Errorf("standard error got %q", stderr)
 	}
@@ -99,6 +97,8 @@ type slowFeed struct {
 	cluster
 	returned bool
 }
+
+func (*slowFeed) Pos() replica.Pos { return replica.Pos{} }
 
 func (s *slowFeed) Watch(ctx context.Context, _ realnet.WatchFrom) (feed, error) {
 	<-ctx.Done()

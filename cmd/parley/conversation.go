@@ -63,29 +63,37 @@ type job func(context.Context, *seat) (jobResult, error)
 
 // jobResult is what a job has to tell.
 type jobResult struct {
-	lines []say
+	lines []jobLine
 	notes []string // what is not data
 	pos   uint64   // of the command that the cluster decided; 0: the job only read
 }
 
-func (r *jobResult) add(object any, text string) {
-	r.lines = append(r.lines, say{text: text, object: object})
+// jobLine is one line of a result.
+type jobLine struct {
+	object any    // for --json
+	text   string // for people; empty: nothing
 }
 
+// add appends a line.
+func (r *jobResult) add(object any, text string) {
+	r.lines = append(r.lines, jobLine{object, text})
+}
+
+// addMessages appends messages with their numbers.
 func (r *jobResult) addMessages(p painter, list []event) {
 	for i := range list {
-		r.add(list[i].shape(), p.historyLine(&list[i]))
+		r.add(eventShape(&list[i]), p.historyLine(&list[i]))
 	}
 }
 
 // decidedAs is the result of a command that the cluster has applied.
 func decidedAs(reply replica.Reply, object any, text string) jobResult {
-	return jobResult{lines: []say{{text: text, object: object}}, pos: uint64(reply.Pos.Index)}
+	return jobResult{lines: []jobLine{{object, text}}, pos: uint64(reply.Pos.Index)}
 }
 
-// runJob does a job as a command of the shell.
-func (a *app) runJob(ctx context.Context, do job) error {
-	s, err := a.sitLoggedIn(nil)
+// runSingle does a job as a command of the shell.
+func runSingle(ctx context.Context, a *app, do job) error {
+	s, err := openLoggedIn(a, nil)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ held, else 1: then the line that broke is named, and directory and history stay.
 			if o.messages < 2 {
 				return usage("--messages %d: the demo needs at least 2", o.messages)
 			}
-			return a.demo(cmd.Context(), o)
+			return runDemo(cmd.Context(), a, o)
 		},
 	}
 	cmd.Flags().IntVar(&o.messages, "messages", 200, "how many messages ada writes: `N`")
@@ -60,7 +60,7 @@ func (o demoOptions) limit() time.Duration {
 	return 30*time.Second + time.Duration(o.messages)*50*time.Millisecond
 }
 
-func (a *app) demo(ctx context.Context, o demoOptions) error {
+func runDemo(ctx context.Context, a *app, o demoOptions) error {
 	dir, err := os.MkdirTemp("", "parley-demo-")
 	if err != nil {
 		return err

@@ -19,27 +19,29 @@ import (
 	"parley/realnet/loopback"
 )
 
-// replicaCommand is a server of the demo: this binary, run again. It ends with its standard input,
-// whatever becomes of its parent.
+// replicaCommand is a server of the demo: this binary, run again.
 func replicaCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Hidden: true, Args: args(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, list []string) error {
-			ctx, cancel := context.WithCancel(cmd.Context())
-			defer cancel()
-			go func() {
-				io.Copy(io.Discard, a.stdin)
-				cancel()
-			}()
-			server, err := realnet.OpenServer(realnet.ServerConfig{
-				Dir: list[0], Logger: slog.New(slog.NewTextHandler(a.stderr, nil)),
-			})
-			if err != nil {
-				return err
-			}
-			return server.Serve(ctx)
-		},
+		RunE: func(cmd *cobra.Command, list []string) error { return serveReplica(cmd.Context(), a, list[0]) },
 	}
+}
+
+// serveReplica runs one server of the demo. It ends with its standard input, whatever becomes of its parent.
+func serveReplica(ctx context.Context, a *app, dir string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		io.Copy(io.Discard, a.stdin)
+		cancel()
+	}()
+	server, err := realnet.OpenServer(realnet.ServerConfig{
+		Dir: dir, Logger: slog.New(slog.NewTextHandler(a.stderr, nil)),
+	})
+	if err != nil {
+		return err
+	}
+	return server.Serve(ctx)
 }
 
 // demoCluster is three server processes.

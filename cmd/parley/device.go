@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"parley/core/chat"
 	"parley/core/session"
@@ -71,7 +70,7 @@ func openProfile(p places, name string) (*profile, error) {
 	return pr, pr.load()
 }
 
-func (p *profile) path(file string) string { return filepath.Join(p.places.profile(p.name), file) }
+func (p *profile) path(file string) string { return p.places.file(p.name, file) }
 
 func (p *profile) load() error {
 	data, err := os.ReadFile(p.path("device"))
@@ -201,3 +200,6 @@ func defaultLabel() string {
 	}
 	return host
 }
+
+// lockFeed opens the lock that one holds while reading the profile's feed.
+func (p *profile) lockFeed() (*realnet.FileLock, error) { return p.places.lock(p.name, "feed") }

@@ -267,7 +267,7 @@ func (d *dialogue) step(in input) []act {
 	case letterSlow:
 		var acts []act
 		for _, l := range d.sent.slow(in.id) {
-			acts = append(acts, d.dated(d.now.UnixMilli(), d.own().letter(l)+pendingMark, nil)...)
+			acts = append(acts, d.dated(d.now.UnixMilli(), paintLetter(d.own(), l)+pendingMark, nil)...)
 		}
 		return acts
 	case letterDone:

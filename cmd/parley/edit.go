@@ -25,14 +25,14 @@ parley history shows; last is the last one that you wrote there. - as the text i
 			if err != nil {
 				return err
 			}
-			body, err := a.body(list[2:])
+			body, err := messageText(a, list[2:])
 			if err == nil {
 				err = checkBody(body)
 			}
 			if err != nil {
 				return err
 			}
-			return a.runJob(cmd.Context(), revise(strings.TrimPrefix(list[0], "@"), seq, body))
+			return runSingle(cmd.Context(), a, revise(strings.TrimPrefix(list[0], "@"), seq, body))
 		},
 	}
 }
@@ -47,7 +47,7 @@ it already, and the text stays in the servers' logs and in backups until those a
 			if err != nil {
 				return err
 			}
-			return a.runJob(cmd.Context(), revise(strings.TrimPrefix(list[0], "@"), seq, ""))
+			return runSingle(cmd.Context(), a, revise(strings.TrimPrefix(list[0], "@"), seq, ""))
 		},
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"io"
+	"os"
 	"strings"
 	"sync"
 )
@@ -45,6 +46,8 @@ type editor struct {
 	chunks   <-chan []byte // from the terminal; closed at its end
 	suspend  func()        // what Ctrl+Z does
 
+	stopSignals, giveBack func() // end the use of a terminal
+
 	mu      sync.Mutex // for the display, and for what it shares with keys: the charset
 	display *display
 
@@ -73,6 +76,7 @@ func newEditor(in io.Reader, out io.Writer, width int, history *lineHistory) *ed
 		display: &display{out: out, charset: c, width: max(width, 4)}, keys: keyReader{charset: c},
 		recall: recall{history: history},
 	}
+	e.stopSignals, e.giveBack = func() {}, e.hide
 	go e.run()
 	return e
 }
@@ -281,6 +285,18 @@ func (e *editor) draw() {
 	e.display.draw(line, at)
 }
 
+// put asks a question. If the one before was answered just when it was withdrawn, that is not meant for this one.
+func (e *editor) put(q question) {
+	select {
+	case <-e.withdraw:
+	default:
+	}
+	e.ask <- q
+}
+
+// answers has one answer for each question, and Ctrl+C between two.
+func (e *editor) answers() <-chan typedLine { return e.lines }
+
 // redo withdraws the question that is open. There must be one.
 func (e *editor) redo() { e.withdraw <- struct{}{} }
 
@@ -303,4 +319,35 @@ func (e *editor) width() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.display.width
+}
+
+// bell rings the terminal's bell.
+func (e *editor) bell() { e.send("\a") }
+
+// notify shows a notification on the desktop, if the terminal can.
+func (e *editor) notify(title, text string) { e.send(notification(title, text, os.Getenv)) }
+
+// away reports whether others have the terminal.
+func (e *editor) away() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.display.away
+}
+
+// hide takes the line off the screen, and leaves that to others.
+func (e *editor) hide() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.display.leave()
+}
+
+// close leaves the terminal as it was, with the cursor on a line of its own.
+func (e *editor) close() {
+	e.stopSignals()
+	e.mu.Lock()
+	if len(e.display.shown) > 0 {
+		e.display.commit()
+	}
+	e.mu.Unlock()
+	e.giveBack()
 }

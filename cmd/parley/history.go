@@ -17,13 +17,13 @@ func historyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
 			q := replica.History{With: strings.TrimPrefix(list[0], "@"), Before: before, Latest: before == 0}
-			return s.history(cmd.Context(), q, limit)
+			return printHistory(cmd.Context(), s, q, limit)
 		},
 	}
 	cmd.Flags().Uint64Var(&before, "before", 0, "the messages before number `SEQ`")
@@ -34,8 +34,8 @@ func historyCommand(a *app) *cobra.Command {
 // historyPage is how many messages are asked for at once; the cluster may give fewer.
 const historyPage = 100
 
-// history prints what q asks for, page by page; limit 0 is all.
-func (s *seat) history(ctx context.Context, q replica.History, limit int) error {
+// printHistory prints what q asks for, page by page; limit 0 is all.
+func printHistory(ctx context.Context, s *seat, q replica.History, limit int) error {
 	list, err := s.messages(ctx, q, limit)
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func (s *seat) history(ctx context.Context, q replica.History, limit int) error 
 	p := s.painter()
 	for i := range list {
 		e := &list[i]
-		if err := s.show(e.shape(), p.historyLine(e)); err != nil {
+		if err := s.show(eventShape(e), p.historyLine(e)); err != nil {
 			return err
 		}
 	}

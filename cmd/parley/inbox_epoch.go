@@ -20,10 +20,9 @@ func (e inboxEpoch) epoch() uint64 { return max(e.Epoch, 1) }
 // had tells whether an event was stored before the restore.
 func (e inboxEpoch) had(p *replica.Push) bool { return p.Event.N <= e.Had && p.Event.Index <= e.Kept }
 
-// start is where the feed goes on.
-func (r *reader) start() realnet.WatchFrom {
-	in, d := r.inbox, r.seat.profile.device
-	if in.uid != uint64(d.UID) || in.epoch() > max(r.seat.link.Pos().Epoch, 1) { // another account, or a new cluster
+// start is where the feed of device d goes on, in a cluster that is in this epoch.
+func (in *inbox) start(d *device, epoch uint64) realnet.WatchFrom {
+	if in.uid != uint64(d.UID) || in.epoch() > max(epoch, 1) { // another account, or a new cluster
 		return realnet.WatchFrom{Cursor: true}
 	}
 	from := realnet.WatchFrom{After: in.cursor, Epoch: in.epoch()}
@@ -33,16 +32,12 @@ func (r *reader) start() realnet.WatchFrom {
 	return from
 }
 
-// enterEpoch has the inbox go on behind an event of this epoch, if it is another one.
-func (r *reader) enterEpoch(epoch, after uint64) error {
-	in := r.inbox
-	if max(epoch, 1) == in.epoch() {
-		return nil
-	}
+// enterEpoch has the inbox go on behind an event of another epoch. kept gives the last log entry that stays of an earlier one.
+func (in *inbox) enterEpoch(d *device, epoch, after uint64, kept func(epoch uint64) uint64) error {
 	next := inboxEpoch{Epoch: epoch}
-	if in.uid == uint64(r.seat.profile.device.UID) {
-		next.Had, next.Kept = in.cursor, r.seat.link.Kept(in.epoch())
+	if in.uid == uint64(d.UID) {
+		next.Had, next.Kept = in.cursor, kept(in.epoch())
 	}
-	in.inboxEpoch, in.cursor, r.decided = next, after, after
+	in.inboxEpoch, in.cursor = next, after
 	return in.rewrite()
 }

@@ -28,12 +28,12 @@ somebody sign up. Only administrators can make one.
 Anybody can print one with --no-code. It only says where the cluster is: for your own next device, or
 where anybody may sign up.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
-			in, page, err := s.invitation(cmd.Context())
+			in, page, err := invitation(cmd.Context(), s)
 			if err != nil {
 				return err
 			}
@@ -41,7 +41,7 @@ where anybody may sign up.`,
 				return s.show(jsonInvite{V: 1, T: "invite", Invite: in.String()}, safe(in.String()))
 			}
 			code, create := realnet.NewInvite(uses, time.Duration(life), admin)
-			if _, err := s.administer(cmd.Context(), create, details{}); err != nil {
+			if _, err := administer(cmd.Context(), s, create, details{}); err != nil {
 				return err
 			}
 			in.Code = code
@@ -69,8 +69,8 @@ type jsonInvite struct {
 }
 
 // invitation says where the cluster and its page are, as a server tells it.
-func (s *seat) invitation(ctx context.Context) (in realnet.Invitation, page string, err error) {
-	if err := s.allKnowBlocks(ctx); err != nil { // a server without blocks has no TLS either, and an invite demands it
+func invitation(ctx context.Context, s *seat) (in realnet.Invitation, page string, err error) {
+	if err := allKnowBlocks(ctx, s); err != nil { // a server without blocks has no TLS either, and an invite demands it
 		return in, "", err
 	}
 	server, err := s.firstOf(ctx, s.link)
@@ -97,14 +97,14 @@ That is safer: others on this machine can see a command line.
 In a profile that is logged in, an invite without a code replaces addresses and keys, and the login stays.`,
 		Example: "  parley join\n  parley join --name bot --password-file FILE < invite.txt",
 		RunE: func(cmd *cobra.Command, list []string) error {
-			in, err := a.readInvitation(cmd.Context(), list)
+			in, err := readInvitation(cmd.Context(), a, list)
 			if err != nil {
 				return err
 			}
 			if c.signup = !login; c.signup {
 				c.invite = in.Code
 			}
-			return a.joinCluster(cmd.Context(), in, c, pw)
+			return joinCluster(cmd.Context(), a, in, c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -115,7 +115,7 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 }
 
 // readInvitation takes the argument, or else the first line that is not empty.
-func (a *app) readInvitation(ctx context.Context, arguments []string) (in realnet.Invitation, err error) {
+func readInvitation(ctx context.Context, a *app, arguments []string) (in realnet.Invitation, err error) {
 	text := strings.Join(arguments, "")
 	for err == nil && (text == "" || text == "-") {
 		text, err = a.prompt(ctx, "Invite: ")
@@ -133,8 +133,8 @@ func (a *app) readInvitation(ctx context.Context, arguments []string) (in realne
 }
 
 // joinCluster points the profile at the cluster of an invitation, if that answers, and then signs up or logs in.
-func (a *app) joinCluster(ctx context.Context, in realnet.Invitation, c contact, pw *passwords) error {
-	s, err := a.sit()
+func joinCluster(ctx context.Context, a *app, in realnet.Invitation, c contact, pw *passwords) error {
+	s, err := openSeat(a)
 	if err != nil {
 		return err
 	}
@@ -166,14 +166,14 @@ func (a *app) joinCluster(ctx context.Context, in realnet.Invitation, c contact,
 		return fmt.Errorf("remember the servers: %w", err)
 	}
 	if loggedIn {
-		return a.show(s.account("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.", safe(d.Account), safe(server.Cluster), safe(join(in.Servers))))
+		return a.show(s.account("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.", safe(d.Account), safe(server.Cluster), safe(strings.Join(in.Servers, ", "))))
 	}
 	for c.name == "" {
 		if c.name, err = a.prompt(ctx, "Name: "); err != nil {
 			return err
 		}
 	}
-	return a.enter(ctx, c, pw)
+	return logIn(ctx, a, c, pw)
 }
 
 // prompt reads a line of standard input, and asks for it if a person sits there.

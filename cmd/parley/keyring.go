@@ -20,7 +20,7 @@ type knownKeys struct {
 }
 
 func (a *app) keysPath() string {
-	return (&profile{places: a.places, name: a.settings.profile}).path("keys")
+	return a.places.file(a.settings.profile, "keys")
 }
 
 func (a *app) readKeys() (k knownKeys, err error) {

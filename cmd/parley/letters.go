@@ -141,7 +141,7 @@ func (d *dialogue) answered(in letterDone) []act {
 		acts = append(acts, d.settled()...)
 	case d.terminal && toOneself(r): // a note to oneself comes from the feed
 	default:
-		acts = slices.Concat(acts, d.dated(r.Date, d.own().letter(l), sentShape(l.to, in.reply)), d.presence(l.to, r.Sent))
+		acts = slices.Concat(acts, d.dated(r.Date, paintLetter(d.own(), l), sentShape(l.to, in.reply)), d.presence(l.to, r.Sent))
 	}
 	return append(acts, d.shown(others)...)
 }

@@ -52,8 +52,8 @@ func (p painter) body(e *event) string {
 	return text
 }
 
-// letter is a message that line mode sends.
-func (p painter) letter(l letter) string {
+// paintLetter is a message that line mode sends.
+func paintLetter(p painter, l letter) string {
 	return p.sent(l.to, "") + inReplyTo(l.replyTo, l.quote) + safe(l.body)
 }
 
@@ -79,7 +79,7 @@ func (p painter) recreated(name string, date int64) string {
 func connection(n realnet.Note) string {
 	switch n.Kind {
 	case realnet.ServerLost:
-		return fmt.Sprintf("%s lost; trying %s", safe(n.Server), safe(join(n.Trying)))
+		return fmt.Sprintf("%s lost; trying %s", safe(n.Server), safe(strings.Join(n.Trying, ", ")))
 	case realnet.ServerBack:
 		return fmt.Sprintf("%s, nothing missed", safe(n.Server))
 	case realnet.NoMajority:
@@ -103,17 +103,6 @@ func kept(n int) string {
 		return "1 message kept, will be sent once"
 	}
 	return fmt.Sprintf("%d messages kept, each will be sent once", n)
-}
-
-func join(list []string) string {
-	text := ""
-	for i, s := range list {
-		if i > 0 {
-			text += ", "
-		}
-		text += s
-	}
-	return text
 }
 
 // shapeOf is news of the connection as JSON; nil: not for programs.

@@ -18,7 +18,8 @@ const lineMark = '\u2424'
 // historyLines is how many lines are remembered.
 const historyLines = 500
 
-func openLineHistory(path string) *lineHistory {
+// openLineHistory reads the lines of earlier runs. If they are too many, it has replace put a shorter file in their place.
+func openLineHistory(path string, replace func(path string, data []byte) error) *lineHistory {
 	h := &lineHistory{path: path}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -29,7 +30,7 @@ func openLineHistory(path string) *lineHistory {
 	}
 	if n := len(h.lines) - historyLines; n > 0 {
 		h.lines = h.lines[n:]
-		replaceFile(path, []byte(strings.Join(h.lines, "\n")+"\n"))
+		replace(path, []byte(strings.Join(h.lines, "\n")+"\n"))
 	}
 	return h
 }

@@ -57,9 +57,9 @@ const (
 	slowAfterAtTerminal = slowAfter / 2
 )
 
-// lineMode is parley without a command.
-func (a *app) lineMode(ctx context.Context, verbs lineVerbs) error {
-	s, err := a.sit()
+// runLineMode is parley without a command.
+func runLineMode(ctx context.Context, a *app, verbs lineVerbs) error {
+	s, err := openSeat(a)
 	if err != nil {
 		return err
 	}
@@ -114,12 +114,12 @@ func (m *lineMode) openConsole() error {
 		return nil
 	}
 	m.patience = 0
-	c, err := newTerminalConsole(in, out, openLineHistory(m.places.history()))
+	e, err := openEditor(in, out, openLineHistory(m.places.history(), replaceFile))
 	if err != nil {
 		return err
 	}
-	m.console = c
-	m.app.stderr = &aside{c, m.app.stderr}
+	m.console = &terminalConsole{e}
+	m.app.stderr = &aside{e, m.app.stderr}
 	m.dialogue.terminal, m.reader.most = true, catchUpAtTerminal
 	return nil
 }
@@ -127,7 +127,7 @@ func (m *lineMode) openConsole() error {
 // columns is how wide the terminal is; 0: there is none.
 func (m *lineMode) columns() int {
 	if c, ok := m.console.(*terminalConsole); ok {
-		return c.width()
+		return c.editor.width()
 	}
 	return 0
 }
@@ -292,9 +292,8 @@ func (m *lineMode) act(a act) error {
 			return workDone{acts: []act{say{text: passwordDone, object: account(m.profile.device.Account, "password changed")}}}
 		})
 	case send:
-		command := sending{to: a.letter.to, reply: a.letter.replyTo}.command(a.letter.body)
-		command.ToUID = a.letter.uid
-		m.post(a.letter, realnet.Request{Command: command})
+		l := a.letter
+		m.post(l, realnet.Request{Command: chat.Send{To: l.to, ToUID: l.uid, Body: l.body, ReplyTo: l.replyTo}})
 	case meet:
 		recall := m.reader.feed != nil && m.away == 0 // what is on its way from the feed is not fetched here
 		m.later(func(ctx context.Context) input { return m.who(ctx, a.name, recall) })

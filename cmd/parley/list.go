@@ -19,7 +19,7 @@ for themselves, so no name matches.`,
 			if len(list) > 0 {
 				q.Prefix = list[0]
 			}
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}

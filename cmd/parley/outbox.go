@@ -17,7 +17,7 @@ func outboxCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withOutbox(func(s *seat) error {
+			return withOutbox(a, func(s *seat) error {
 				for _, line := range s.link.Pending() {
 					if err := s.show(pendingShape(line, "pending"), pendingLine(line)); err != nil {
 						return err
@@ -34,7 +34,7 @@ func retryCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withOutbox(func(s *seat) error { return s.retryAll(cmd.Context(), pw) })
+			return withOutbox(a, func(s *seat) error { return retryAll(cmd.Context(), s, pw) })
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -45,14 +45,14 @@ func voidCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withOutbox(func(s *seat) error { return s.voidAll(cmd.Context()) })
+			return withOutbox(a, func(s *seat) error { return voidAll(cmd.Context(), s) })
 		},
 	}
 }
 
 // withOutbox opens the profile's outbox, if it has one. Nothing in it is sent by itself.
-func (a *app) withOutbox(do func(*seat) error) error {
-	s, err := a.sit()
+func withOutbox(a *app, do func(*seat) error) error {
+	s, err := openSeat(a)
 	if err != nil || s.profile.device == nil {
 		return err
 	}
@@ -98,12 +98,12 @@ func (s *seat) eachPending(yield func(realnet.PendingLine) bool) {
 }
 
 // retryAll asks again for each, under its own number.
-func (s *seat) retryAll(ctx context.Context, pw *passwords) error {
+func retryAll(ctx context.Context, s *seat, pw *passwords) error {
 	var failed error
 	for line := range s.eachPending {
 		var passwords []string
 		if line.Secret {
-			list, err := s.secretsFor(ctx, line, pw)
+			list, err := secretsFor(ctx, s, line, pw)
 			if err != nil {
 				return err
 			}
@@ -118,7 +118,7 @@ func (s *seat) retryAll(ctx context.Context, pw *passwords) error {
 	return failed
 }
 
-func (s *seat) secretsFor(ctx context.Context, line realnet.PendingLine, pw *passwords) ([]string, error) {
+func secretsFor(ctx context.Context, s *seat, line realnet.PendingLine, pw *passwords) ([]string, error) {
 	if c, ok := line.Command.(chat.ResetPassword); ok {
 		next, err := pw.forOther(ctx, c.Name, realnet.ServerPolicy{})
 		return []string{"", next}, err
@@ -139,7 +139,7 @@ func (s *seat) settled(line realnet.PendingLine, reply replica.Reply, err error)
 	}
 	switch c := line.Command.(type) {
 	case chat.Send:
-		s.sent(sending{to: c.To}, c.Body, reply)
+		s.sent(c.To, c.Body, reply)
 	case chat.Signup:
 		_, err := s.entered(contact{signup: true, name: c.Name}, reply, nil)
 		s.told(s.account("signed up", 0), signupDone)
@@ -162,7 +162,7 @@ func (s *seat) settled(line realnet.PendingLine, reply replica.Reply, err error)
 
 // voidAll settles each number without repeating its command. What a closed device left can never
 // apply, so the device may be forgotten with it.
-func (s *seat) voidAll(ctx context.Context) error {
+func voidAll(ctx context.Context, s *seat) error {
 	for line := range s.eachPending {
 		inTime, cancel := context.WithCancel(ctx)
 		timer := time.AfterFunc(s.patience, cancel)

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -62,6 +63,14 @@ func (p *passwords) next(ctx context.Context, prompt string, twice bool) (string
 		err = usage("the two passwords differ")
 	}
 	return first, err
+}
+
+func (p *passwords) typed(ctx context.Context, in *os.File, prompt string) (string, error) {
+	password, err := askUnseen(ctx, in, p.app.stderr, prompt, p.app.getenv)
+	if errors.Is(err, errInterrupt) {
+		err = &problem{exit: exitInterrupted, quiet: true}
+	}
+	return password, err
 }
 
 func (p *passwords) fromFile() (string, error) {

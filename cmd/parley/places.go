@@ -60,6 +60,18 @@ func (p places) history() string { return filepath.Join(p.state, "history") }
 
 func (p places) profile(name string) string { return filepath.Join(p.state, name) }
 
+// file is the path of one of a profile's files.
+func (p places) file(profile, name string) string { return filepath.Join(p.profile(profile), name) }
+
+// profiles lists the profiles that have a device.
+func (p places) profiles() (names []string) {
+	devices, _ := filepath.Glob(p.file("*", "device"))
+	for _, path := range devices {
+		names = append(names, filepath.Base(filepath.Dir(path)))
+	}
+	return names
+}
+
 // lock opens a lock of a profile. It lies beside what it protects, so that all who use the profile meet there. Released
 // versions look elsewhere, depending on their environment, and may run at the same time: those places are locked too,
 // as far as they can be.

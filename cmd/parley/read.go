@@ -35,15 +35,15 @@ With --since, those of the conversation after that number, printed before or not
 			if since && (o.with == "" || unread) {
 				return usage("--since needs a conversation, and goes without --unread")
 			}
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
 			if since {
-				return s.history(cmd.Context(), replica.History{With: o.with, After: o.since}, o.limit)
+				return printHistory(cmd.Context(), s, replica.History{With: o.with, After: o.since}, o.limit)
 			}
-			return s.read(cmd.Context(), o)
+			return readNew(cmd.Context(), s, o)
 		},
 	}
 	cmd.Flags().BoolVar(&unread, "unread", false, "what was not printed before (the default)")
@@ -53,8 +53,8 @@ With --since, those of the conversation after that number, printed before or not
 	return cmd
 }
 
-// read brings the inbox up to the end that the feed has now, and shows what is unread.
-func (s *seat) read(ctx context.Context, o reading) error {
+// readNew brings the inbox up to the end that the feed has now, and shows what is unread.
+func readNew(ctx context.Context, s *seat, o reading) error {
 	r, err := s.openReader()
 	if err != nil {
 		return err
@@ -63,13 +63,13 @@ func (s *seat) read(ctx context.Context, o reading) error {
 	if err := r.receive(ctx); err != nil {
 		return err
 	}
-	list := r.unread(o)
+	list := unreadEvents(r, o)
 	if len(list) == 0 && chat.IsRoom(o.with) {
-		return s.nothingNew(ctx, o.with)
+		return nothingNew(ctx, s, o.with)
 	}
 	for _, e := range withoutSeenEdits(list) {
 		if !e.mine() {
-			if err := s.showEvent(&e, false); err != nil {
+			if err := showEvent(s, &e, false); err != nil {
 				return err
 			}
 		}
@@ -83,17 +83,17 @@ func (s *seat) read(ctx context.Context, o reading) error {
 }
 
 // nothingNew says why read has nothing of a room, if that may surprise.
-func (s *seat) nothingNew(ctx context.Context, room string) error {
-	list, err := s.unread(ctx, room)
+func nothingNew(ctx context.Context, s *seat, room string) error {
+	list, err := listUnread(ctx, s, room)
 	if err == nil && list[0].Unread > 0 {
 		s.note("nothing new for this device; parley unread --show '%s' prints the %d unread", room, list[0].Unread)
 	}
 	return err
 }
 
-// unread gives what o asks for, with one's own messages in between: they need not be shown, but
+// unreadEvents gives what o asks for, with one's own messages in between: they need not be shown, but
 // count as such.
-func (r *reader) unread(o reading) []event {
+func unreadEvents(r *reader, o reading) []event {
 	var list []event
 	n := 0
 	for _, e := range r.inbox.unread {
@@ -176,7 +176,7 @@ func (r *reader) receiveQueued(ctx context.Context) error {
 }
 
 // showEvent prints an event: data on stdout, what is to be known about it on stderr. Text may have to be a single line.
-func (s *seat) showEvent(e *event, single bool) error {
+func showEvent(s *seat, e *event, single bool) error {
 	p := s.painter()
 	if news := p.news(e); news != "" && !s.settings.json {
 		s.note("%s", news)
@@ -185,5 +185,5 @@ func (s *seat) showEvent(e *event, single bool) error {
 	if single {
 		line = p.oneLine(e)
 	}
-	return s.show(e.shape(), line)
+	return s.show(eventShape(e), line)
 }

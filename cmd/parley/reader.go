@@ -38,7 +38,7 @@ const batchSize = 256
 
 // openReader takes the profile's feed for this process.
 func (s *seat) openReader() (*reader, error) {
-	lock, err := s.profile.places.lock(s.profile.name, "feed")
+	lock, err := s.profile.lockFeed()
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (s *seat) openReader() (*reader, error) {
 		lock.Close()
 		if err == nil {
 			err = &problem{exit: exitNotApplied, class: "not applied",
-				text: fmt.Sprintf("another parley is reading the messages of profile %q", s.profile.name),
+				text: fmt.Sprintf("another parley is reading the messages of profile %q", s.settings.profile),
 				hint: "close it, or use another --profile"}
 		}
 		return nil, err
@@ -77,7 +77,7 @@ func (r *reader) attach(ctx context.Context) error {
 
 // open asks for the feed.
 func (r *reader) open(ctx context.Context) (feed, realnet.WatchFrom, error) {
-	from := r.start()
+	from := r.inbox.start(r.seat.profile.device, r.seat.link.Pos().Epoch)
 	from.Rooms = true
 	f, err := r.seat.link.Watch(ctx, from)
 	return f, from, err
@@ -96,6 +96,15 @@ func (r *reader) begin(ctx context.Context, f feed, from realnet.WatchFrom) erro
 	r.feed, r.pushes = f, make(chan pushed, batchSize)
 	go pump(ctx, f, r.pushes)
 	return nil
+}
+
+// enterEpoch has the inbox go on behind an event of this epoch, if it is another one.
+func (r *reader) enterEpoch(epoch, after uint64) error {
+	if max(epoch, 1) == r.inbox.epoch() {
+		return nil
+	}
+	r.decided = after
+	return r.inbox.enterEpoch(r.seat.profile.device, epoch, after, r.seat.link.Kept)
 }
 
 // pump moves events from the feed to a channel until the feed ends, and says why.

@@ -47,7 +47,7 @@ func listRoomsCommand(a *app) *cobra.Command {
 	var mine bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), listRooms(mine)) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listRooms(mine)) },
 	}
 	cmd.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
 	return cmd
@@ -64,7 +64,7 @@ func (v roomVerb) command(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.runJob(cmd.Context(), do)
+			return runSingle(cmd.Context(), a, do)
 		},
 	}
 	if v.op == chat.CreateRoom {
@@ -160,7 +160,7 @@ func (v roomVerb) change(c chat.ChangeRoom) job {
 		d := details{room: c.Room.Name, name: c.User}
 		reply, err := s.decide(ctx, c, d)
 		if err != nil {
-			return jobResult{}, s.explainRoomRefusal(ctx, c, err)
+			return jobResult{}, explainRoomRefusal(ctx, s, c, err)
 		}
 		text := d.fill(v.done)
 		out := jsonRoom{V: 1, T: "room", Conv: d.room, ID: uint64(reply.Result.Conversation), State: v.state, Pos: uint64(reply.Pos.Index),
@@ -181,7 +181,7 @@ func (v roomVerb) change(c chat.ChangeRoom) job {
 }
 
 // explainRoomRefusal finds better words for the codes that have two meanings.
-func (s *seat) explainRoomRefusal(ctx context.Context, c chat.ChangeRoom, err error) error {
+func explainRoomRefusal(ctx context.Context, s *seat, c chat.ChangeRoom, err error) error {
 	switch p := asProblem(err); {
 	case p.code == "E_NOT_ALLOWED" && c.Op == chat.CreateRoom:
 		p.text, p.hint = "only an administrator may create "+chat.General, "choose another name"

@@ -118,8 +118,7 @@ func (d *dialogue) jobDone(in jobDone) []act {
 	}
 	var acts []act
 	for _, line := range in.result.lines {
-		line.hang = timeColumns
-		acts = append(acts, line)
+		acts = append(acts, say{line.text, line.object, timeColumns})
 	}
 	for _, text := range in.result.notes {
 		acts = append(acts, note{text})

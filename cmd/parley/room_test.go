@@ -102,7 +102,7 @@ func (p *inProcess) as(name string, exit int, line string) (stdout, stderr strin
 			c, err := dialReal(cfg)
 			return p.wrap(c), err
 		}}
-	got := a.run(p.Context(), strings.Fields(line+" --timeout 5m"))
+	got := execute(p.Context(), a, strings.Fields(line+" --timeout 5m"))
 	if said := errs.String(); strings.Contains(said, "index is being opened") || strings.Contains(said, "search took too long") {
 		return p.as(name, exit, line) // the machine is busy
 	}

@@ -32,7 +32,7 @@ do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding
 			case flags.Changed("room"):
 				in = roomName(room)
 			}
-			return a.runJob(cmd.Context(), search(strings.Join(list, " "), strings.TrimPrefix(in, "@"), limit))
+			return runSingle(cmd.Context(), a, search(strings.Join(list, " "), strings.TrimPrefix(in, "@"), limit))
 		},
 	}
 	cmd.Flags().StringVar(&in, "in", "", "only in `CONV`: alice or '#ops'")
@@ -57,7 +57,7 @@ func search(words, in string, limit int) job {
 		if err := checkConversation(in); in != "" && err != nil {
 			return r, err
 		}
-		hits, end, err := s.hits(ctx, replica.Search{Words: words, In: in}, limit)
+		hits, end, err := collectHits(ctx, s, replica.Search{Words: words, In: in}, limit)
 		s.addQuotes(ctx, hits)
 		r.addMessages(s.painter(), hits)
 		r.add(end, "")
@@ -74,8 +74,8 @@ func search(words, in string, limit int) job {
 	}
 }
 
-// hits collects pages; limit 0 is all.
-func (s *seat) hits(ctx context.Context, q replica.Search, limit int) ([]event, jsonSearch, error) {
+// collectHits collects pages; limit 0 is all.
+func collectHits(ctx context.Context, s *seat, q replica.Search, limit int) ([]event, jsonSearch, error) {
 	var list []event
 	end := jsonSearch{V: 1, T: "search", More: true}
 	for end.More && (limit == 0 || len(list) < limit) {
@@ -90,7 +90,7 @@ func (s *seat) hits(ctx context.Context, q replica.Search, limit int) ([]event, 
 			end.Indexed, end.Pos = uint64(reply.Found.Indexed), uint64(reply.Pos.Index)
 		}
 		for _, hit := range reply.Found.Hits {
-			list = append(list, s.hitEvent(hit, reply.Pos))
+			list = append(list, hitEvent(s, hit, reply.Pos))
 		}
 		q.Before, end.More, end.Hits = reply.Found.Next, reply.Found.Next != 0, len(list)
 	}
@@ -98,6 +98,6 @@ func (s *seat) hits(ctx context.Context, q replica.Search, limit int) ([]event, 
 }
 
 // hitEvent makes an event of a hit. A hit does not name both members, so a direct one is laid out like that of a room.
-func (s *seat) hitEvent(hit replica.Hit, pos replica.Pos) event {
+func hitEvent(s *seat, hit replica.Hit, pos replica.Pos) event {
 	return s.profile.device.event([2]chat.UID{}, [2]string{hit.In, hit.Author}, pos, &hit.Message)
 }

@@ -36,8 +36,8 @@ type seat struct {
 	heard   chan struct{}         // closed when it has
 }
 
-// sit opens the profile.
-func (a *app) sit() (*seat, error) {
+// openSeat opens the profile.
+func openSeat(a *app) (*seat, error) {
 	p, err := openProfile(a.places, a.settings.profile)
 	if err != nil {
 		return nil, err
@@ -45,11 +45,11 @@ func (a *app) sit() (*seat, error) {
 	return &seat{app: a, profile: p, patience: a.settings.timeout}, nil
 }
 
-// sitLoggedIn opens the profile of somebody who is logged in, and connects. Commands of earlier
+// openLoggedIn opens the profile of somebody who is logged in, and connects. Commands of earlier
 // lives go before those of this one; one that needs a password stands in the way of all. What is
 // heard of the connection goes to news, if that is not nil.
-func (a *app) sitLoggedIn(news func(realnet.Note)) (*seat, error) {
-	s, err := a.sit()
+func openLoggedIn(a *app, news func(realnet.Note)) (*seat, error) {
+	s, err := openSeat(a)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (s *seat) connect() error {
 func (a *app) clientConfig() realnet.ClientConfig {
 	cfg := realnet.ClientConfig{
 		Servers: a.settings.servers, Timeout: a.settings.timeout, Insecure: a.settings.insecure,
-		Agent: "parley " + version(), Keys: a.keyring,
+		Agent: "parley " + realnet.BuildVersion(), Keys: a.keyring,
 	}
 	if a.recorder != nil {
 		cfg.Record = a.recorder.Observe

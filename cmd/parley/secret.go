@@ -9,32 +9,32 @@ import (
 	"golang.org/x/term"
 )
 
-// typed asks for a password at the terminal. Nothing is echoed, also after the process was stopped and
+// askUnseen asks for a password at the terminal. Nothing is echoed, also after the process was stopped and
 // goes on, and the terminal is left as it was.
-func (p *passwords) typed(ctx context.Context, in *os.File, prompt string) (string, error) {
+func askUnseen(ctx context.Context, in *os.File, out io.Writer, prompt string, getenv func(string) string) (string, error) {
 	before, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
 		return "", fmt.Errorf("open the terminal: %w", err)
 	}
 	enter := func() {
 		term.MakeRaw(int(in.Fd()))
-		fmt.Fprint(p.app.stderr, "\r"+prompt)
+		fmt.Fprint(out, "\r"+prompt)
 	}
 	leave := func() { term.Restore(int(in.Fd()), before) }
 	stop := keepTerminal(enter, leave, func() {})
 	defer func() {
 		stop()
 		leave()
-		fmt.Fprintln(p.app.stderr)
+		fmt.Fprintln(out)
 	}()
-	fmt.Fprint(p.app.stderr, prompt)
+	fmt.Fprint(out, prompt)
 	type answer struct {
 		text string
 		err  error
 	}
 	done := make(chan answer, 1)
 	go func() {
-		text, err := readSecret(in, newCharset(p.app.getenv))
+		text, err := readSecret(in, newCharset(getenv))
 		done <- answer{text, err}
 	}()
 	select {
@@ -60,7 +60,7 @@ func readSecret(in io.Reader, c *charset) (string, error) {
 			case k.does == keyEnter:
 				return string(c.decode([]byte(line.text))), nil
 			case k.does == keyInterrupt:
-				return "", &problem{exit: exitInterrupted, quiet: true}
+				return "", errInterrupt
 			case k.does == keyEndInput && line.text == "":
 				return "", io.EOF
 			case k.does == keySuspend:

@@ -46,19 +46,19 @@ does not know the later ones.`,
 			if err := o.check(list[1:]); err != nil {
 				return err
 			}
-			s, err := a.sitLoggedIn(nil)
+			s, err := openLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.close()
 			if o.lines {
-				return s.sendLines(cmd.Context(), o)
+				return sendLines(cmd.Context(), s, o)
 			}
-			body, err := a.body(list[1:])
+			body, err := messageText(a, list[1:])
 			if err != nil {
 				return err
 			}
-			return s.sendOne(cmd.Context(), o, body)
+			return sendOne(cmd.Context(), s, o, body)
 		},
 	}
 	help := cmd.HelpFunc()
@@ -104,8 +104,8 @@ func (o *sending) check(rest []string) error {
 	return checkConversation(o.to)
 }
 
-// body is the text that arguments stand for.
-func (a *app) body(rest []string) (string, error) {
+// messageText is the text that arguments stand for.
+func messageText(a *app, rest []string) (string, error) {
 	if len(rest) > 1 || rest[0] != "-" {
 		return unixLines(strings.Join(rest, " ")), nil
 	}
@@ -120,7 +120,7 @@ func (o sending) command(body string) chat.Send {
 	return chat.Send{To: o.to, Body: body, ReplyTo: o.reply}
 }
 
-func (s *seat) sendOne(ctx context.Context, o sending, body string) error {
+func sendOne(ctx context.Context, s *seat, o sending, body string) error {
 	if err := checkBody(body); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (s *seat) sendOne(ctx context.Context, o sending, body string) error {
 	if err != nil {
 		return err
 	}
-	s.sent(o, body, reply)
+	s.sent(o.to, body, reply)
 	return nil
 }
 
@@ -156,16 +156,16 @@ func checkBody(body string) error {
 }
 
 // sent keeps the receipt and tells.
-func (s *seat) sent(o sending, body string, r replica.Reply) {
-	s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(o.to, body, r))
-	if news := s.painter().recreated(o.to, r.Result.Recreated); news != "" && !s.settings.json {
+func (s *seat) sent(to, body string, r replica.Reply) {
+	s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(to, body, r))
+	if news := s.painter().recreated(to, r.Result.Recreated); news != "" && !s.settings.json {
 		s.note("%s", news)
 	}
-	line := "S[" + s.painter().name(called(o.to, &r)) + "] " + safe(body)
+	line := "S[" + s.painter().name(called(to, &r)) + "] " + safe(body)
 	if s.settings.quiet {
 		line = ""
 	}
-	s.told(sentShape(o.to, r), line)
+	s.told(sentShape(to, r), line)
 }
 
 func sentShape(to string, r replica.Reply) jsonReceipt {

@@ -50,7 +50,7 @@ type outLine struct {
 	done   chan realnet.Outcome
 }
 
-func (s *seat) sendLines(ctx context.Context, o sending) error {
+func sendLines(ctx context.Context, s *seat, o sending) error {
 	input := make(chan inputLine)
 	go readLines(ctx, s.text(), input)
 	l := &lineSender{seat: s, sending: o, input: input, window: mostLines}
@@ -143,7 +143,7 @@ func (l *lineSender) answered(out realnet.Outcome) {
 		if len(l.returned) > 0 { // one before it was not: to send that now would change the order
 			l.fail(l.returned[0].number, refusal(0, "E_QUEUE_FULL", details{name: l.to}))
 		}
-		l.seat.sent(l.sending, first.text, out.Reply)
+		l.seat.sent(l.to, first.text, out.Reply)
 	case errors.As(err, &unknown):
 		l.unknown.add(first)
 		l.fail(first.number, err)

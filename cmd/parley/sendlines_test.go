@@ -72,7 +72,7 @@ func TestSendLinesStops(t *testing.T) {
 			a := &app{stdin: strings.NewReader(c.in), stdout: io.Discard, stderr: &bytes.Buffer{}, getenv: func(string) string { return "" }}
 			p := &profile{places: places{state: t.TempDir()}, name: "."}
 			s := &seat{app: a, profile: p, link: servers, patience: 50 * time.Millisecond}
-			err := s.sendLines(t.Context(), sending{to: "bob"})
+			err := sendLines(t.Context(), s, sending{to: "bob"})
 			exit := report(io.Discard, err)
 			if exit != c.exit || err != nil && !strings.Contains(err.Error(), c.why) {
 				t.Errorf("exit %d: %v\nwant %d: %s", exit, err, c.exit, c.why)
@@ -90,7 +90,7 @@ func TestSendLinesWaitsAfterSilence(t *testing.T) {
 	servers := &slowReader{more: 1, refused: map[string]bool{"late": true}}
 	a := &app{stdin: strings.NewReader("late"), stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}
 	s := &seat{app: a, profile: &profile{places: places{state: t.TempDir()}, name: "."}, link: servers, patience: time.Nanosecond}
-	if err := s.sendLines(t.Context(), sending{to: "bob"}); err != nil {
+	if err := sendLines(t.Context(), s, sending{to: "bob"}); err != nil {
 		t.Error(err)
 	}
 }

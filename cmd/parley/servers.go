@@ -21,7 +21,7 @@ type knownServers struct {
 const fromMemory = "the last login"
 
 func (a *app) serversPath() string {
-	return (&profile{places: a.places, name: a.settings.profile}).path("servers")
+	return a.places.file(a.settings.profile, "servers")
 }
 
 func (a *app) readServers() (k knownServers, err error) {

@@ -59,7 +59,7 @@ func (s *settings) fill(f *pflag.FlagSet, getenv func(string) string, configPath
 	known := func(name string) bool { return f.Lookup(name) != nil || name == "password-file" }
 	for _, l := range lines {
 		if !known(l.flag) || l.flag == "help" {
-			return badConfig(didYouMean("", similar(l.flag, flagNames(f)), "parley help lists the global flags"), "%s: no flag %q", configPath, l.flag)
+			return badConfig(didYouMean("", similarFlags(l.flag, f), "parley help lists the global flags"), "%s: no flag %q", configPath, l.flag)
 		}
 	}
 	var failed error

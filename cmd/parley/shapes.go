@@ -152,8 +152,8 @@ func jsonTime(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-// shape is an event as JSON.
-func (e *event) shape() any {
+// eventShape is an event as JSON.
+func eventShape(e *event) any {
 	conv, t := address(e.peer()), e.Kind
 	switch {
 	case e.Kind == kindUndeliverable, e.Kind == kindSkipped:
@@ -173,8 +173,8 @@ func (e *event) shape() any {
 	return m
 }
 
-// shape is a problem as JSON.
-func (p *problem) shape() any {
+// problemShape is a problem as JSON.
+func problemShape(p *problem) any {
 	return jsonError{V: 1, T: "err", Code: p.code, Class: p.class, Msg: p.text, Hint: p.hint, Line: p.line}
 }
 

@@ -35,7 +35,7 @@ func TestJSONGolden(t *testing.T) {
 
 	var out bytes.Buffer
 	for _, v := range []any{
-		theirs.shape(), hostile.shape(), mine.shape(), lost.shape(),
+		eventShape(&theirs), eventShape(&hostile), eventShape(&mine), eventShape(&lost),
 		sentShape("bob", sent), sentShape("bob", queued),
 		pendingShape(realnet.PendingLine{DSeq: 8, Command: chat.Send{To: "bob", Body: "wait"}}, "pending"),
 		pendingShape(realnet.PendingLine{DSeq: 9, Command: chat.Logout{}}, "voided"),
@@ -46,12 +46,12 @@ func TestJSONGolden(t *testing.T) {
 		shapeOf(realnet.Note{Kind: realnet.NoMajority, Kept: 2}),
 		statusShape(&realnet.ServerStatus{Address: "127.0.0.1:2056", Node: 1, Role: "leader", Leader: 1, Term: 3, Applied: 9, Cluster: "home", Version: "0.1.0"}),
 		statusShape(&realnet.ServerStatus{Address: "127.0.0.1:3056", Err: os.ErrDeadlineExceeded}),
-		refusal(session.Rejected, "E_NO_SUCH_USER", details{name: "bob"}).shape(),
+		problemShape(refusal(session.Rejected, "E_NO_SUCH_USER", details{name: "bob"})),
 		jsonVersion{1, "version", "0.1.0", "go1.26"},
 		jsonReport{1, "history", "h.jsonl", lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{
 			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13, Text: "a read ends too early"}}}},
 		demoLine{1, "demo", "failover", "n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0},
-		reply.shape(), unsent.shape(), notice.shape(), promoted.shape(), roomShape(opsRoom), jsonMember{1, "member", "#ops", "ada", 1, "owner"},
+		eventShape(&reply), eventShape(&unsent), eventShape(&notice), eventShape(&promoted), roomShape(opsRoom), jsonMember{1, "member", "#ops", "ada", 1, "owner"},
 	} {
 		if err := printJSON(&out, v); err != nil {
 			t.Fatal(err)
@@ -73,7 +73,7 @@ func TestJSONSample(t *testing.T) {
 	e := event{Pos: 10234, Kind: kindMessage, Me: 2, Members: [2]uint64{1, 2}, Names: [2]string{"alice", "bob"},
 		Seq: 17, From: 1, Date: 1795341662345, Body: "hi"}
 	var out bytes.Buffer
-	ok(t, printJSON(&out, e.shape()))
+	ok(t, printJSON(&out, eventShape(&e)))
 	want := `{"v":1,"t":"msg","pos":10234,"conv":"@alice","seq":17,"from":"alice","at":"2026-11-22T10:01:02.345Z","body":"hi"}` + "\n"
 	if out.String() != want {
 		t.Errorf("got %s want %s", out.String(), want)

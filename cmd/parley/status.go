@@ -24,13 +24,13 @@ func statusCommand(a *app) *cobra.Command {
 			defer link.Close()
 			ctx, cancel := context.WithTimeout(cmd.Context(), a.settings.timeout)
 			defer cancel()
-			return a.showStatus(link.Status(ctx))
+			return printStatus(a, link.Status(ctx))
 		},
 	}
 }
 
-// showStatus prints what the servers said. None that answers is a problem.
-func (a *app) showStatus(list []realnet.ServerStatus) error {
+// printStatus prints what the servers said. None that answers is a problem.
+func printStatus(a *app, list []realnet.ServerStatus) error {
 	up := 0
 	for i := range list {
 		if err := a.show(statusShape(&list[i]), statusLine(&list[i])); err != nil {
@@ -101,12 +101,10 @@ func versionCommand(a *app) *cobra.Command {
 		Args:        args(cobra.NoArgs),
 		Annotations: map[string]string{offline: "here is nobody to talk to"},
 		RunE: func(*cobra.Command, []string) error {
-			return a.show(jsonVersion{1, "version", version(), goVersion()}, "parley "+version()+" "+goVersion())
+			return a.show(jsonVersion{1, "version", realnet.BuildVersion(), goVersion()}, "parley "+realnet.BuildVersion()+" "+goVersion())
 		},
 	}
 }
-
-func version() string { return realnet.BuildVersion() }
 
 func goVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok {

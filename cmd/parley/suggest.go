@@ -27,13 +27,15 @@ func didYouMean(prefix string, names []string, otherwise string) string {
 	return "did you mean " + prefix + strings.Join(names, " or "+prefix) + "? " + otherwise
 }
 
-func flagNames(f *pflag.FlagSet) (names []string) {
+// similarFlags is similar, among the flags that the help shows.
+func similarFlags(name string, f *pflag.FlagSet) []string {
+	var names []string
 	f.VisitAll(func(flag *pflag.Flag) {
 		if !flag.Hidden {
 			names = append(names, flag.Name)
 		}
 	})
-	return names
+	return similar(name, names)
 }
 
 // badFlag is what pflag says of a flag, and what may have been meant.
@@ -51,7 +53,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 		p.hint = "behind -- everything is text: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
 	}
 	if unknown {
-		p.hint = didYouMean("--", similar(name, flagNames(cmd.Flags())), p.hint)
+		p.hint = didYouMean("--", similarFlags(name, cmd.Flags()), p.hint)
 	}
 	return p
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -20,8 +19,11 @@ import (
 // tabPatience is how long the servers have to name people.
 const tabPatience = 700 * time.Millisecond
 
+// completer finds what to offer.
+type completer struct{ *app }
+
 // completeArguments completes what stands behind a command that takes these arguments.
-func (a *app) completeArguments(kinds []argument) cobra.CompletionFunc {
+func (a completer) completeArguments(kinds []argument) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
 		kind := kinds[min(len(list), len(kinds)-1)]
 		switch {
@@ -42,18 +44,18 @@ func (a *app) completeArguments(kinds []argument) cobra.CompletionFunc {
 }
 
 // people completes names of accounts, and behind a # those of rooms.
-func (a *app) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	if a.configure(cmd.Flags()) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
 }
 
-func (a *app) namesOnTab(ctx context.Context, begun string) (names []string) {
-	if _, err := os.Stat(filepath.Join(a.places.profile(a.settings.profile), "device")); err != nil {
+func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+	if _, err := os.Stat(a.places.file(a.settings.profile, "device")); err != nil {
 		return nil // nobody is logged in, and nothing shall be made for that
 	}
-	s, err := a.sit()
+	s, err := openSeat(a.app)
 	if err != nil || !s.profile.device.known() {
 		return nil
 	}
@@ -99,7 +101,7 @@ func roomsOnTab(ctx context.Context, link cluster, prefix string) (names []strin
 }
 
 // rooms completes the name of a room, with a # or without.
-func (a *app) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	names, directive := a.people(cmd, nil, roomName(begun))
 	for i := range names {
 		names[i] = begun + names[i][len(roomName(begun)):]
@@ -108,13 +110,10 @@ func (a *app) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cob
 }
 
 // profiles completes --profile.
-func (a *app) profiles(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string
 	if a.configure(cmd.Flags()) == nil {
-		devices, _ := filepath.Glob(filepath.Join(a.places.state, "*", "device"))
-		for _, path := range devices {
-			names = append(names, filepath.Base(filepath.Dir(path)))
-		}
+		names = a.places.profiles()
 	}
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
@@ -126,7 +125,7 @@ var choices = map[string][]string{
 
 // completeFlags says what may stand behind the flags of a command and of those below it. Where neither a file nor
 // anything else is known to be meant, nothing is offered.
-func (a *app) completeFlags(cmd *cobra.Command) {
+func (a completer) completeFlags(cmd *cobra.Command) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		complete := cobra.FixedCompletions(choices[f.Name], cobra.ShellCompDirectiveNoFileComp)
 		switch {

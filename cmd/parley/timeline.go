@@ -30,13 +30,13 @@ func (d *dialogue) line(e *event) []act {
 		d.noteRoom(e.Names[0])
 	}
 	if e.Date == 0 || e.Kind == kindEdit {
-		return []act{say{text: d.paint.line(e), object: e.shape(), hang: len("-- ")}}
+		return []act{say{text: d.paint.line(e), object: eventShape(e), hang: len("-- ")}}
 	}
 	p := d.paint
 	if e.mine() {
 		p = d.own()
 	}
-	return d.dated(e.Date, p.line(e), e.shape())
+	return d.dated(e.Date, p.line(e), eventShape(e))
 }
 
 // own paints one's own messages. At a terminal only others have colours, so that one sees who speaks.
@@ -175,7 +175,7 @@ func (d *dialogue) pastWith(p *past) []act {
 		if d.terminal {
 			acts = append(acts, d.line(e)...)
 		} else {
-			acts = append(acts, say{text: d.paint.historyLine(e), object: e.shape()})
+			acts = append(acts, say{text: d.paint.historyLine(e), object: eventShape(e)})
 		}
 	}
 	return acts

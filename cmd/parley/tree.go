@@ -1,13 +1,25 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"parley/realnet"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
+
+// execute runs parley with these arguments, and returns the exit code.
+func execute(ctx context.Context, a *app, args []string) int {
+	return a.run(ctx, func(ctx context.Context) error {
+		root := newTree(a)
+		root.SetArgs(separate(root, args))
+		return root.ExecuteContext(ctx)
+	})
+}
 
 // newTree builds the commands anew for each life of the program; nothing of them is global.
 func newTree(a *app) *cobra.Command {
@@ -23,15 +35,15 @@ ends, for people and scripts.`,
 		SilenceErrors: true,
 		Args:          noArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return a.begin(cmd)
+			return begin(a, cmd)
 		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.lineMode(cmd.Context(), forLineMode()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runLineMode(cmd.Context(), a, forLineMode()) },
 	}
 	a.settings = settings{}
 	a.settings.flags(root.PersistentFlags())
 	root.SetFlagErrorFunc(badFlag)
-	root.Version = version()
-	root.SetVersionTemplate("parley " + version() + " " + goVersion() + "\n")
+	root.Version = realnet.BuildVersion()
+	root.SetVersionTemplate("parley " + realnet.BuildVersion() + " " + goVersion() + "\n")
 	root.SetIn(a.stdin)
 	root.SetOut(a.stdout)
 	root.SetErr(a.stderr)
@@ -39,12 +51,12 @@ ends, for people and scripts.`,
 	root.AddCommand(topics()...)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	a.completeFlags(root)
+	completer{a}.completeFlags(root)
 	return root
 }
 
 // begin settles the global flags, when they are parsed and before the command runs.
-func (a *app) begin(cmd *cobra.Command) error {
+func begin(a *app, cmd *cobra.Command) error {
 	if name := cmd.Name(); name == cobra.ShellCompRequestCmd || name == cobra.ShellCompNoDescRequestCmd {
 		return nil // the flags that count are those of the line being typed: see people
 	}

@@ -47,7 +47,7 @@ func troubles(list []realnet.Unreachable) string {
 		servers[why] = append(servers[why], u.Server)
 	}
 	for i, why := range reasons {
-		reasons[i] = join(servers[why]) + ": " + why
+		reasons[i] = strings.Join(servers[why], ", ") + ": " + why
 	}
 	return "no server can be reached; " + strings.Join(reasons, "; ")
 }

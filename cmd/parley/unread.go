@@ -27,10 +27,10 @@ parley read, line mode and parley mark move the read mark. parley watch, history
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name := strings.TrimPrefix(strings.Join(list, ""), "@")
 			if !show {
-				return a.runJob(cmd.Context(), countUnread(name))
+				return runSingle(cmd.Context(), a, countUnread(name))
 			}
-			return a.runJob(cmd.Context(), func(ctx context.Context, s *seat) (jobResult, error) {
-				return jobResult{}, s.showUnread(ctx, name)
+			return runSingle(cmd.Context(), a, func(ctx context.Context, s *seat) (jobResult, error) {
+				return jobResult{}, showUnread(ctx, s, name)
 			})
 		},
 	}
@@ -53,7 +53,7 @@ func markCommand(mark func(string, uint64) job) func(*app) *cobra.Command {
 				if err := cmp.Or(checkConversation(name), err); err != nil {
 					return err
 				}
-				return a.runJob(cmd.Context(), mark(name, seq))
+				return runSingle(cmd.Context(), a, mark(name, seq))
 			},
 		}
 	}
@@ -62,7 +62,9 @@ func markCommand(mark func(string, uint64) job) func(*app) *cobra.Command {
 func markAllCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.runJob(cmd.Context(), markRead("", lastMessage)) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return runSingle(cmd.Context(), a, markRead("", lastMessage))
+		},
 	}
 }
 
@@ -82,8 +84,8 @@ func typedMark(d *dialogue, c verbCall) []act {
 	return d.run(move(name, seq))
 }
 
-// unread lists the conversation that is named, or else all with unread messages.
-func (s *seat) unread(ctx context.Context, name string) ([]chat.Summary, error) {
+// listUnread lists the conversation that is named, or else all with unread messages.
+func listUnread(ctx context.Context, s *seat, name string) ([]chat.Summary, error) {
 	if name != "" {
 		c, err := s.summary(ctx, name)
 		if err == nil && chat.IsRoom(name) && !c.Member {
@@ -101,7 +103,7 @@ const nothingUnread = "nothing is unread"
 
 func countUnread(name string) job {
 	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
-		list, err := s.unread(ctx, name)
+		list, err := listUnread(ctx, s, name)
 		width := nameColumns(list)
 		for _, c := range list {
 			conv := address(c.FullName())
@@ -122,8 +124,8 @@ func countUnread(name string) job {
 }
 
 // showUnread prints what is behind the read marks. A mark moves only when its messages are printed.
-func (s *seat) showUnread(ctx context.Context, name string) error {
-	list, err := s.unread(ctx, name)
+func showUnread(ctx context.Context, s *seat, name string) error {
+	list, err := listUnread(ctx, s, name)
 	if err != nil {
 		return err
 	}
@@ -131,7 +133,7 @@ func (s *seat) showUnread(ctx context.Context, name string) error {
 		if c.Unread == 0 {
 			continue
 		}
-		if err := s.history(ctx, replica.History{Conversation: c.ID, After: c.Read}, int(c.Last-c.Read)); err != nil {
+		if err := printHistory(ctx, s, replica.History{Conversation: c.ID, After: c.Read}, int(c.Last-c.Read)); err != nil {
 			return err
 		}
 		s.warn(notMarked, moveMarks(ctx, s.link, readMarks{c.ID: c.Last}))
@@ -142,7 +144,7 @@ func (s *seat) showUnread(ctx context.Context, name string) error {
 // markRead marks a conversation as read up to seq, or without a name all of them.
 func markRead(name string, seq uint64) job {
 	return func(ctx context.Context, s *seat) (r jobResult, _ error) {
-		list, err := s.unread(ctx, name)
+		list, err := listUnread(ctx, s, name)
 		if err != nil {
 			return r, err
 		}
@@ -150,7 +152,7 @@ func markRead(name string, seq uint64) job {
 			if c.Unread == 0 {
 				continue
 			}
-			one, err := s.mark(ctx, c, chat.MarkRead{Seq: cmp.Or(seq, c.Last)})
+			one, err := moveMark(ctx, s, c, chat.MarkRead{Seq: cmp.Or(seq, c.Last)})
 			if err != nil {
 				return r, err
 			}
@@ -175,7 +177,7 @@ func markUnread(name string, seq uint64) job {
 		if err != nil {
 			return jobResult{}, err
 		}
-		return s.mark(ctx, c, chat.MarkRead{Seq: seq - 1, Back: true})
+		return moveMark(ctx, s, c, chat.MarkRead{Seq: seq - 1, Back: true})
 	}
 }
 
@@ -183,8 +185,8 @@ func (s *seat) lastReceived(ctx context.Context, name string) (event, error) {
 	return s.lastOf(ctx, name, "from others", func(e *event) bool { return !e.mine() && !e.unsent() })
 }
 
-// mark moves the read mark of c, and says where it stands.
-func (s *seat) mark(ctx context.Context, c chat.Summary, cmd chat.MarkRead) (jobResult, error) {
+// moveMark moves the read mark of c, and says where it stands.
+func moveMark(ctx context.Context, s *seat, c chat.Summary, cmd chat.MarkRead) (jobResult, error) {
 	state, words, behind := "read", "read up to", uint64(0)
 	if cmd.Back {
 		state, words, behind = "unread", "unread from", 1

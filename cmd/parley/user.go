@@ -25,8 +25,8 @@ func suspendCommand(a *app) *cobra.Command {
 		Long: `Log NAME out everywhere, and refuse new logins until parley user resume NAME. Messages to NAME wait.
 Invites that NAME has made end.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return a.withUser(list[0], func(s *seat, name string) error {
-				return s.changeUser(cmd.Context(), chat.Suspend{Name: name}, jsonAccount{Name: name, State: "suspended"}, "is suspended.")
+			return withUser(a, list[0], func(s *seat, name string) error {
+				return changeUser(cmd.Context(), s, chat.Suspend{Name: name}, jsonAccount{Name: name, State: "suspended"}, "is suspended.")
 			})
 		},
 	}
@@ -36,8 +36,8 @@ func resumeCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return a.withUser(list[0], func(s *seat, name string) error {
-				return s.changeUser(cmd.Context(), chat.Resume{Name: name}, jsonAccount{Name: name, State: "resumed"}, "may log in again.")
+			return withUser(a, list[0], func(s *seat, name string) error {
+				return changeUser(cmd.Context(), s, chat.Resume{Name: name}, jsonAccount{Name: name, State: "resumed"}, "may log in again.")
 			})
 		},
 	}
@@ -50,14 +50,14 @@ func resetPasswordCommand(a *app) *cobra.Command {
 		Long: `Give NAME a new password, and log NAME out everywhere. It is asked for, or read with --password-stdin or
 --password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return a.withUser(list[0], func(s *seat, name string) error { return s.resetPassword(cmd.Context(), name, pw) })
+			return withUser(a, list[0], func(s *seat, name string) error { return resetPassword(cmd.Context(), s, name, pw) })
 		},
 	}
 	pw.flags(cmd.Flags())
 	return cmd
 }
 
-func (s *seat) resetPassword(ctx context.Context, name string, pw *passwords) error {
+func resetPassword(ctx context.Context, s *seat, name string, pw *passwords) error {
 	policy, err := s.policy(ctx)
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (s *seat) resetPassword(ctx context.Context, name string, pw *passwords) er
 	if err != nil {
 		return err
 	}
-	return s.changeUser(ctx, chat.ResetPassword{Name: name}, jsonAccount{Name: name, State: "password reset"},
+	return changeUser(ctx, s, chat.ResetPassword{Name: name}, jsonAccount{Name: name, State: "password reset"},
 		"has the new password, and is logged out everywhere.", "", password)
 }
 
@@ -80,8 +80,8 @@ func roleCommand(a *app) *cobra.Command {
 			if len(list) != 2 || list[1] != "admin" && list[1] != "member" {
 				return &problem{exit: exitUsage, text: "it is parley user " + cmd.Use, hint: cmd.CommandPath() + " --help"}
 			}
-			return a.withUser(list[0], func(s *seat, name string) error {
-				return s.changeUser(cmd.Context(), chat.SetRole{Name: name, Admin: list[1] == "admin"},
+			return withUser(a, list[0], func(s *seat, name string) error {
+				return changeUser(cmd.Context(), s, chat.SetRole{Name: name, Admin: list[1] == "admin"},
 					jsonAccount{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
 			})
 		},
@@ -89,11 +89,11 @@ func roleCommand(a *app) *cobra.Command {
 }
 
 // withUser connects for a command about somebody else's account.
-func (a *app) withUser(name string, do func(s *seat, name string) error) error {
+func withUser(a *app, name string, do func(s *seat, name string) error) error {
 	if name = strings.TrimPrefix(name, "@"); !goodName(name) {
 		return refusal(0, "E_BAD_NAME", details{name: name}).local()
 	}
-	s, err := a.sitLoggedIn(nil)
+	s, err := openLoggedIn(a, nil)
 	if err != nil {
 		return err
 	}
@@ -106,8 +106,8 @@ func (a *app) withUser(name string, do func(s *seat, name string) error) error {
 }
 
 // changeUser has a command decided, and shows the account: as out, or as its name followed by text.
-func (s *seat) changeUser(ctx context.Context, cmd chat.Command, out jsonAccount, text string, passwords ...string) error {
-	reply, err := s.administer(ctx, cmd, details{name: out.Name}, passwords...)
+func changeUser(ctx context.Context, s *seat, cmd chat.Command, out jsonAccount, text string, passwords ...string) error {
+	reply, err := administer(ctx, s, cmd, details{name: out.Name}, passwords...)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (s *seat) changeUser(ctx context.Context, cmd chat.Command, out jsonAccount
 
 // administer is decide for the commands of administrators. It asks first whether this account is one, which servers of every
 // version can answer. An older server could not read the command, and a newer one would raise the feature level for nothing.
-func (s *seat) administer(ctx context.Context, cmd chat.Command, d details, passwords ...string) (replica.Reply, error) {
+func administer(ctx context.Context, s *seat, cmd chat.Command, d details, passwords ...string) (replica.Reply, error) {
 	me, err := s.identity(ctx)
 	if err != nil {
 		return replica.Reply{}, err

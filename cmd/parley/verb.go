@@ -85,7 +85,7 @@ func (v verb) singleCommand(a *app) *cobra.Command {
 	if len(v.arguments) == 0 {
 		return cmd
 	}
-	cmd.ValidArgsFunction = a.completeArguments(v.arguments)
+	cmd.ValidArgsFunction = completer{a}.completeArguments(v.arguments)
 	switch v.arguments[0] {
 	case argConversation, argConversations, argRoom, argNewRoom:
 		return withRoomFlag(cmd)

@@ -43,7 +43,7 @@ her. A newline in a message is shown as \n.`,
 				return usage("--from %s: cursor or now", o.from)
 			}
 			o.with, a.settings.json = list, !o.text
-			s, err := a.sitLoggedIn(func(n realnet.Note) {
+			s, err := openLoggedIn(a, func(n realnet.Note) {
 				shape, text := shapeOf(n), connection(n)
 				switch {
 				case !o.text && shape != nil:
@@ -56,7 +56,7 @@ her. A newline in a message is shown as \n.`,
 				return err
 			}
 			defer s.close()
-			err = s.watch(cmd.Context(), o)
+			err = watch(cmd.Context(), s, o)
 			if errors.Is(err, context.Canceled) && toldToLeave(cmd.Context()) {
 				return nil // it was to go on until then
 			}
@@ -69,10 +69,10 @@ her. A newline in a message is shown as \n.`,
 	return cmd
 }
 
-func (s *seat) watch(ctx context.Context, o watching) error {
+func watch(ctx context.Context, s *seat, o watching) error {
 	for _, name := range o.with {
 		if chat.IsRoom(name) {
-			_, err := s.unread(ctx, name)
+			_, err := listUnread(ctx, s, name)
 			s.warn("nothing may come from "+safe(name), err) // no failure: one may be invited later
 		}
 	}
@@ -98,7 +98,7 @@ func (s *seat) watch(ctx context.Context, o watching) error {
 		}))
 	}
 	for list := slices.Clone(r.inbox.unread); ; {
-		if err := r.watched(list, wanted, o); err != nil {
+		if err := printWatched(s, r, list, wanted, o); err != nil {
 			return err
 		}
 		if list, err = r.next(ctx); err != nil {
@@ -107,19 +107,19 @@ func (s *seat) watch(ctx context.Context, o watching) error {
 	}
 }
 
-// watched prints those events that are wanted, and says that they have been shown. One's own that are left out count as such.
-func (r *reader) watched(list []event, wanted func(*event) bool, o watching) error {
+// printWatched prints those events that are wanted, and says that they have been shown. One's own that are left out count as such.
+func printWatched(s *seat, r *reader, list []event, wanted func(*event) bool, o watching) error {
 	for i := range list {
 		e := &list[i]
 		if !wanted(e) {
 			continue
 		}
 		if !o.others || !e.own() {
-			if err := r.seat.showEvent(e, o.text); err != nil {
+			if err := showEvent(s, e, o.text); err != nil {
 				return err
 			}
 		}
-		r.seat.warn("a message is not marked as read, and will be printed again", r.inbox.shown(*e))
+		s.warn("a message is not marked as read, and will be printed again", r.inbox.shown(*e))
 	}
 	return nil
 }
