@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -84,13 +83,6 @@ func logIn(ctx context.Context, a *app, c contact, pw *passwords) error {
 	}
 	a.told(s.account(state, queued), text)
 	return nil
-}
-
-// account is the profile's account as JSON.
-func (s *seat) account(state string, queued uint64) jsonAccount {
-	d := s.profile.device
-	return jsonAccount{V: 1, T: "account", Name: d.Account, UID: uint64(d.UID), State: state, Label: d.Label,
-		Device: hex.EncodeToString(d.ID[:]), Queued: queued}
 }
 
 func logoutCommand(a *app) *cobra.Command {

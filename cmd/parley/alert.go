@@ -8,13 +8,6 @@ import (
 // How line mode tells somebody who looks elsewhere that a message came. What was chosen last, with
 // --notify, in the configuration or with \notify, holds for the profile until another choice.
 
-// notices are the choices, and what is said of each.
-var notices = map[string]string{
-	"off":     "new messages are shown, and nothing more",
-	"bell":    "new messages ring the bell",
-	"desktop": "new messages show a notification, if this terminal can",
-}
-
 // chooseNotice takes up what is chosen: how, or if that is empty what was chosen last.
 func (m *lineMode) chooseNotice(how string) error {
 	path := m.profile.path("notify")

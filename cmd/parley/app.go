@@ -35,15 +35,6 @@ type app struct {
 	input    *textReader // of stdin, once somebody reads text from it
 }
 
-func main() { os.Exit(mainExit()) }
-
-// mainExit is main with the exit code, so that deferred calls run before the process ends.
-func mainExit() int {
-	signal.Ignore(syscall.SIGPIPE) // a closed pipe is an error of the write, and ends us quietly
-	a := &app{stdin: os.Stdin, stdout: os.Stdout, stderr: ownStderr(), getenv: os.Getenv, dial: dialReal}
-	return execute(context.Background(), a, os.Args[1:])
-}
-
 // run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels what runs, the second
 // ends the process.
 func (a *app) run(ctx context.Context, command func(context.Context) error) int {
@@ -169,3 +160,35 @@ func (a *app) text() *textReader {
 
 // line reads one line of standard input.
 func (a *app) line() (string, error) { return a.text().line() }
+
+// prompt reads a line of standard input, and asks for it if a person sits there.
+func (a *app) prompt(ctx context.Context, question string) (string, error) {
+	if a.typedAt() {
+		fmt.Fprint(a.stderr, question)
+	}
+	var line string
+	done := make(chan error, 1)
+	go func() { // ends with the process at the latest
+		var err error
+		line, err = a.line()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if errors.Is(err, io.EOF) {
+			err = usage("standard input ended before an answer to %q", strings.TrimSpace(question))
+		}
+		return strings.TrimSpace(line), err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// confirm is an error unless the person says yes.
+func (a *app) confirm(ctx context.Context, question string) error {
+	answer, err := a.prompt(ctx, question+" (y/n) ")
+	if answer = strings.ToLower(answer); err == nil && answer != "y" && answer != "yes" {
+		return &problem{exit: exitNo, text: "not confirmed: nothing was sent"}
+	}
+	return err
+}

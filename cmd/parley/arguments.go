@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -69,4 +71,69 @@ func knownFlag(flags *pflag.FlagSet, arg string) (known, valueFollows bool) {
 		}
 	}
 	return true, false
+}
+
+// args makes wrong usage of what cobra finds wrong with the arguments.
+func args(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, list []string) error {
+		err := check(cmd, list)
+		if err == nil {
+			return nil
+		}
+		text := "too many arguments"
+		switch {
+		case strings.Contains(cmd.Use, " ") && tooFew(check, cmd, len(list)):
+			text = "something is missing"
+		case len(list) == 1:
+			text = fmt.Sprintf("%q is one argument too many", list[0])
+		}
+		return &problem{exit: exitUsage, text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
+			hint: cmd.CommandPath() + " --help"}
+	}
+}
+
+// tooFew reports whether a command that does not take n arguments takes a few more.
+func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
+	return slices.ContainsFunc([]int{1, 2, 3}, func(more int) bool { return check(cmd, make([]string, n+more)) == nil })
+}
+
+// noArgs is for commands behind which only another command may stand.
+func noArgs(cmd *cobra.Command, list []string) error {
+	if len(list) > 0 {
+		return noSuchCommand(cmd, list[0])
+	}
+	return nil
+}
+
+// badFlag is what pflag says of a flag, and what may have been meant.
+func badFlag(cmd *cobra.Command, err error) error {
+	p := usage("%s", err)
+	p.hint = cmd.CommandPath() + " --help"
+	if strings.HasSuffix(p.text, "argument: --in") || strings.HasSuffix(p.text, "argument: --room") {
+		p.hint = shellComment
+	}
+	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
+	if !unknown && !strings.HasPrefix(err.Error(), "unknown shorthand flag") {
+		return p
+	}
+	if cmd.Annotations[takesText] != "" {
+		p.hint = "behind -- everything is text: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
+	}
+	if unknown {
+		p.hint = didYouMean("--", similarFlags(name, cmd.Flags()), p.hint)
+	}
+	return p
+}
+
+// noSuchCommand is what to say of a command that there is not.
+func noSuchCommand(parent *cobra.Command, name string) error {
+	var names []string
+	for _, c := range parent.Commands() {
+		if c.IsAvailableCommand() {
+			names = append(names, c.Name())
+		}
+	}
+	p := usage("there is no command %q", name)
+	p.hint = didYouMean(parent.CommandPath()+" ", similar(name, names), parent.CommandPath()+" --help lists all")
+	return p
 }

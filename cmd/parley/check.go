@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	lin "parley/linearizability"
@@ -30,33 +29,6 @@ type checker struct {
 	skew    time.Duration // of joined files
 	lease   time.Duration // or 0: as the file says
 	devices uint64        // the same
-}
-
-func checkCommand(a *app) *cobra.Command {
-	c := newChecker(a)
-	cmd := &cobra.Command{
-		Args: args(cobra.MinimumNArgs(1)),
-		Long: `Decide of each history whether a correct server, doing one thing at a time, could have shown it; if
-not, say why. - is standard input. A history holds everything that the clients of a cluster did
-since it was empty (parley --record, parleybench --record, the simulator): see
-docs/linearizability.md. If several recorded, --join makes one history of their files first.
-
-The certificate follows the positions that the servers gave, the search looks for any order without
-looking at them. With neither flag, the search is used where there are no positions, or where they
-explain nothing.
-
-The exit code is that of the worst file:
-  0  pass: an order that explains everything was exhibited
- 10  illegal: no order does
- 11  position contract: the order that the positions claim does not
- 12  unknown: budget spent, recording cut short or begun late, or too little seen
- 65  a file is no history         (if none is worse than unknown)
- 66  a file could not be read     (the same)`,
-		Annotations: map[string]string{offline: "it reads what others recorded"},
-		RunE:        func(cmd *cobra.Command, files []string) error { return c.run(cmd.Context(), files) },
-	}
-	c.flags(cmd.Flags())
-	return cmd
 }
 
 // newChecker returns a checker with the default of each flag.
@@ -249,14 +221,6 @@ func (c *checker) progress() *progress.Line {
 		return nil
 	}
 	return progress.New(c.stderr)
-}
-
-// jsonReport is the judgement on one file.
-type jsonReport struct {
-	V    int    `json:"v"`
-	T    string `json:"t"` // history
-	File string `json:"file"`
-	lin.Report
 }
 
 // tell prints the judgement; of several files, each under its name.

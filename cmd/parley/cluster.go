@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -55,4 +57,58 @@ func (c realCluster) Watch(ctx context.Context, from realnet.WatchFrom) (feed, e
 		return nil, err
 	}
 	return f, nil
+}
+
+func (a *app) clientConfig() realnet.ClientConfig {
+	cfg := realnet.ClientConfig{
+		Servers: a.settings.servers, Timeout: a.settings.timeout, Insecure: a.settings.insecure,
+		Agent: "parley " + realnet.BuildVersion(), Keys: a.keyring,
+	}
+	if a.recorder != nil {
+		cfg.Record = a.recorder.Observe
+	}
+	return cfg
+}
+
+// anyServer is what some server says, without a device.
+func (a *app) anyServer(ctx context.Context) (realnet.ServerStatus, error) {
+	visitor, err := a.dial(a.clientConfig())
+	if err != nil {
+		return realnet.ServerStatus{}, err
+	}
+	defer visitor.Close()
+	return a.firstOf(ctx, visitor)
+}
+
+// firstOf is what some server says. A round of Status gives each of them a second; those that are slow get another one,
+// for as long as an answer may take.
+func (a *app) firstOf(ctx context.Context, link cluster) (realnet.ServerStatus, error) {
+	for late := time.Now().Add(a.settings.timeout); ; {
+		var none []realnet.Unreachable
+		slow := false
+		for _, server := range link.Status(ctx) {
+			if server.Err == nil {
+				return server, nil
+			}
+			none = append(none, realnet.Unreachable{Server: server.Address, Err: server.Err})
+			slow = slow || trouble(server.Err) == noAnswer
+		}
+		if !slow || ctx.Err() != nil || time.Now().After(late) {
+			return realnet.ServerStatus{}, noServer(none)
+		}
+		time.Sleep(betweenRounds)
+	}
+}
+
+// betweenRounds keeps a server that is known to be out of reach from being asked without a pause.
+const betweenRounds = 100 * time.Millisecond
+
+const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise --feeds"
+
+// feedRefused says, once, why no messages come.
+func (a *app) feedRefused(n realnet.Note) {
+	var limit *realnet.LimitError
+	if errors.As(n.Cause, &limit) && a.noFeed.Swap(limit) == nil {
+		a.note("%s; trying on. If no messages come, %s", safe(limit.Error()), fewerFeeds)
+	}
 }

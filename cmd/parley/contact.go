@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -174,4 +175,19 @@ func (s *seat) deleteAccount(ctx context.Context, password string) (reply replic
 		}
 	}
 	return reply, false, err
+}
+
+// account is the profile's account as JSON.
+func (s *seat) account(state string, queued uint64) jsonAccount {
+	d := s.profile.device
+	return jsonAccount{V: 1, T: "account", Name: d.Account, UID: uint64(d.UID), State: state, Label: d.Label,
+		Device: hex.EncodeToString(d.ID[:]), Queued: queued}
+}
+
+func (s *seat) identity(ctx context.Context) (chat.Identity, error) {
+	reply, err := s.ask(ctx, replica.Whoami{})
+	if err != nil {
+		return chat.Identity{}, err
+	}
+	return *reply.Identity, nil
 }

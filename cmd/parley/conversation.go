@@ -6,31 +6,9 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-
-	"parley/core/chat"
-	"parley/core/replica"
 )
 
-// How conversations are named and asked about. A name is alice, #ops, or #ops:ID for an archived room, whose own name is free.
-
-// roomName adds the # that may be left out where only a room can be meant.
-func roomName(name string) string { return "#" + strings.TrimPrefix(name, "#") }
-
-// address is a conversation as prompts and JSON name it: @alice or #ops.
-func address(name string) string {
-	if chat.IsRoom(name) {
-		return name
-	}
-	return "@" + name
-}
-
-// checkConversation refuses what can name neither an account nor a room.
-func checkConversation(name string) error {
-	if !goodName(strings.TrimPrefix(chat.ParseWhere(name).Name, "#")) {
-		return refusal(0, "E_BAD_NAME", details{name: name}).local()
-	}
-	return nil
-}
+// How commands name a conversation: alice, #ops, or #ops:ID for an archived room, whose own name is free.
 
 const shellComment = "a shell takes #ops for a comment: write '#ops' or --room ops"
 
@@ -58,39 +36,6 @@ func withRoomFlag(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// A job is what a command of the shell and its short form in line mode have in common.
-type job func(context.Context, *seat) (jobResult, error)
-
-// jobResult is what a job has to tell.
-type jobResult struct {
-	lines []jobLine
-	notes []string // what is not data
-	pos   uint64   // of the command that the cluster decided; 0: the job only read
-}
-
-// jobLine is one line of a result.
-type jobLine struct {
-	object any    // for --json
-	text   string // for people; empty: nothing
-}
-
-// add appends a line.
-func (r *jobResult) add(object any, text string) {
-	r.lines = append(r.lines, jobLine{object, text})
-}
-
-// addMessages appends messages with their numbers.
-func (r *jobResult) addMessages(p painter, list []event) {
-	for i := range list {
-		r.add(eventShape(&list[i]), p.historyLine(&list[i]))
-	}
-}
-
-// decidedAs is the result of a command that the cluster has applied.
-func decidedAs(reply replica.Reply, object any, text string) jobResult {
-	return jobResult{lines: []jobLine{{object, text}}, pos: uint64(reply.Pos.Index)}
-}
-
 // runSingle does a job as a command of the shell.
 func runSingle(ctx context.Context, a *app, do job) error {
 	s, err := openLoggedIn(a, nil)
@@ -115,59 +60,6 @@ func runSingle(ctx context.Context, a *app, do job) error {
 		s.note("%s", text)
 	}
 	return nil
-}
-
-// query is ask, with the details that a refusal may name.
-func (s *seat) query(ctx context.Context, q replica.Query, d details) (replica.Reply, error) {
-	reply, err := s.ask(ctx, q)
-	if err != nil && reply.Code != "" {
-		if reply.Why != "" {
-			d.why = errors.New(reply.Why)
-		}
-		err = refusal(reply.Class, reply.Code, d)
-	}
-	return reply, err
-}
-
-// listing asks about conversations, or about the one that is named.
-func (s *seat) listing(ctx context.Context, q replica.Query, name string) (*replica.Listing, error) {
-	reply, err := s.query(ctx, q, details{name: name})
-	if err == nil && (reply.Listing == nil || len(reply.Listing.Conversations) == 0 && (name != "" || reply.Listing.More)) {
-		err = &problem{exit: exitProtocol, text: "the server's answer lists no conversation"}
-	}
-	return reply.Listing, err
-}
-
-// summary says how one conversation stands.
-func (s *seat) summary(ctx context.Context, name string) (chat.Summary, error) {
-	if err := checkConversation(name); err != nil {
-		return chat.Summary{}, err
-	}
-	l, err := s.listing(ctx, replica.ListConversations{Only: chat.ParseWhere(name)}, name)
-	switch {
-	case hasCode(err, "E_NO_SUCH_MESSAGE"): // nothing was said yet
-		return chat.Summary{Name: name, Member: true}, nil
-	case err != nil:
-		return chat.Summary{}, err
-	}
-	return l.Conversations[0], nil
-}
-
-// conversations lists the account's direct conversations and the rooms that it is a member of.
-func (s *seat) conversations(ctx context.Context) ([]chat.Summary, error) {
-	return s.allPages(ctx, func(last chat.Summary) replica.Query { return replica.ListConversations{After: last.ID} })
-}
-
-func (s *seat) allPages(ctx context.Context, after func(chat.Summary) replica.Query) (all []chat.Summary, _ error) {
-	for last := (chat.Summary{}); ; last = all[len(all)-1] {
-		l, err := s.listing(ctx, after(last), "")
-		if err != nil {
-			return nil, err
-		}
-		if all = append(all, l.Conversations...); !l.More {
-			return all, nil
-		}
-	}
 }
 
 // cutConversation splits off a first word that is #ROOM or @NAME.

@@ -9,34 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	lin "parley/linearizability"
 	"parley/realnet/recording"
 )
 
 // The demo: three replicas, two people, a murder, and the proof that nothing was lost. Each step
 // prints one line with what it measured; the first that does not hold ends the demo.
-
-func demoCommand(a *app) *cobra.Command {
-	var o demoOptions
-	cmd := &cobra.Command{
-		Args: args(cobra.NoArgs),
-		Long: `Start three server processes in a temporary directory, let ada write to bob, kill the leader with
-SIGKILL halfway, stop and start all, and have the recorded history judged. Exit code 0 if everything
-held, else 1: then the line that broke is named, and directory and history stay.`,
-		Annotations: map[string]string{offline: "records by itself"},
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.messages < 2 {
-				return usage("--messages %d: the demo needs at least 2", o.messages)
-			}
-			return runDemo(cmd.Context(), a, o)
-		},
-	}
-	cmd.Flags().IntVar(&o.messages, "messages", 200, "how many messages ada writes: `N`")
-	cmd.Flags().BoolVar(&o.keep, "keep", false, "keep the directory, with data, logs and history")
-	return cmd
-}
 
 type demoOptions struct {
 	messages int
@@ -82,16 +60,6 @@ func runDemo(ctx context.Context, a *app, o demoOptions) error {
 		return err
 	}
 	return os.RemoveAll(dir)
-}
-
-// demoLine is one line of the demo's report.
-type demoLine struct {
-	V     int    `json:"v"`
-	T     string `json:"t"` // demo
-	Line  string `json:"line"`
-	Text  string `json:"text"`
-	Ms    int64  `json:"ms,omitempty"`    // leader, failover, ok
-	Count int    `json:"count,omitempty"` // messages, delivery, history
 }
 
 func (d *demo) say(l demoLine) error {

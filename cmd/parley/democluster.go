@@ -11,21 +11,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
 	"parley/realnet/loopback"
 )
-
-// replicaCommand is a server of the demo: this binary, run again.
-func replicaCommand(a *app) *cobra.Command {
-	return &cobra.Command{
-		Hidden: true, Args: args(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, list []string) error { return serveReplica(cmd.Context(), a, list[0]) },
-	}
-}
 
 // serveReplica runs one server of the demo. It ends with its standard input, whatever becomes of its parent.
 func serveReplica(ctx context.Context, a *app, dir string) error {

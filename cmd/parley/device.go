@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet"
 )
@@ -203,3 +204,14 @@ func defaultLabel() string {
 
 // lockFeed opens the lock that one holds while reading the profile's feed.
 func (p *profile) lockFeed() (*realnet.FileLock, error) { return p.places.lock(p.name, "feed") }
+
+// event is a message as this device shows it.
+func (d *device) event(members [2]chat.UID, names [2]string, pos replica.Pos, m *chat.Message) event {
+	return event{
+		Epoch: pos.Epoch, Pos: m.Index, Kind: kindMessage, Me: uint64(d.UID),
+		Members: membersOf(members, m.Conversation), Names: names,
+		Seq: m.Seq, From: uint64(m.Author), Date: m.Date, Body: m.Body, ReplyTo: m.ReplyTo,
+		Conversation: m.Conversation, Notice: m.Notice, Edited: m.Edited != 0,
+		Mention: chat.IsRoom(names[0]) && !m.Notice && m.Author != d.UID && chat.Mentions(m.Body, d.Account),
+	}
+}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -91,9 +90,6 @@ func showNumbers(name, how string) job {
 	}
 }
 
-// lastMessage stands for "last" where the number of a message is expected.
-const lastMessage = 0
-
 func parseSeq(word string) (uint64, error) {
 	if word == "last" {
 		return lastMessage, nil
@@ -132,66 +128,4 @@ func revise(name string, seq uint64, body string) job {
 		return decidedAs(reply, jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address(name), Seq: seq},
 			fmt.Sprintf("Message %d to %s %s", seq, name, text)), err
 	}
-}
-
-// reviseReceipt keeps parley audit --resend from sending a text that was changed or taken back.
-func (p *profile) reviseReceipt(of chat.Result, body string) error {
-	list, _, err := p.receipts(p.device.UID)
-	for _, r := range slices.Backward(list) {
-		if r.Conversation == uint64(of.Conversation) && r.Seq == of.Seq {
-			r.Body, r.Closed = body, body == ""
-			return p.appendReceipt(r)
-		}
-	}
-	return err
-}
-
-// lookBack is how many messages lastOf reads at most.
-const lookBack = 1000
-
-// lastOf finds the newest message of a conversation that fits; whose says in words which do.
-func (s *seat) lastOf(ctx context.Context, name, whose string, fits func(*event) bool) (event, error) {
-	for _, limit := range []int{20, lookBack} {
-		list, err := s.messages(ctx, replica.History{With: name, Latest: true}, limit)
-		if err != nil {
-			return event{}, err
-		}
-		for _, e := range slices.Backward(list) {
-			if !e.Notice && fits(&e) {
-				return e, nil
-			}
-		}
-	}
-	p := refusal(0, "E_NO_SUCH_MESSAGE", details{name: name}).local()
-	p.text = fmt.Sprintf("there is no recent message %s in %s", whose, address(name))
-	return event{}, p
-}
-
-// applyEdit changes the events that still show the older text of a message.
-func applyEdit(events []event, edit *event) {
-	for i := range events {
-		switch e := &events[i]; {
-		case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
-		case e.Seq == edit.Seq && (e.Kind == kindMessage || e.Kind == kindEdit):
-			e.Body, e.Edited = edit.Body, true
-		case e.ReplyTo == edit.Seq && e.Quote != nil:
-			e.Quote = edit.quoted()
-		}
-	}
-}
-
-// withoutSeenEdits leaves out the edits whose text an earlier one of the events shows already.
-func withoutSeenEdits(events []event) []event {
-	seen := map[place]bool{}
-	var list []event
-	for _, e := range events {
-		at := place{e.Members, e.Seq}
-		if e.Kind != kindEdit || !seen[at] {
-			list = append(list, e)
-		}
-		if e.Edited {
-			seen[at] = true
-		}
-	}
-	return list
 }

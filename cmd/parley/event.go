@@ -41,15 +41,6 @@ const (
 	kindSkipped       = "skipped" // messages of a room that are too many for a terminal
 )
 
-// membershipChanges has the words for what can happen to one's membership.
-var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
-	chat.JoinedEvent:  {"joined", "", "you are now a member of"},
-	chat.LeftEvent:    {"left", "", "you have left"},
-	chat.RemovedEvent: {"removed", "", "you were removed from"},
-	chat.OwnerEvent:   {"role set", "owner", "you are now an owner of"},
-	chat.MemberEvent:  {"role set", "member", "you are no longer an owner of"},
-}
-
 // membersOf is event.Members, which tells conversations apart.
 func membersOf(members [2]chat.UID, id chat.ConversationID) [2]uint64 {
 	if members[0] == 0 {
@@ -92,13 +83,68 @@ func (e *event) author() string {
 	return e.Names[1]
 }
 
-// event is a message as this device shows it.
-func (d *device) event(members [2]chat.UID, names [2]string, pos replica.Pos, m *chat.Message) event {
-	return event{
-		Epoch: pos.Epoch, Pos: m.Index, Kind: kindMessage, Me: uint64(d.UID),
-		Members: membersOf(members, m.Conversation), Names: names,
-		Seq: m.Seq, From: uint64(m.Author), Date: m.Date, Body: m.Body, ReplyTo: m.ReplyTo,
-		Conversation: m.Conversation, Notice: m.Notice, Edited: m.Edited != 0,
-		Mention: chat.IsRoom(names[0]) && !m.Notice && m.Author != d.UID && chat.Mentions(m.Body, d.Account),
+// place is where a message stands.
+type place struct {
+	members [2]uint64
+	seq     uint64
+}
+
+// quote is the message that a reply answers. A reply holds only its number, so the quote follows edits and the reader's rights.
+type quote struct {
+	From string `json:"from"`
+	Body string `json:"body"` // empty: it was taken back
+}
+
+func (e *event) quoted() *quote { return &quote{e.author(), e.Body} }
+
+// history asks for the event's conversation. Older servers know a direct one only by its members.
+func (e *event) history() replica.History {
+	if e.Members[0] == 0 {
+		return replica.History{Conversation: e.Conversation}
 	}
+	return replica.History{Members: [2]chat.UID{chat.UID(e.Members[0]), chat.UID(e.Members[1])}}
+}
+
+// applyEdit changes the events that still show the older text of a message.
+func applyEdit(events []event, edit *event) {
+	for i := range events {
+		switch e := &events[i]; {
+		case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
+		case e.Seq == edit.Seq && (e.Kind == kindMessage || e.Kind == kindEdit):
+			e.Body, e.Edited = edit.Body, true
+		case e.ReplyTo == edit.Seq && e.Quote != nil:
+			e.Quote = edit.quoted()
+		}
+	}
+}
+
+// withoutSeenEdits leaves out the edits whose text an earlier one of the events shows already.
+func withoutSeenEdits(events []event) []event {
+	seen := map[place]bool{}
+	var list []event
+	for _, e := range events {
+		at := place{e.Members, e.Seq}
+		if e.Kind != kindEdit || !seen[at] {
+			list = append(list, e)
+		}
+		if e.Edited {
+			seen[at] = true
+		}
+	}
+	return list
+}
+
+// readMarks holds the last message of each conversation that somebody was shown.
+type readMarks map[chat.ConversationID]uint64
+
+func (m readMarks) with(events ...event) readMarks {
+	if m == nil {
+		m = readMarks{}
+	}
+	for _, e := range events {
+		if e.Kind == kindMessage && !e.own() && e.Conversation != 0 {
+			m[e.Conversation] = max(m[e.Conversation], e.Seq)
+		}
+	}
+	return m
 }

@@ -95,3 +95,17 @@ func checkText(what, s string) *problem {
 	p.hint = "if it is Latin-1: iconv -f LATIN1 -t UTF-8"
 	return p
 }
+
+// checkBody finds what no cluster takes, before anything is sent. The servers' own limit is lower.
+func checkBody(body string) error {
+	switch {
+	case body == "":
+		return refusal(0, "E_EMPTY", details{}).local()
+	case len(body) > 64<<10:
+		return refusal(0, "E_TOO_LARGE", details{}).local()
+	}
+	if p := checkText("the message", body); p != nil {
+		return p
+	}
+	return nil
+}

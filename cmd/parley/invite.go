@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -57,15 +55,6 @@ where anybody may sign up.`,
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
 	}
 	return cmd
-}
-
-type jsonInvite struct {
-	V         int    `json:"v"`
-	T         string `json:"t"` // invite
-	Invite    string `json:"invite"`
-	Uses      int    `json:"uses,omitempty"`
-	ExpiresMs int64  `json:"expires_in_ms,omitempty"`
-	Admin     bool   `json:"admin,omitempty"`
 }
 
 // invitation says where the cluster and its page are, as a server tells it.
@@ -174,27 +163,4 @@ func joinCluster(ctx context.Context, a *app, in realnet.Invitation, c contact, 
 		}
 	}
 	return logIn(ctx, a, c, pw)
-}
-
-// prompt reads a line of standard input, and asks for it if a person sits there.
-func (a *app) prompt(ctx context.Context, question string) (string, error) {
-	if a.typedAt() {
-		fmt.Fprint(a.stderr, question)
-	}
-	var line string
-	done := make(chan error, 1)
-	go func() { // ends with the process at the latest
-		var err error
-		line, err = a.line()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		if errors.Is(err, io.EOF) {
-			err = usage("standard input ended before an answer to %q", strings.TrimSpace(question))
-		}
-		return strings.TrimSpace(line), err
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
 }

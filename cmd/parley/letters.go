@@ -22,12 +22,6 @@ type letter struct {
 	quote   *quote
 }
 
-// place is where a message stands.
-type place struct {
-	members [2]uint64
-	seq     uint64
-}
-
 // letters sees to it that each of one's own messages is shown once: when it is acknowledged here, or
 // when the feed brings one that another device sent. An acknowledgement and the feed's event of the
 // same message come in any order.
@@ -241,4 +235,9 @@ func (d *dialogue) shown(events []event) []act {
 		acts = append(acts, d.line(e)...)
 	}
 	return acts
+}
+
+// paintLetter is a message that line mode sends.
+func paintLetter(p painter, l letter) string {
+	return p.sent(l.to, "") + inReplyTo(l.replyTo, l.quote) + safe(l.body)
 }

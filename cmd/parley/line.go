@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet"
 )
 
@@ -50,11 +52,6 @@ func (p painter) body(e *event) string {
 		text += " (edited)"
 	}
 	return text
-}
-
-// paintLetter is a message that line mode sends.
-func paintLetter(p painter, l letter) string {
-	return p.sent(l.to, "") + inReplyTo(l.replyTo, l.quote) + safe(l.body)
 }
 
 // oneLine is line for programs that read lines: a body's newlines are shown as \n.
@@ -105,21 +102,91 @@ func kept(n int) string {
 	return fmt.Sprintf("%d messages kept, each will be sent once", n)
 }
 
-// shapeOf is news of the connection as JSON; nil: not for programs.
-func shapeOf(n realnet.Note) any {
-	c := jsonConn{V: 1, T: "conn", Server: n.Server, Trying: n.Trying, Kept: n.Kept}
-	switch n.Kind {
-	case realnet.ServerLost:
-		c.State = "lost"
-	case realnet.ServerBack:
-		c.State = "back"
-	case realnet.NoMajority:
-		c.State = "no majority"
-		if p := obstacle(n.Cause); p != nil {
-			c.Error = p.text
-		}
-	default:
-		return nil
+func (p painter) historyLine(e *event) string {
+	return fmt.Sprintf("%4d  %s  %s", e.Seq, clock(e.Date), p.line(e))
+}
+
+// quoteRunes is how much of a quote is shown.
+const quoteRunes = 40
+
+// inReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read.
+func inReplyTo(seq uint64, q *quote) string {
+	switch {
+	case seq == 0:
+		return ""
+	case q == nil:
+		return fmt.Sprintf("(re message %d) ", seq)
+	case q.Body == "":
+		return fmt.Sprintf("(re %s, taken back) ", safe(q.From))
 	}
-	return c
+	return fmt.Sprintf(`(re %s: "%s") `, safe(q.From), noticeText(q.Body, quoteRunes))
+}
+
+// called is the name of the account that a command named: as it spells it itself, if the servers know that.
+func called(asked string, r *replica.Reply) string {
+	if r.Name != "" {
+		return r.Name
+	}
+	return asked
+}
+
+// aboutRoom describes a room on one line.
+func aboutRoom(c chat.Summary) string {
+	text := counted(c.Members, "member")
+	for _, fact := range []struct {
+		holds bool
+		word  string
+	}{{c.Private, "private"}, {c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
+		if fact.holds {
+			text += ", " + fact.word
+		}
+	}
+	if c.Topic != "" {
+		text += "; topic: " + noticeText(c.Topic, chat.MaxTopic)
+	}
+	return text
+}
+
+func statusLine(s *realnet.ServerStatus) string {
+	if obstacle(s.Err) != nil {
+		return fmt.Sprintf("%-21s  not used: %s", s.Address, trouble(s.Err))
+	}
+	if s.Err != nil {
+		return fmt.Sprintf("%-21s  down: %s", s.Address, safe(cause(s.Err)))
+	}
+	leader := "nobody leads"
+	if s.Leader != 0 {
+		leader = nodeName(s.Leader) + " leads"
+	}
+	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d", s.Address, nodeName(s.Node), safe(s.Role), leader, s.Term, s.Applied)
+}
+
+func pendingLine(line realnet.PendingLine) string {
+	text := fmt.Sprintf("%4d  %s", line.DSeq, safe(describe(line.Command)))
+	if send, ok := line.Command.(chat.Send); ok {
+		text += "  " + safe(send.Body)
+	}
+	if line.Secret {
+		text += "  (waits for its password)"
+	}
+	return text
+}
+
+// The words that line mode and single commands share. Scripts compare them byte for byte.
+const (
+	askDelete      = "Are you sure you want to delete your account? [y]: "
+	signupDone     = "Signup successful!"
+	loginDone      = "Login successful!"
+	logoutDone     = "Logout successful!"
+	accountDeleted = "Account deleted."
+	noUser         = "No user found."
+)
+
+// membershipChanges has the words for what can happen to one's membership.
+var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
+	chat.JoinedEvent:  {"joined", "", "you are now a member of"},
+	chat.LeftEvent:    {"left", "", "you have left"},
+	chat.RemovedEvent: {"removed", "", "you were removed from"},
+	chat.OwnerEvent:   {"role set", "owner", "you are now an owner of"},
+	chat.MemberEvent:  {"role set", "member", "you are no longer an owner of"},
 }

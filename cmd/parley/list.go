@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 
 	"parley/core/replica"
@@ -32,32 +30,4 @@ for themselves, so no name matches.`,
 	cmd.Flags().StringVar(&q.After, "after", "", "the names after `NAME`")
 	cmd.Flags().IntVar(&limit, "limit", 0, "at most `N` names (0: all)")
 	return cmd
-}
-
-// namesPage is how many names are asked for at once.
-const namesPage = 100
-
-// names gives the names q asks for to show, page by page; limit 0 is all.
-func (s *seat) names(ctx context.Context, q replica.List, limit int, show func(string) error) error {
-	for shown := 0; limit == 0 || shown < limit; {
-		q.Limit = namesPage
-		if limit > 0 {
-			q.Limit = min(namesPage, limit-shown)
-		}
-		reply, err := s.ask(ctx, q)
-		if err != nil || reply.Page == nil {
-			return err
-		}
-		for _, name := range reply.Page.Names {
-			if err := show(name); err != nil {
-				return err
-			}
-			q.After = name
-			shown++
-		}
-		if !reply.Page.More || len(reply.Page.Names) == 0 {
-			return nil
-		}
-	}
-	return nil
 }

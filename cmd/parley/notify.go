@@ -23,12 +23,3 @@ func notification(title, text string, getenv func(string) string) string {
 	}
 	return osc
 }
-
-// noticeText is other people's text, safe and on one line of at most limit runes.
-func noticeText(s string, limit int) string {
-	s = safe(strings.Join(strings.Fields(s), " "))
-	if runes := []rune(s); len(runes) > limit {
-		return string(runes[:limit-1]) + "…"
-	}
-	return s
-}

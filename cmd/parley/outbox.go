@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/realnet"
 )
 
@@ -64,39 +63,6 @@ func withOutbox(a *app, do func(*seat) error) error {
 	return do(s)
 }
 
-func pendingShape(line realnet.PendingLine, state string) jsonReceipt {
-	r := jsonReceipt{V: 1, T: "receipt", State: state, Num: line.DSeq, What: describe(line.Command)}
-	if send, ok := line.Command.(chat.Send); ok {
-		r.What, r.Conv, r.Body = "send", address(send.To), send.Body
-	}
-	return r
-}
-
-func pendingLine(line realnet.PendingLine) string {
-	text := fmt.Sprintf("%4d  %s", line.DSeq, safe(describe(line.Command)))
-	if send, ok := line.Command.(chat.Send); ok {
-		text += "  " + safe(send.Body)
-	}
-	if line.Secret {
-		text += "  (waits for its password)"
-	}
-	return text
-}
-
-// eachPending yields the lines of the outbox. It begins anew if a restore changes their numbers meanwhile.
-func (s *seat) eachPending(yield func(realnet.PendingLine) bool) {
-	epoch := s.link.Pos().Epoch
-	for _, line := range s.link.Pending() {
-		if epoch != 0 && s.link.Pos().Epoch != epoch {
-			s.eachPending(yield)
-			return
-		}
-		if !yield(line) {
-			return
-		}
-	}
-}
-
 // retryAll asks again for each, under its own number.
 func retryAll(ctx context.Context, s *seat, pw *passwords) error {
 	var failed error
@@ -129,35 +95,6 @@ func secretsFor(ctx context.Context, s *seat, line realnet.PendingLine, pw *pass
 	}
 	next, err := pw.next(ctx, "New password: ", true)
 	return []string{present, next}, err
-}
-
-// settled does what a late answer asks for, and tells it.
-func (s *seat) settled(line realnet.PendingLine, reply replica.Reply, err error) error {
-	if err != nil {
-		s.note("%d %s: %s", line.DSeq, safe(describe(line.Command)), safe(asProblem(err).text))
-		return err
-	}
-	switch c := line.Command.(type) {
-	case chat.Send:
-		s.sent(c.To, c.Body, reply)
-	case chat.Signup:
-		_, err := s.entered(contact{signup: true, name: c.Name}, reply, nil)
-		s.told(s.account("signed up", 0), signupDone)
-		return err
-	case chat.Login:
-		_, err := s.entered(contact{name: c.Name}, reply, nil)
-		s.told(s.account("logged in", reply.Result.Queued), loginDone)
-		return err
-	case chat.Logout:
-		s.told(s.account("logged out", 0), logoutDone)
-		s.warn("the files of this device stay", s.profile.forget())
-	case chat.DeleteAccount:
-		s.told(s.account("deleted", 0), accountDeleted)
-		s.warn("the files of this device stay", s.profile.forget())
-	default:
-		s.told(pendingShape(line, "settled"), fmt.Sprintf("%4d  %s  done", line.DSeq, safe(describe(line.Command))))
-	}
-	return nil
 }
 
 // voidAll settles each number without repeating its command. What a closed device left can never

@@ -6,7 +6,6 @@ import (
 	"hash/fnv"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"parley/realnet"
 )
@@ -90,15 +89,6 @@ func (p places) lock(profile, what string) (*realnet.FileLock, error) {
 // goodProfile reports whether name can be a directory beside our own files.
 func goodProfile(name string) bool {
 	return goodName(name) && name != "config" && name != "history" && name != "run"
-}
-
-// goodName is the grammar of account names. The servers check again.
-func goodName(name string) bool {
-	if name == "" || len(name) > 32 {
-		return false
-	}
-	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-	return strings.IndexByte(letters, name[0]) >= 0 && strings.Trim(name, letters+"._-") == ""
 }
 
 // privateDir makes a directory that only its owner may enter, and refuses one that others may.

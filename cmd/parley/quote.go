@@ -2,35 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
 
-	"parley/core/chat"
 	"parley/core/replica"
 )
-
-// quote is the message that a reply answers. A reply holds only its number, so the quote follows edits and the reader's rights.
-type quote struct {
-	From string `json:"from"`
-	Body string `json:"body"` // empty: it was taken back
-}
-
-// quoteRunes is how much of a quote is shown.
-const quoteRunes = 40
-
-func (e *event) quoted() *quote { return &quote{e.author(), e.Body} }
-
-// inReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read.
-func inReplyTo(seq uint64, q *quote) string {
-	switch {
-	case seq == 0:
-		return ""
-	case q == nil:
-		return fmt.Sprintf("(re message %d) ", seq)
-	case q.Body == "":
-		return fmt.Sprintf("(re %s, taken back) ", safe(q.From))
-	}
-	return fmt.Sprintf(`(re %s: "%s") `, safe(q.From), noticeText(q.Body, quoteRunes))
-}
 
 // addQuotes gives replies their quotes, from among the events or from the servers. If those do not answer, the rest goes without.
 func (s *seat) addQuotes(ctx context.Context, events []event) {
@@ -58,14 +32,6 @@ func (s *seat) addQuotes(ctx context.Context, events []event) {
 		}
 		e.Quote, known[place{e.Members, e.Seq}] = known[at], e.quoted()
 	}
-}
-
-// history asks for the event's conversation. Older servers know a direct one only by its members.
-func (e *event) history() replica.History {
-	if e.Members[0] == 0 {
-		return replica.History{Conversation: e.Conversation}
-	}
-	return replica.History{Members: [2]chat.UID{chat.UID(e.Members[0]), chat.UID(e.Members[1])}}
 }
 
 // toAnswer finds message seq of a conversation, or the last one that was received.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -109,70 +108,6 @@ func unreadEvents(r *reader, o reading) []event {
 		list = append(list, e)
 	}
 	return list
-}
-
-// end asks where the feed ends now.
-func (s *seat) end(ctx context.Context) (uint64, error) {
-	me, err := s.identity(ctx)
-	return me.Cursor + me.Queued, err
-}
-
-func (s *seat) identity(ctx context.Context) (chat.Identity, error) {
-	reply, err := s.ask(ctx, replica.Whoami{})
-	if err != nil {
-		return chat.Identity{}, err
-	}
-	return *reply.Identity, nil
-}
-
-// receive attaches, and takes all events that there are now. Rooms tell what they have held back only when the cluster
-// knows that the queue is short again, so it looks once more after that.
-func (r *reader) receive(ctx context.Context) error {
-	for first := true; ; first = false {
-		r.caughtUp = false
-		if err := r.receiveQueued(ctx); err != nil {
-			return err
-		}
-		if !first && !r.caughtUp || r.decided >= r.inbox.cursor {
-			return nil
-		}
-		inTime, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
-		err := r.feed.Settle(inTime, r.inbox.cursor)
-		if cancel(); err != nil {
-			return ctx.Err() // what has come can be shown
-		}
-	}
-}
-
-// receiveQueued takes what is in the queue. The timeout is for each step: a catch-up may be long.
-func (r *reader) receiveQueued(ctx context.Context) error {
-	inTime, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
-	defer cancel()
-	me, err := r.seat.identity(inTime)
-	if err != nil {
-		return err
-	}
-	r.decided = me.Cursor
-	if r.feed == nil {
-		f, from, err := r.open(inTime)
-		if err == nil {
-			err = r.begin(ctx, f, from)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for err == nil && r.inbox.cursor < me.Cursor+me.Queued {
-		select {
-		case p := <-r.pushes:
-			_, err = r.take(ctx, p)
-		case <-time.After(r.seat.settings.timeout):
-			err = context.DeadlineExceeded
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
-	}
-	return err
 }
 
 // showEvent prints an event: data on stdout, what is to be known about it on stderr. Text may have to be a single line.

@@ -329,3 +329,59 @@ func (r *reader) messages(ctx context.Context, p *replica.Push, take func(*chat.
 	}
 	return nil
 }
+
+// end asks where the feed ends now.
+func (s *seat) end(ctx context.Context) (uint64, error) {
+	me, err := s.identity(ctx)
+	return me.Cursor + me.Queued, err
+}
+
+// receive attaches, and takes all events that there are now. Rooms tell what they have held back only when the cluster
+// knows that the queue is short again, so it looks once more after that.
+func (r *reader) receive(ctx context.Context) error {
+	for first := true; ; first = false {
+		r.caughtUp = false
+		if err := r.receiveQueued(ctx); err != nil {
+			return err
+		}
+		if !first && !r.caughtUp || r.decided >= r.inbox.cursor {
+			return nil
+		}
+		inTime, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
+		err := r.feed.Settle(inTime, r.inbox.cursor)
+		if cancel(); err != nil {
+			return ctx.Err() // what has come can be shown
+		}
+	}
+}
+
+// receiveQueued takes what is in the queue. The timeout is for each step: a catch-up may be long.
+func (r *reader) receiveQueued(ctx context.Context) error {
+	inTime, cancel := context.WithTimeout(ctx, r.seat.settings.timeout)
+	defer cancel()
+	me, err := r.seat.identity(inTime)
+	if err != nil {
+		return err
+	}
+	r.decided = me.Cursor
+	if r.feed == nil {
+		f, from, err := r.open(inTime)
+		if err == nil {
+			err = r.begin(ctx, f, from)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for err == nil && r.inbox.cursor < me.Cursor+me.Queued {
+		select {
+		case p := <-r.pushes:
+			_, err = r.take(ctx, p)
+		case <-time.After(r.seat.settings.timeout):
+			err = context.DeadlineExceeded
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return err
+}

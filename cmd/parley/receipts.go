@@ -6,10 +6,13 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"slices"
+	"strconv"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -91,4 +94,36 @@ func (p *profile) receipts(me chat.UID) (list []receipt, torn int, err error) {
 		return nil, 0, err
 	}
 	return slices.DeleteFunc(list, func(r receipt) bool { return r.Closed }), torn, nil
+}
+
+func (r receipt) String() string {
+	if r.Body == "" {
+		return fmt.Sprintf("lost: message %d to %s, whose text was not kept", r.Seq, safe(cmp.Or(r.To, "an account that is gone")))
+	}
+	return fmt.Sprintf("lost: %s to %s: %s", clock(r.Date), safe(r.To), safe(r.Body))
+}
+
+func (r receipt) inRoom() bool { return strings.HasPrefix(r.To, "#") }
+
+// reviseReceipt keeps parley audit --resend from sending a text that was changed or taken back.
+func (p *profile) reviseReceipt(of chat.Result, body string) error {
+	list, _, err := p.receipts(p.device.UID)
+	for _, r := range slices.Backward(list) {
+		if r.Conversation == uint64(of.Conversation) && r.Seq == of.Seq {
+			r.Body, r.Closed = body, body == ""
+			return p.appendReceipt(r)
+		}
+	}
+	return err
+}
+
+// audited is the epoch in which the receipts were compared last; 0: never.
+func (p *profile) audited() uint64 {
+	text, _ := os.ReadFile(p.path("audited"))
+	epoch, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+	return epoch
+}
+
+func (p *profile) setAudited(epoch uint64) error {
+	return os.WriteFile(p.path("audited"), fmt.Appendln(nil, epoch), 0o600)
 }

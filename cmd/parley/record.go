@@ -5,16 +5,9 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/spf13/cobra"
-
 	lin "parley/linearizability"
 	"parley/realnet/recording"
 )
-
-// offline marks the commands that do not talk to servers as a client: there is nothing to record.
-const offline = "offline"
-
-func isOffline(cmd *cobra.Command) bool { return cmd.Annotations[offline] != "" }
 
 // startRecording begins the history of --record. Which logins exclude each other is part of it, and which
 // cluster it is, so that it is joined only with others of the same.

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	lin "parley/linearizability"
-	"parley/realnet/recording"
 )
 
 func judged(t *testing.T, text string) lin.Report {
@@ -46,21 +43,3 @@ func TestRecord(t *testing.T) {
 		t.Errorf("%d operations: %s\n%s", report.Stats.Operations, report, data)
 	}
 }
-
-// A recording that cannot be written ends with a problem, not in silence.
-func TestRecordFails(t *testing.T) {
-	a := &app{recorder: recording.New(closer{failingWriter{}}, lin.LoginExclusive, "")}
-	a.recorder.Phase("any")
-	var p *problem
-	if err := a.stopRecording(); !errors.As(err, &p) || p.exit != exitConfig {
-		t.Errorf("close: %v", err)
-	}
-}
-
-type closer struct{ io.Writer }
-
-func (closer) Close() error { return nil }
-
-type failingWriter struct{}
-
-func (failingWriter) Write([]byte) (int, error) { return 0, errors.New("disk full") }

@@ -148,13 +148,6 @@ func checkTopic(topic string) error {
 	return nil
 }
 
-func roleName(owner bool) string {
-	if owner {
-		return "owner"
-	}
-	return "member"
-}
-
 func (v roomVerb) change(c chat.ChangeRoom) job {
 	return func(ctx context.Context, s *seat) (jobResult, error) {
 		d := details{room: c.Room.Name, name: c.User}
@@ -221,31 +214,6 @@ func nameColumns(list []chat.Summary) (width int) {
 		width = max(width, len(address(c.FullName())))
 	}
 	return width
-}
-
-// aboutRoom describes a room on one line.
-func aboutRoom(c chat.Summary) string {
-	text := counted(c.Members, "member")
-	for _, fact := range []struct {
-		holds bool
-		word  string
-	}{{c.Private, "private"}, {c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
-		if fact.holds {
-			text += ", " + fact.word
-		}
-	}
-	if c.Topic != "" {
-		text += "; topic: " + noticeText(c.Topic, chat.MaxTopic)
-	}
-	return text
-}
-
-// counted is "1 member" or "2 members".
-func counted[N int | uint64](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }
 
 func showTopic(room string) job {

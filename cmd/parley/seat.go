@@ -145,17 +145,6 @@ func (s *seat) connect() error {
 	return nil
 }
 
-func (a *app) clientConfig() realnet.ClientConfig {
-	cfg := realnet.ClientConfig{
-		Servers: a.settings.servers, Timeout: a.settings.timeout, Insecure: a.settings.insecure,
-		Agent: "parley " + realnet.BuildVersion(), Keys: a.keyring,
-	}
-	if a.recorder != nil {
-		cfg.Record = a.recorder.Observe
-	}
-	return cfg
-}
-
 func (s *seat) close() {
 	if s.link != nil {
 		if s.served.Load() {
@@ -184,39 +173,6 @@ func (s *seat) policy(ctx context.Context) (realnet.ServerPolicy, error) {
 	server, err := s.firstOf(ctx, s.link)
 	return server.Policy, err
 }
-
-// anyServer is what some server says, without a device.
-func (a *app) anyServer(ctx context.Context) (realnet.ServerStatus, error) {
-	visitor, err := a.dial(a.clientConfig())
-	if err != nil {
-		return realnet.ServerStatus{}, err
-	}
-	defer visitor.Close()
-	return a.firstOf(ctx, visitor)
-}
-
-// firstOf is what some server says. A round of Status gives each of them a second; those that are slow get another one,
-// for as long as an answer may take.
-func (a *app) firstOf(ctx context.Context, link cluster) (realnet.ServerStatus, error) {
-	for late := time.Now().Add(a.settings.timeout); ; {
-		var none []realnet.Unreachable
-		slow := false
-		for _, server := range link.Status(ctx) {
-			if server.Err == nil {
-				return server, nil
-			}
-			none = append(none, realnet.Unreachable{Server: server.Address, Err: server.Err})
-			slow = slow || trouble(server.Err) == noAnswer
-		}
-		if !slow || ctx.Err() != nil || time.Now().After(late) {
-			return realnet.ServerStatus{}, noServer(none)
-		}
-		time.Sleep(betweenRounds)
-	}
-}
-
-// betweenRounds keeps a server that is known to be out of reach from being asked without a pause.
-const betweenRounds = 100 * time.Millisecond
 
 // decide has the cluster decide a command. A refusal is a problem; d names what it may mention.
 func (s *seat) decide(ctx context.Context, cmd chat.Command, d details, passwords ...string) (replica.Reply, error) {
@@ -254,22 +210,6 @@ func (s *seat) await(ctx context.Context, r realnet.Request, d details, password
 	}
 }
 
-// judge makes a problem of what was refused.
-func judge(o realnet.Outcome, d details) error {
-	var none *realnet.NotAppliedError
-	switch {
-	case errors.As(o.Err, &none):
-		d.afterMs, d.why = none.AfterMs, none.Cause
-		return refusal(session.NotApplied, none.Code, d)
-	case o.Err != nil:
-		return o.Err
-	case o.Reply.Code != "":
-		d.label, d.since, d.date = o.Reply.Result.Label, o.Reply.Result.Since, o.Reply.Result.Recreated
-		return refusal(o.Reply.Class, o.Reply.Code, d)
-	}
-	return nil
-}
-
 // ask reads.
 func (s *seat) ask(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.link.Ask(ctx, q, s.settings.stale)
@@ -290,15 +230,4 @@ func (s *seat) ask(ctx context.Context, q replica.Query) (replica.Reply, error) 
 		s.note("as of position %d, which may be long ago", reply.Pos.Index)
 	}
 	return reply, nil
-}
-
-// sameName reports whether two spellings are one name: ASCII case does not count.
-func sameName(a, b string) bool { return strings.EqualFold(a, b) && len(a) == len(b) }
-
-// called is the name of the account that a command named: as it spells it itself, if the servers know that.
-func called(asked string, r *replica.Reply) string {
-	if r.Name != "" {
-		return r.Name
-	}
-	return asked
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet"
 )
@@ -139,44 +137,4 @@ func sendOne(ctx context.Context, s *seat, o sending, body string) error {
 	}
 	s.sent(o.to, body, reply)
 	return nil
-}
-
-// checkBody finds what no cluster takes, before anything is sent. The servers' own limit is lower.
-func checkBody(body string) error {
-	switch {
-	case body == "":
-		return refusal(0, "E_EMPTY", details{}).local()
-	case len(body) > 64<<10:
-		return refusal(0, "E_TOO_LARGE", details{}).local()
-	}
-	if p := checkText("the message", body); p != nil {
-		return p
-	}
-	return nil
-}
-
-// sent keeps the receipt and tells.
-func (s *seat) sent(to, body string, r replica.Reply) {
-	s.warn("the message was sent, but its receipt is not kept", s.profile.keepReceipt(to, body, r))
-	if news := s.painter().recreated(to, r.Result.Recreated); news != "" && !s.settings.json {
-		s.note("%s", news)
-	}
-	line := "S[" + s.painter().name(called(to, &r)) + "] " + safe(body)
-	if s.settings.quiet {
-		line = ""
-	}
-	s.told(sentShape(to, r), line)
-}
-
-func sentShape(to string, r replica.Reply) jsonReceipt {
-	state := "queued"
-	if r.Result.Sent {
-		state = "sent"
-	}
-	j := jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: address(called(to, &r)), Seq: r.Result.Seq,
-		At: jsonTime(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:])}
-	if date := r.Result.Recreated; date != 0 {
-		j.Recreated = jsonTime(date)
-	}
-	return j
 }

@@ -238,3 +238,19 @@ func (m *lineMode) leaving(do func(context.Context) input) {
 		return in
 	})
 }
+
+// restored is line mode's tellOfRestore. Messages on the screen may have lost their numbers to new ones.
+func (m *lineMode) restored() {
+	clear(m.dialogue.talks)
+	clear(m.dialogue.sent.acked)
+	if link := m.link; link != nil {
+		go func() {
+			lines := m.restoreNews(link)
+			m.mail.post(func() {
+				for _, line := range lines {
+					m.app.note("%s", line)
+				}
+			})
+		}()
+	}
+}

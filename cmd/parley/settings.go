@@ -158,3 +158,23 @@ const usualTimeout = 10 * time.Second
 func (s *settings) patiently(d time.Duration) time.Duration {
 	return d * max(1, s.timeout/usualTimeout)
 }
+
+// notices are the choices, and what is said of each.
+var notices = map[string]string{
+	"off":     "new messages are shown, and nothing more",
+	"bell":    "new messages ring the bell",
+	"desktop": "new messages show a notification, if this terminal can",
+}
+
+func (a *app) configure(flags *pflag.FlagSet) (err error) {
+	if a.places, err = findPlaces(a.getenv); err != nil {
+		return err
+	}
+	if err := a.settings.fill(flags, a.getenv, a.places.configFile()); err != nil {
+		return err
+	}
+	if err := a.recallServers(); err != nil {
+		return err
+	}
+	return a.recallKeys()
+}

@@ -2,12 +2,16 @@ package main
 
 import (
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
+	lin "parley/linearizability"
+	"parley/realnet"
 )
 
 // What --json prints: one object per line, of these shapes. They are a contract; fields are only
@@ -197,4 +201,84 @@ func printJSON(w io.Writer, v any) error {
 	}
 	_, err := w.Write(line.Bytes())
 	return err
+}
+
+type jsonInvite struct {
+	V         int    `json:"v"`
+	T         string `json:"t"` // invite
+	Invite    string `json:"invite"`
+	Uses      int    `json:"uses,omitempty"`
+	ExpiresMs int64  `json:"expires_in_ms,omitempty"`
+	Admin     bool   `json:"admin,omitempty"`
+}
+
+// jsonReport is the judgement on one file.
+type jsonReport struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // history
+	File string `json:"file"`
+	lin.Report
+}
+
+// demoLine is one line of the demo's report.
+type demoLine struct {
+	V     int    `json:"v"`
+	T     string `json:"t"` // demo
+	Line  string `json:"line"`
+	Text  string `json:"text"`
+	Ms    int64  `json:"ms,omitempty"`    // leader, failover, ok
+	Count int    `json:"count,omitempty"` // messages, delivery, history
+}
+
+func sentShape(to string, r replica.Reply) jsonReceipt {
+	state := "queued"
+	if r.Result.Sent {
+		state = "sent"
+	}
+	j := jsonReceipt{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: address(called(to, &r)), Seq: r.Result.Seq,
+		At: jsonTime(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:])}
+	if date := r.Result.Recreated; date != 0 {
+		j.Recreated = jsonTime(date)
+	}
+	return j
+}
+
+func pendingShape(line realnet.PendingLine, state string) jsonReceipt {
+	r := jsonReceipt{V: 1, T: "receipt", State: state, Num: line.DSeq, What: describe(line.Command)}
+	if send, ok := line.Command.(chat.Send); ok {
+		r.What, r.Conv, r.Body = "send", address(send.To), send.Body
+	}
+	return r
+}
+
+func statusShape(s *realnet.ServerStatus) jsonConn {
+	c := jsonConn{V: 1, T: "conn", Server: s.Address}
+	if s.Err != nil {
+		c.State, c.Error = "down", cause(s.Err)
+		return c
+	}
+	c.State, c.Node, c.Term, c.Applied, c.Cluster, c.Version = s.Role, nodeName(s.Node), s.Term, s.Applied, s.Cluster, s.Version
+	if s.Leader != 0 {
+		c.Leader = nodeName(s.Leader)
+	}
+	return c
+}
+
+// shapeOf is news of the connection as JSON; nil: not for programs.
+func shapeOf(n realnet.Note) any {
+	c := jsonConn{V: 1, T: "conn", Server: n.Server, Trying: n.Trying, Kept: n.Kept}
+	switch n.Kind {
+	case realnet.ServerLost:
+		c.State = "lost"
+	case realnet.ServerBack:
+		c.State = "back"
+	case realnet.NoMajority:
+		c.State = "no majority"
+		if p := obstacle(n.Cause); p != nil {
+			c.Error = p.text
+		}
+	default:
+		return nil
+	}
+	return c
 }

@@ -2,10 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -51,50 +48,6 @@ func printStatus(a *app, list []realnet.ServerStatus) error {
 	}
 	return nil
 }
-
-func statusShape(s *realnet.ServerStatus) jsonConn {
-	c := jsonConn{V: 1, T: "conn", Server: s.Address}
-	if s.Err != nil {
-		c.State, c.Error = "down", cause(s.Err)
-		return c
-	}
-	c.State, c.Node, c.Term, c.Applied, c.Cluster, c.Version = s.Role, nodeName(s.Node), s.Term, s.Applied, s.Cluster, s.Version
-	if s.Leader != 0 {
-		c.Leader = nodeName(s.Leader)
-	}
-	return c
-}
-
-func statusLine(s *realnet.ServerStatus) string {
-	if obstacle(s.Err) != nil {
-		return fmt.Sprintf("%-21s  not used: %s", s.Address, trouble(s.Err))
-	}
-	if s.Err != nil {
-		return fmt.Sprintf("%-21s  down: %s", s.Address, safe(cause(s.Err)))
-	}
-	leader := "nobody leads"
-	if s.Leader != 0 {
-		leader = nodeName(s.Leader) + " leads"
-	}
-	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d", s.Address, nodeName(s.Node), safe(s.Role), leader, s.Term, s.Applied)
-}
-
-// cause is the innermost of an error: people need no layers.
-func cause(err error) string {
-	for {
-		inner := errors.Unwrap(err)
-		if inner == nil {
-			text := err.Error()
-			if i := strings.LastIndex(text, "desc = "); i >= 0 { // gRPC has its layers in the text
-				text = strings.Trim(text[i+len("desc = "):], `"`)
-			}
-			return text
-		}
-		err = inner
-	}
-}
-
-func nodeName(id uint64) string { return fmt.Sprintf("n%d", id) }
 
 func versionCommand(a *app) *cobra.Command {
 	return &cobra.Command{

@@ -46,20 +46,6 @@ type unsettled struct {
 	cause error
 }
 
-// stopped is why a wait for the cluster ended.
-func (s *seat) stopped(ctx context.Context) error {
-	u := &unsettled{cause: ctx.Err()}
-	for _, line := range s.link.Pending() {
-		if !line.Void && !isReadMark(line) {
-			u.lines = append(u.lines, line)
-		}
-	}
-	if len(u.lines) == 0 {
-		return u.cause
-	}
-	return u
-}
-
 func (u *unsettled) Unwrap() error { return u.cause }
 
 func (u *unsettled) Error() string {

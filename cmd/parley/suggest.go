@@ -37,36 +37,3 @@ func similarFlags(name string, f *pflag.FlagSet) []string {
 	})
 	return similar(name, names)
 }
-
-// badFlag is what pflag says of a flag, and what may have been meant.
-func badFlag(cmd *cobra.Command, err error) error {
-	p := usage("%s", err)
-	p.hint = cmd.CommandPath() + " --help"
-	if strings.HasSuffix(p.text, "argument: --in") || strings.HasSuffix(p.text, "argument: --room") {
-		p.hint = shellComment
-	}
-	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
-	if !unknown && !strings.HasPrefix(err.Error(), "unknown shorthand flag") {
-		return p
-	}
-	if cmd.Annotations[takesText] != "" {
-		p.hint = "behind -- everything is text: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
-	}
-	if unknown {
-		p.hint = didYouMean("--", similarFlags(name, cmd.Flags()), p.hint)
-	}
-	return p
-}
-
-// noSuchCommand is what to say of a command that there is not.
-func noSuchCommand(parent *cobra.Command, name string) error {
-	var names []string
-	for _, c := range parent.Commands() {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
-		}
-	}
-	p := usage("there is no command %q", name)
-	p.hint = didYouMean(parent.CommandPath()+" ", similar(name, names), parent.CommandPath()+" --help lists all")
-	return p
-}

@@ -81,25 +81,6 @@ func (a completer) namesOnTab(ctx context.Context, begun string) (names []string
 	return names
 }
 
-// roomsOnTab lists the rooms whose names begin with prefix, which has its #.
-func roomsOnTab(ctx context.Context, link cluster, prefix string) (names []string) {
-	q := replica.ListRooms{Limit: namesPage}
-	if before := []byte(strings.ToLower(prefix)); len(before) > 1 {
-		before[len(before)-1]--
-		q.After = string(before) + "~" // behind all names that sort before the prefix
-	}
-	reply, err := link.Ask(ctx, q, true)
-	if err != nil || reply.Listing == nil {
-		return nil
-	}
-	for _, c := range reply.Listing.Conversations {
-		if sameName(c.Name[:min(len(prefix), len(c.Name))], prefix) {
-			names = append(names, c.Name)
-		}
-	}
-	return names
-}
-
 // rooms completes the name of a room, with a # or without.
 func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 	names, directive := a.people(cmd, nil, roomName(begun))

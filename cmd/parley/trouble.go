@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -64,12 +65,58 @@ func noServer(list []realnet.Unreachable) *problem {
 	return p
 }
 
-const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise --feeds"
-
-// feedRefused says, once, why no messages come.
-func (a *app) feedRefused(n realnet.Note) {
-	var limit *realnet.LimitError
-	if errors.As(n.Cause, &limit) && a.noFeed.Swap(limit) == nil {
-		a.note("%s; trying on. If no messages come, %s", safe(limit.Error()), fewerFeeds)
+// cause is the innermost of an error: people need no layers.
+func cause(err error) string {
+	for {
+		inner := errors.Unwrap(err)
+		if inner == nil {
+			text := err.Error()
+			if i := strings.LastIndex(text, "desc = "); i >= 0 { // gRPC has its layers in the text
+				text = strings.Trim(text[i+len("desc = "):], `"`)
+			}
+			return text
+		}
+		err = inner
 	}
+}
+
+// obstacle is the problem of a client that is kept from a cluster which may be well; nil: err is not of that kind.
+func obstacle(err error) *problem {
+	p := &problem{exit: exitNotApplied, class: "not applied", code: "E_UNAVAILABLE"}
+	var leader *realnet.LeaderError
+	switch {
+	case errors.As(err, &p.tls):
+	case errors.Is(err, realnet.ErrOlderEpoch):
+		p.text, p.hint = err.Error(), "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
+		return p
+	case errors.As(err, &leader):
+		p.text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s", leader.Server, trouble(leader.Err))
+		p.hint = "clients must reach each server at the address that the cluster has for it; parley status shows all servers"
+		return p
+	default:
+		return nil
+	}
+	p.text = p.tls.Error()
+	accept := fmt.Sprintf("parley join '%v'", invitationTo(p.tls))
+	switch p.tls.Problem {
+	case realnet.NoTLS:
+		p.hint = "it is not Parley, or an older version: upgrade it. Without an invite, on a network that you trust, --insecure allows clear text"
+		if p.tls.Want != (realnet.Key{}) {
+			p.hint = "an older version was put back there, or somebody poses as the server. Ask whoever runs it"
+		}
+	case realnet.UnknownKey:
+		p.hint = "if parleyd status shows this key on that server, run  " + accept
+	case realnet.OtherCluster:
+		p.exit = exitProtocol
+		p.hint = "the address is wrong, the cluster was made anew or restored, or somebody poses as it. Ask whoever runs it for an invite, and run parley join"
+	case realnet.ChangedKey:
+		p.exit = exitProtocol
+		p.hint = "the server was set up anew, or somebody poses as it. Only if parleyd status shows the new key on that server, run  " + accept
+	}
+	return p
+}
+
+// invitationTo is an invite that accepts the key which a server has shown.
+func invitationTo(e *realnet.TLSError) realnet.Invitation {
+	return realnet.Invitation{Servers: []string{e.Server}, Keys: []realnet.Key{e.Got}}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -50,26 +49,5 @@ func TestTroubles(t *testing.T) {
 	}
 	if got := trouble(errors.Join(io.ErrUnexpectedEOF)); got == "" {
 		t.Error("an unknown reason is not told")
-	}
-}
-
-// slowly is a cluster whose only server does not answer in the first round.
-type slowly struct {
-	cluster
-	rounds int
-}
-
-func (s *slowly) Status(context.Context) []realnet.ServerStatus {
-	if s.rounds++; s.rounds == 1 {
-		return []realnet.ServerStatus{{Err: context.DeadlineExceeded}}
-	}
-	return []realnet.ServerStatus{{Cluster: "far"}}
-}
-
-// The first question to a cluster may take as long as --timeout says, like every other.
-func TestSlowServerIsAskedAgain(t *testing.T) {
-	a := &app{settings: settings{timeout: time.Minute}}
-	if s, err := a.firstOf(t.Context(), &slowly{}); err != nil || s.Cluster != "far" {
-		t.Errorf("got %q, %v", s.Cluster, err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
 )
 
 // Read marks belong to the account, and count on all its devices. What one device has printed is another matter: see inbox.
@@ -181,10 +180,6 @@ func markUnread(name string, seq uint64) job {
 	}
 }
 
-func (s *seat) lastReceived(ctx context.Context, name string) (event, error) {
-	return s.lastOf(ctx, name, "from others", func(e *event) bool { return !e.mine() && !e.unsent() })
-}
-
 // moveMark moves the read mark of c, and says where it stands.
 func moveMark(ctx context.Context, s *seat, c chat.Summary, cmd chat.MarkRead) (jobResult, error) {
 	state, words, behind := "read", "read up to", uint64(0)
@@ -201,37 +196,4 @@ func moveMark(ctx context.Context, s *seat, c chat.Summary, cmd chat.MarkRead) (
 	return decidedAs(reply, out, fmt.Sprintf("%s is %s message %d.", safe(out.Conv), words, out.Seq)), err
 }
 
-// readMarks holds the last message of each conversation that somebody was shown.
-type readMarks map[chat.ConversationID]uint64
-
-func (m readMarks) with(events ...event) readMarks {
-	if m == nil {
-		m = readMarks{}
-	}
-	for _, e := range events {
-		if e.Kind == kindMessage && !e.own() && e.Conversation != 0 {
-			m[e.Conversation] = max(m[e.Conversation], e.Seq)
-		}
-	}
-	return m
-}
-
 const notMarked = "your other devices may still count these messages as unread"
-
-// moveMarks tells the cluster what was read, if it keeps read marks. A refusal does no harm: one has left that room.
-func moveMarks(ctx context.Context, link cluster, marks readMarks) error {
-	for id, seq := range marks {
-		if _, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: id}, Seq: seq}); hasCode(err, "E_OLDER_SERVER") {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// isReadMark reports whether a line of the outbox only notes what was read. Nobody is told what becomes of it.
-func isReadMark(line realnet.PendingLine) bool {
-	c, ok := line.Command.(chat.MarkRead)
-	return ok && !c.Back
-}

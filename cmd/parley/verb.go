@@ -108,3 +108,8 @@ func forLineMode() (list lineVerbs) {
 	}
 	return list
 }
+
+// offline marks the commands that do not talk to servers as a client: there is nothing to record.
+const offline = "offline"
+
+func isOffline(cmd *cobra.Command) bool { return cmd.Annotations[offline] != "" }
