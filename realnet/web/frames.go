@@ -13,6 +13,9 @@ import (
 	"parley/realnet/wire"
 )
 
+// wire.d.ts describes the JSON of this file to the page's type checker.
+//go:generate go run -C ../../tools ./protogen -types ../realnet/web/wire.d.ts -dir ../realnet/wire parley.proto
+
 const (
 	maxFrame   = 256 << 10 // bytes from a page: wire.MaxBody fits, in base64
 	maxObjects = 128       // in such a frame; three bytes of JSON become hundreds in memory

@@ -112,7 +112,9 @@ func TestPageSize(t *testing.T) {
 	if total >= 200_000 {
 		t.Errorf("%d bytes", total)
 	}
-	v.want(http.StatusNotFound, "GET", "/web.go", "")
+	for _, path := range []string{"/web.go", "/wire.d.ts", "/tsconfig.json"} {
+		v.want(http.StatusNotFound, "GET", path, "")
+	}
 }
 
 // A server whose page's port is taken works, and serves the page once the port is free.

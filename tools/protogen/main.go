@@ -5,6 +5,10 @@
 //
 // Beside the code it leaves generated.sums: the hash of the .proto and of each file made from it, by
 // which a plain test tells whether the code is fresh.
+//
+// With -types instead of -import it writes the TypeScript types of the JSON that the page exchanges with a server:
+//
+//	go run -C ../../tools ./protogen -types ../realnet/web/wire.d.ts -dir ../realnet/wire parley.proto
 package main
 
 import (
@@ -22,6 +26,7 @@ import (
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/protoutil"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/pluginpb"
 )
@@ -34,21 +39,25 @@ var plugins = []string{
 func main() {
 	dir := flag.String("dir", ".", "directory of the .proto and of the code")
 	importPath := flag.String("import", "", "Go import path of the code")
+	types := flag.String("types", "", "file for TypeScript types, instead of Go code")
 	flag.Parse()
-	if flag.NArg() != 1 || *importPath == "" {
-		fmt.Fprintln(os.Stderr, "usage: protogen -import PATH [-dir DIR] FILE.proto")
+	if flag.NArg() != 1 || (*importPath == "") == (*types == "") {
+		fmt.Fprintln(os.Stderr, "usage: protogen (-import PATH | -types FILE.d.ts) [-dir DIR] FILE.proto")
 		os.Exit(64)
 	}
-	if err := generate(*dir, *importPath, flag.Arg(0)); err != nil {
+	if err := generate(*dir, *importPath, *types, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, "protogen:", err)
 		os.Exit(1)
 	}
 }
 
-func generate(dir, importPath, file string) error {
+func generate(dir, importPath, types, file string) error {
 	compiled, err := compile(dir, file)
 	if err != nil {
 		return err
+	}
+	if types != "" {
+		return writeTypes(types, compiled)
 	}
 	// The M flag names the import path. A go_package option would put it, length-prefixed, into the
 	// descriptor, where renaming the module could not reach it.
@@ -58,7 +67,7 @@ func generate(dir, importPath, file string) error {
 		names, err := run(plugin, dir, &pluginpb.CodeGeneratorRequest{
 			FileToGenerate: []string{file},
 			Parameter:      &parameter,
-			ProtoFile:      []*descriptorpb.FileDescriptorProto{compiled},
+			ProtoFile:      []*descriptorpb.FileDescriptorProto{protoutil.ProtoFromFileDescriptor(compiled)},
 		})
 		if err != nil {
 			return fmt.Errorf("run %s: %w", plugin, err)
@@ -68,7 +77,7 @@ func generate(dir, importPath, file string) error {
 	return writeSums(dir, made)
 }
 
-func compile(dir, file string) (*descriptorpb.FileDescriptorProto, error) {
+func compile(dir, file string) (protoreflect.FileDescriptor, error) {
 	compiler := protocompile.Compiler{
 		Resolver:       &protocompile.SourceResolver{ImportPaths: []string{dir}},
 		SourceInfoMode: protocompile.SourceInfoStandard,
@@ -77,7 +86,7 @@ func compile(dir, file string) (*descriptorpb.FileDescriptorProto, error) {
 	if err != nil {
 		return nil, fmt.Errorf("compile %s: %w", file, err)
 	}
-	return protoutil.ProtoFromFileDescriptor(files[0]), nil
+	return files[0], nil
 }
 
 // run starts a plugin, gives it the request and writes the files it answers with.
