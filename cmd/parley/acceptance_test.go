@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parley/internal/demo"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/realnet"
 )
@@ -31,7 +34,7 @@ func TestT4OfflineUser(t *testing.T) {
 	cluster := runDemoCluster(t, ctx)
 	run := func(who string, args ...string) []byte {
 		t.Helper()
-		out, err := parley(t, filepath.Join(cluster.dir, who), cluster.servers(), args...).CombinedOutput()
+		out, err := parley(t, filepath.Join(cluster.Dir, who), cluster.Servers(), args...).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: parley %s: %v\n%s", who, strings.Join(args, " "), err, out)
 		}
@@ -42,7 +45,7 @@ func TestT4OfflineUser(t *testing.T) {
 	run("ada", "signup", "ada")
 
 	const n = 1000
-	cmd := parley(t, filepath.Join(cluster.dir, "ada"), cluster.servers(), "send", "bob", "--lines", "--json", "--timeout", "30s")
+	cmd := parley(t, filepath.Join(cluster.Dir, "ada"), cluster.Servers(), "send", "bob", "--lines", "--json", "--timeout", "30s")
 	cmd.Stderr = &logWriter{t}
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
@@ -72,15 +75,15 @@ func TestT4OfflineUser(t *testing.T) {
 }
 
 // runDemoCluster runs three server processes until the test ends.
-func runDemoCluster(t *testing.T, ctx context.Context) *demoCluster {
+func runDemoCluster(t *testing.T, ctx context.Context) *demo.Cluster {
 	t.Helper()
-	cluster, err := newDemoCluster(t.TempDir())
+	cluster, err := demo.NewCluster(t.TempDir())
 	if err == nil {
-		t.Cleanup(cluster.close)
-		err = cluster.startAll()
+		t.Cleanup(cluster.Close)
+		err = cluster.StartAll()
 	}
 	if err == nil {
-		_, err = cluster.leader(ctx, 0)
+		_, err = cluster.Leader(ctx, 0)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -89,17 +92,17 @@ func runDemoCluster(t *testing.T, ctx context.Context) *demoCluster {
 }
 
 // restartLeader kills the leader, waits for another, and starts it again.
-func restartLeader(t *testing.T, ctx context.Context, c *demoCluster) {
+func restartLeader(t *testing.T, ctx context.Context, c *demo.Cluster) {
 	t.Helper()
-	lead, err := c.leader(ctx, c.killedTerm)
+	lead, err := c.Leader(ctx, c.KilledTerm)
 	if err == nil {
-		err = c.kill(lead)
+		err = c.Kill(lead)
 	}
 	if err == nil {
-		_, err = c.leader(ctx, lead.term)
+		_, err = c.Leader(ctx, lead.Term)
 	}
 	if err == nil {
-		err = lead.node.start()
+		err = lead.Node.Start()
 	}
 	if err != nil {
 		t.Error(err)
@@ -112,7 +115,7 @@ func checkMessages(t *testing.T, out []byte, n int) {
 	i := 0
 	for line := range strings.Lines(string(out)) {
 		i++
-		var m jsonMessage
+		var m render.MessageJSON
 		if err := json.Unmarshal([]byte(line), &m); err != nil {
 			t.Fatalf("line %d: %v", i, err)
 		}
@@ -216,7 +219,7 @@ func TestWatchSignalsAndLock(t *testing.T) {
 		}
 		second := parley(t, filepath.Join(r.dir, "bob"), r.servers.addresses(), "read")
 		text, _ := second.CombinedOutput()
-		if got := second.ProcessState.ExitCode(); got != exitNotApplied || !strings.Contains(string(text), "another parley is reading") {
+		if got := second.ProcessState.ExitCode(); got != exit.NotApplied || !strings.Contains(string(text), "another parley is reading") {
 			t.Errorf("a second reader: exit %d, %s", got, text)
 		}
 		cmd.Process.Signal(signal)

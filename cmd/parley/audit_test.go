@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parley/internal/exit"
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -100,8 +101,8 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 		t.Errorf("it is said again: %s", out)
 	}
 	watched("new")
-	run("ada audit --json", exitNo, `"state":"lost"`, "5 there")
-	run("ada audit --resend", exitNoSuch, "S[bob] lost", "not sent again")
+	run("ada audit --json", exit.No, `"state":"lost"`, "5 there")
+	run("ada audit --resend", exit.NoSuch, "S[bob] lost", "not sent again")
 	watched("lost")
 	run("ada audit --dismiss", 0, "1 missing")
 	run("ada audit", 0, "8 there, 0 missing")
@@ -109,7 +110,7 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 	if out := run("bob read", 0); out != "R[ada] new\nR[ada] lost\n" {
 		t.Errorf("bob reads\n%s", out)
 	}
-	run("dan send ada hello", exitRefused, "not logged in")
+	run("dan send ada hello", exit.Refused, "not logged in")
 	run("dan logout", 0)
 	run("dan signup dan", 0)
 }

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parley/cmd/parley/internal/exit"
 )
 
 // Ada leaves, and comes back to what was written meanwhile: counted, with times, once. Tab finds bob, her
@@ -15,7 +17,7 @@ func TestTerminalReturn(t *testing.T) {
 	r.ada.see("-- new messages ring the bell\r\n")
 	r.ada.see("\a")
 	r.ada.press("\x04")
-	r.ada.exits(exitOK)
+	r.ada.exits(exit.OK)
 	r.bob("send", "ada", "are you there?")
 	r.bob("send", "ada", "hello?")
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parley/internal/render"
 	"parley/realnet"
 )
 
@@ -286,7 +287,7 @@ func TestT10DeleteDuringFailover(t *testing.T) {
 	if err := cmd.Wait(); err != nil {
 		t.Fatalf("parley: %v", err)
 	}
-	want := askDoor + signupDone + "\n" + commands + "\n" + askDelete + accountDeleted + "\n" + askDoor + "\n"
+	want := askDoor + render.SignupDone + "\n" + commands + "\n" + render.AskDelete + render.AccountDeleted + "\n" + askDoor + "\n"
 	if got := out.String(); got != want {
 		t.Errorf("screen\n%s\nwant\n%s", got, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/cmd/parley/internal/exit"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -73,15 +74,15 @@ func TestJoinAndInvite(t *testing.T) {
 		ada.see(step[0])
 		ada.press(step[1] + "\r")
 	}
-	r.ends(ada, exitOK)
+	r.ends(ada, exit.OK)
 	r.nodes[0].end()
-	r.says(exitUsage, "12h or 7d", "ada", "", "invite", "--expires", "soon")
+	r.says(exit.Usage, "12h or 7d", "ada", "", "invite", "--expires", "soon")
 	invite := r.says(0, "within 2d", "ada", "", "invite", "--expires", "2d")
-	r.says(exitData, "cut off", "bob", invite[:len(invite)-5], "join", "--name", "bob")
+	r.says(exit.Data, "cut off", "bob", invite[:len(invite)-5], "join", "--name", "bob")
 	r.says(0, "Signup successful!", "bob", "\ufeff\r\n"+invite+"word\r\n", "join", "--name", "bob", "--password-stdin")
-	r.says(exitRefused, "used up", "cy", invite+"word\n", "join", "--name", "cy", "--password-stdin")
-	r.says(exitRefused, "already logged in", "bob", invite, "join")
-	r.says(exitRefused, "only an administrator", "bob", "", "invite")
+	r.says(exit.Refused, "used up", "cy", invite+"word\n", "join", "--name", "cy", "--password-stdin")
+	r.says(exit.Refused, "already logged in", "bob", invite, "join")
+	r.says(exit.Refused, "only an administrator", "bob", "", "invite")
 	r.says(0, "", "bob", "", "send", "ada", "hello")
 	r.says(0, "hello", "ada", "", "read")
 }
@@ -90,13 +91,13 @@ func TestJoinAndInvite(t *testing.T) {
 func TestFirstContact(t *testing.T) {
 	r := newRemote(t, 1, true)
 	address, in := r.addresses()[0], r.invitation()
-	r.says(exitNotApplied, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup", "bob", "--server", address)
+	r.says(exit.NotApplied, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup", "bob", "--server", address)
 	r.says(0, "Signup successful!", "bob", "", "join", in.String(), "--name", "bob")
 	r.says(0, "Signup successful!", "cy", "", "signup", "cy", "--server", address, "--insecure")
 	for _, c := range []struct {
 		answer string
 		exit   int
-	}{{"n\r", exitNo}, {"y\r", exitOK}} {
+	}{{"n\r", exit.No}, {"y\r", exit.OK}} {
 		ada := sit(t, filepath.Join(r.dir, "ada"), nil, "signup", "ada", "--server", address)
 		ada.see(in.Keys[0].String())
 		ada.press(c.answer)
@@ -115,13 +116,16 @@ func TestChangedKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := r.invitation()
-	r.says(exitProtocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "3s")
-	r.says(exitProtocol, "its key has changed", "ada", before.String(), "join")
-	r.says(exitRefused, "already logged in", "ada", after.String(), "join", "--name", "ada")
+	r.says(exit.Protocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada", "hello", "--timeout", "3s")
+	r.says(exit.Protocol, "its key has changed", "ada", before.String(), "join")
+	r.says(exit.Refused, "already logged in", "ada", after.String(), "join", "--name", "ada")
 	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join", after.String())
 	ada.see("Has your cluster moved there?")
 	ada.press("n\r")
-	r.ends(ada, exitNo)
+	r.ends(ada, exit.No)
 	r.says(0, "ada now uses cluster test", "ada", after.String(), "join")
 	r.says(0, "", "ada", "", "send", "ada", "hello")
 }
+
+// far spells an address on loopback so that parley takes it for another machine's.
+func far(address string) string { return strings.Replace(address, "127.0.0.1", "LOCALHOST", 1) }

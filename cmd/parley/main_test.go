@@ -32,3 +32,10 @@ func parley(t testing.TB, home string, servers []string, args ...string) *exec.C
 		"PARLEY_PROFILE=", "PARLEY_COLOR=", "PARLEY_PASSWORD_FILE=", "TERM=xterm", "NO_COLOR=")
 	return cmd
 }
+
+func ok(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

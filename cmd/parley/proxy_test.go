@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"parley/cmd/parley/internal/format"
 )
 
 // proxy is the network between clients and one server, and cuts it where a test wants.
@@ -38,7 +40,7 @@ func newProxy(t *testing.T, target, dir string, node uint64) *proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &proxy{listener: l, target: target, homes: filepath.Join(dir, ".servers"), node: nodeName(node), conns: map[net.Conn]bool{}}
+	p := &proxy{listener: l, target: target, homes: filepath.Join(dir, ".servers"), node: format.Node(node), conns: map[net.Conn]bool{}}
 	go p.accept()
 	t.Cleanup(func() { l.Close(); p.heal() })
 	return p

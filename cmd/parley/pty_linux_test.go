@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/render"
 )
 
 // openPTY gives the two ends of a new terminal of 80 columns.
@@ -172,7 +175,7 @@ func (r *room) enter() {
 	r.ada = sit(r.T, filepath.Join(r.dir, "ada"), r.servers.addresses())
 	r.ada.see(askDoor)
 	r.ada.press("1|ada\r")
-	want := "1|ada\r\n" + signupDone + "\r\n" + commands + "\r\n"
+	want := "1|ada\r\n" + render.SignupDone + "\r\n" + commands + "\r\n"
 	if got := r.ada.see(commands + "\r\n"); got != want {
 		r.Errorf("signing up shows %q, want %q", got, want)
 	}
@@ -227,12 +230,12 @@ func TestT9TerminalAfterLogout(t *testing.T) {
 	r.ada.press("\x03")
 	r.want("Ctrl+C in a line", r.ada.see("\x1b[J"), "\r\x1b[7C\x1b[J")
 	r.ada.press("\x03")
-	r.want("Ctrl+C on an empty line", r.ada.see(askDoor), "\r\n"+logoutDone+"\r\n"+askDoor)
+	r.want("Ctrl+C on an empty line", r.ada.see(askDoor), "\r\n"+render.LogoutDone+"\r\n"+askDoor)
 	r.bob("send", "ada", "are you there?")
 	r.ada.press("x\r")
 	r.want("a terminal that is logged out", r.ada.see(askDoor), "x\r\n"+invalidInput+"\r\n-- 1|x signs up, 2|x logs in\r\n"+askDoor)
 	r.ada.press("\x03")
-	r.want("Ctrl+C at the first prompt", r.ada.exits(exitInterrupted), "\r\n"+modesOff)
+	r.want("Ctrl+C at the first prompt", r.ada.exits(exit.Interrupted), "\r\n"+modesOff)
 }
 
 // Ctrl+D on an empty line quits and leaves the device logged in.
@@ -240,7 +243,7 @@ func TestTerminalCtrlD(t *testing.T) {
 	r := newRoom(t, true)
 	r.enter()
 	r.ada.press("\x04")
-	r.want("Ctrl+D", r.ada.exits(exitOK), "\r\n"+modesOff)
+	r.want("Ctrl+D", r.ada.exits(exit.OK), "\r\n"+modesOff)
 	r.ada = sit(t, filepath.Join(r.dir, "ada"), r.servers.addresses())
 	r.want("the next life", r.ada.see(commands+"\r\n"), modesOn+"-- logged in as ada\r\n"+commands+"\r\n")
 	r.bob("send", "ada", "good morning")
@@ -293,7 +296,7 @@ func TestTerminalSuspend(t *testing.T) {
 	r.ada.press("a\r")
 	r.ada.see(commands)
 	r.ada.press("\x04") // the shell's child would outlive the test
-	r.ada.exits(exitOK)
+	r.ada.exits(exit.OK)
 }
 
 // A password is not echoed after the process was stopped, whatever the shell did to the terminal.
@@ -360,7 +363,7 @@ func TestTerminalPassword(t *testing.T) {
 	r.ada.press("s3cret\r")
 	r.ada.see(commands + "\r\n")
 	r.ada.press("\x04")
-	r.ada.exits(exitOK)
+	r.ada.exits(exit.OK)
 	data, err := os.ReadFile(filepath.Join(r.dir, "ada", "history"))
 	if err != nil || string(data) != "1|ada\n" {
 		t.Errorf("line history %q, %v; want 1|ada", data, err)
@@ -381,5 +384,5 @@ func TestT8TerminalTakenOver(t *testing.T) {
 	r.ada.see("; 2|ada! takes over\r\n-- This cluster allows one device at a time.")
 	r.ada.see(askDoor)
 	r.ada.press("2|ada!\r")
-	r.ada.see(loginDone + "\r\n" + commands + "\r\n")
+	r.ada.see(render.LoginDone + "\r\n" + commands + "\r\n")
 }

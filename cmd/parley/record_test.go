@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parley/internal/exit"
 	lin "parley/linearizability"
 )
 
@@ -26,7 +27,7 @@ func TestRecord(t *testing.T) {
 	cmd.Stdin = strings.NewReader("1|ada\n\\send ada one\n\\send nobody two\n\\list\n\n\\logout\n1|bob\n\\send ada three\n\\delete\ny\n")
 	cmd.Stderr = &logWriter{t}
 	out, err := cmd.Output()
-	if cmd.ProcessState.ExitCode() != exitNoSuch { // nobody is nobody
+	if cmd.ProcessState.ExitCode() != exit.NoSuch { // nobody is nobody
 		t.Fatalf("parley: %v\n%s", err, out)
 	}
 	data, err := os.ReadFile(file)

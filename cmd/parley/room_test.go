@@ -7,6 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/verbs"
 	"parley/core/chat"
 	"parley/realnet"
 )
@@ -17,12 +22,12 @@ type inProcess struct {
 	dir     string
 	servers *servers
 	stdin   string
-	wrap    func(cluster) cluster
+	wrap    func(app.Link) app.Link
 }
 
 func newInProcess(t *testing.T) *inProcess {
 	t.Parallel()
-	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c cluster) cluster { return c }}
+	p := &inProcess{T: t, dir: t.TempDir(), wrap: func(c app.Link) app.Link { return c }}
 	var err error
 	p.servers, err = startServers(t, p.dir, 1, true, nil)
 	ok(t, err)
@@ -38,12 +43,12 @@ func (p *inProcess) as(name string, exit int, line string) (stdout, stderr strin
 	p.Helper()
 	var out, errs strings.Builder
 	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name), "PARLEY_SERVER": joinServers(p.servers.addresses())}
-	a := &app{stdin: strings.NewReader(p.stdin), stdout: &out, stderr: &errs, getenv: func(key string) string { return env[key] },
-		dial: func(cfg realnet.ClientConfig) (cluster, error) {
-			c, err := dialReal(cfg)
+	a := &app.App{Stdin: strings.NewReader(p.stdin), Stdout: &out, Stderr: &errs, Getenv: func(key string) string { return env[key] },
+		Dial: func(cfg realnet.ClientConfig) (app.Link, error) {
+			c, err := app.Dial(cfg)
 			return p.wrap(c), err
 		}}
-	got := execute(p.Context(), a, strings.Fields(line+" --timeout 5m"))
+	got := verbs.Run(p.Context(), a, strings.Fields(line+" --timeout 5m"))
 	if said := errs.String(); strings.Contains(said, "index is being opened") || strings.Contains(said, "search took too long") {
 		return p.as(name, exit, line) // the machine is busy
 	}
@@ -57,7 +62,7 @@ func (p *inProcess) as(name string, exit int, line string) (stdout, stderr strin
 func TestReadCatchesUpWithRoom(t *testing.T) {
 	p := newInProcess(t)
 	want := "-- you are now a member of #ops\n"
-	for i := range chat.RoomQueue + historyPage + 10 {
+	for i := range chat.RoomQueue + cluster.HistoryPage + 10 {
 		p.stdin += fmt.Sprintln(i)
 		want += fmt.Sprintln("R[#ops ada]", i)
 	}
@@ -75,11 +80,11 @@ func TestReceiptsFollowEdits(t *testing.T) {
 	for _, line := range []string{"send #ops secret", "unsend #ops last", "send bob wrong", "edit bob last right"} {
 		p.as("ada", 0, line)
 	}
-	dirs, err := findPlaces(func(key string) string { return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key] })
+	dirs, err := profile.FindDirs(func(key string) string { return map[string]string{"PARLEY_HOME": filepath.Join(p.dir, "ada")}[key] })
 	ok(t, err)
-	ada, err := openProfile(dirs, "default")
+	ada, err := profile.Open(dirs, "default")
 	ok(t, err)
-	if list, _, err := ada.receipts(ada.device.UID); err != nil || len(list) != 1 || list[0].Body != "right" {
+	if list, _, err := ada.Receipts(ada.Device.UID); err != nil || len(list) != 1 || list[0].Body != "right" {
 		t.Errorf("receipts %+v, error %v", list, err)
 	}
 }
@@ -87,7 +92,7 @@ func TestReceiptsFollowEdits(t *testing.T) {
 // A search goes through its pages, newest first, and stays in the conversation that is named.
 func TestSearchPrintsNewestFirst(t *testing.T) {
 	p := newInProcess(t)
-	p.stdin = strings.Repeat("deploy\n", historyPage+1)
+	p.stdin = strings.Repeat("deploy\n", cluster.HistoryPage+1)
 	p.as("ada", 0, "send #ops --lines")
 	p.as("ada", 0, "send bob deploy")
 	for found := ""; !strings.Contains(found, "R[ada] deploy"); { // until the index has the last one
@@ -115,7 +120,7 @@ func TestArchivedRoomKeepsItsMessages(t *testing.T) {
 			t.Errorf("parley %s printed %q", verb+name, got)
 		}
 	}
-	if _, said := p.as("ada", exitNoSuch, "edit "+name+" 2 late"); !strings.Contains(said, "archived") {
+	if _, said := p.as("ada", exit.NoSuch, "edit "+name+" 2 late"); !strings.Contains(said, "archived") {
 		t.Errorf("parley edit says %q", said)
 	}
 	found, said := p.as("bob", 0, "search deploy --in "+name)
@@ -129,13 +134,13 @@ func TestArchivedRoomKeepsItsMessages(t *testing.T) {
 
 // refusedFeeds are servers that refuse the feed until the time is over.
 type refusedFeeds struct {
-	cluster
+	app.Link
 	notes chan realnet.Note
 }
 
 func (c refusedFeeds) Events() <-chan realnet.Note { return c.notes }
 
-func (c refusedFeeds) Watch(context.Context, realnet.WatchFrom) (feed, error) {
+func (c refusedFeeds) Watch(context.Context, realnet.WatchFrom) (app.Feed, error) {
 	for range 3 {
 		c.notes <- realnet.Note{Kind: realnet.FeedRefused, Cause: &realnet.LimitError{Server: "n1", Reason: "too many feeds"}}
 	}
@@ -145,8 +150,8 @@ func (c refusedFeeds) Watch(context.Context, realnet.WatchFrom) (feed, error) {
 // A refused feed is told at once, and again as the reason for the failure.
 func TestRefusedFeedIsTold(t *testing.T) {
 	p := newInProcess(t)
-	p.wrap = func(c cluster) cluster { return refusedFeeds{c, make(chan realnet.Note)} }
-	if _, said := p.as("bob", exitNotApplied, "read"); strings.Count(said, "n1: too many feeds") != 2 {
+	p.wrap = func(c app.Link) app.Link { return refusedFeeds{c, make(chan realnet.Note)} }
+	if _, said := p.as("bob", exit.NotApplied, "read"); strings.Count(said, "n1: too many feeds") != 2 {
 		t.Errorf("parley read says %q", said)
 	}
 }

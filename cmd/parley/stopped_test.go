@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parley/cmd/parley/internal/exit"
 	"parley/realnet/realnettest"
 )
 
@@ -90,11 +91,11 @@ func TestStoppedBySignal(t *testing.T) {
 	if out, err := parley(t, home, s.addresses(), "send", "ada", "hello").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if code, _ := stop(syscall.SIGTERM, stdout, s.addresses(), "watch"); code != exitOK {
+	if code, _ := stop(syscall.SIGTERM, stdout, s.addresses(), "watch"); code != exit.OK {
 		t.Errorf("watch that is told to leave: exit code %d", code)
 	}
 	nowhere := realnettest.FreeAddresses(t, 1)
-	for command, want := range map[string]int{"list": 128 + 15, "read": 128 + 15, "watch --text": exitOK} {
+	for command, want := range map[string]int{"list": 128 + 15, "read": 128 + 15, "watch --text": exit.OK} {
 		code, text := stop(syscall.SIGTERM, stderr, nowhere, strings.Fields(command)...)
 		if command == "list" && !strings.HasPrefix(text, "parley: no server can be reached; "+nowhere[0]+": nobody listens there; trying for 10s\n") {
 			t.Errorf("list says while it waits:\n%s", text)
@@ -103,21 +104,21 @@ func TestStoppedBySignal(t *testing.T) {
 			t.Errorf("%s, stopped while no server is there: exit code %d, want %d", command, code, want)
 		}
 	}
-	for by, want := range map[syscall.Signal]int{syscall.SIGTERM: exitUnknown, syscall.SIGHUP: exitUnknown, syscall.SIGINT: exitInterrupted} {
+	for by, want := range map[syscall.Signal]int{syscall.SIGTERM: exit.Unknown, syscall.SIGHUP: exit.Unknown, syscall.SIGINT: exit.Interrupted} {
 		code, text := stop(by, stderr, nowhere, "send", "ada", "done")
 		if code != want || !strings.Contains(text, "kept") || !strings.Contains(text, "parley outbox void") {
 			t.Errorf("%v: exit code %d, want %d\n%s", by, code, want, text)
 		}
 	}
 	void := parley(t, home, nowhere, "outbox", "void", "--timeout", "10ms")
-	if out, _ := void.CombinedOutput(); void.ProcessState.ExitCode() != exitUnknown || !strings.Contains(string(out), "not given up yet") {
+	if out, _ := void.CombinedOutput(); void.ProcessState.ExitCode() != exit.Unknown || !strings.Contains(string(out), "not given up yet") {
 		t.Errorf("outbox void while no server is there: %v\n%s", void.ProcessState, out)
 	}
 	out, err := parley(t, home, s.addresses(), "outbox", "retry").CombinedOutput()
 	if err != nil || strings.Count(string(out), "S[ada] done\n") != 3 {
 		t.Errorf("outbox retry: %v\n%s", err, out)
 	}
-	if code, _ := stop(syscall.SIGTERM, stderr, nowhere, "send", "nobody", "lost"); code != exitUnknown {
+	if code, _ := stop(syscall.SIGTERM, stderr, nowhere, "send", "nobody", "lost"); code != exit.Unknown {
 		t.Errorf("exit code %d", code)
 	}
 	out, err = parley(t, home, s.addresses(), "send", "ada", "next").CombinedOutput()

@@ -1,0 +1,203 @@
+// Package app is one run of parley: its streams, its settings, the servers that it may ask, and how it ends.
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"golang.org/x/term"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
+	"parley/realnet"
+	"parley/realnet/recording"
+)
+
+// App is what every command needs of the world, so that a test can give it another one.
+type App struct {
+	Stdin  io.Reader
+	Stdout io.Writer
+	Stderr io.Writer
+	Getenv func(string) string
+	Dial   dialer
+
+	Settings Settings
+	Dirs     profile.Dirs
+	Keyring  *realnet.Keyring                   // of the servers in Settings
+	Started  bool                               // a command has begun: errors from here on are not about usage
+	Decided  atomic.Bool                        // the cluster has decided a command: no trouble here changes that
+	noFeed   atomic.Pointer[realnet.LimitError] // why a server refused the feed
+	recorder *recording.Recorder
+	input    *textinput.Reader // of stdin, once somebody reads text from it
+}
+
+// Run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels what
+// runs, the second ends the process.
+func (a *App) Run(ctx context.Context, command func(context.Context) error) int {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer signal.Stop(signals)
+	go func() {
+		select {
+		case s := <-signals:
+			signal.Stop(signals)
+			cancel(signalled{s})
+		case <-ctx.Done():
+		}
+	}()
+	err := command(ctx)
+	if recorded := a.stopRecording(); a.Decided.Load() {
+		a.Warn("the recorded history is incomplete", recorded)
+	} else {
+		err = errors.Join(err, recorded)
+	}
+	return a.end(ctx, err)
+}
+
+// end reports what went wrong, on stderr and with --json on stdout, and gives the exit code.
+func (a *App) end(ctx context.Context, err error) int {
+	if err == nil {
+		return exit.OK
+	}
+	p := &problem.Error{}
+	var by signalled
+	switch {
+	case errors.Is(err, syscall.EPIPE): // who read us has seen enough
+		if errors.As(err, &p) {
+			return p.Exit
+		}
+		return exit.OK
+	case errors.Is(err, context.Canceled) && errors.As(context.Cause(ctx), &by):
+		err = stopped(by, err)
+	case !a.Started && !errors.As(err, &p):
+		err = problem.Usage("%s", err)
+	}
+	p = problem.From(err)
+	if limit := a.noFeed.Load(); limit != nil && errors.Is(err, context.DeadlineExceeded) {
+		p.Text, p.Hint = limit.Error(), fewerFeeds
+	}
+	if strings.HasPrefix(p.Hint, "parley status") {
+		p.Hint += a.whoseServers()
+	}
+	if a.Settings.JSON && !p.Quiet {
+		render.PrintJSON(a.Stdout, render.ProblemObject(p))
+	}
+	return problem.Report(a.Stderr, p)
+}
+
+// Terminal is stdin and stdout, if both are one that can redraw a line.
+func (a *App) Terminal() (in, out *os.File, ok bool) {
+	in, ok1 := a.Stdin.(*os.File)
+	out, ok2 := a.Stdout.(*os.File)
+	ok = ok1 && ok2 && term.IsTerminal(int(in.Fd())) && term.IsTerminal(int(out.Fd())) && a.Getenv("TERM") != "dumb"
+	return in, out, ok
+}
+
+// StdinIsTerminal reports whether a person sits at standard input, at whatever kind of terminal.
+func (a *App) StdinIsTerminal() bool {
+	in, ok := a.Stdin.(*os.File)
+	return ok && term.IsTerminal(int(in.Fd()))
+}
+
+// Painter returns the painter for standard output.
+func (a *App) Painter() render.Painter {
+	out, ok := a.Stdout.(*os.File)
+	terminal := ok && term.IsTerminal(int(out.Fd()))
+	p := render.NewPainter(a.Settings.color, terminal, a.Getenv)
+	p.Quotes = terminal && !a.Settings.Plain && !a.Settings.JSON
+	return p
+}
+
+// Print writes a line of data to standard output.
+func (a *App) Print(format string, args ...any) error {
+	_, err := fmt.Fprintf(a.Stdout, format+"\n", args...)
+	return err
+}
+
+// Note writes what is not data to standard error, unless -q is given.
+func (a *App) Note(format string, args ...any) {
+	if !a.Settings.Quiet {
+		fmt.Fprintf(a.Stderr, "parley: "+format+"\n", args...)
+	}
+}
+
+// Show prints an object with --json, and otherwise the line, if there is one.
+func (a *App) Show(object any, line string) error {
+	switch {
+	case a.Settings.JSON:
+		return render.PrintJSON(a.Stdout, object)
+	case line == "":
+		return nil
+	}
+	return a.Print("%s", line)
+}
+
+// ShowDone shows what came of a command that the cluster has decided. If it cannot be printed, it is done all the same.
+func (a *App) ShowDone(object any, line string) {
+	if err := a.Show(object, line); !errors.Is(err, syscall.EPIPE) {
+		a.Warn("it is done, but the result cannot be printed", err)
+	}
+}
+
+// Warn tells of trouble on this machine that does not change what a command has done.
+func (a *App) Warn(what string, err error) {
+	if err != nil {
+		fmt.Fprintf(a.Stderr, "parley: warning: %s: %s\n", what, safe.Text(err.Error()))
+	}
+}
+
+// Input is standard input as text. All who read it share one reader, which may be ahead of them.
+func (a *App) Input() *textinput.Reader {
+	if a.input == nil {
+		a.input = textinput.NewReader(a.Stdin)
+	}
+	return a.input
+}
+
+// ReadLine reads one line of standard input.
+func (a *App) ReadLine() (string, error) { return a.Input().Line() }
+
+// Prompt reads a line of standard input, and asks for it if a person sits there.
+func (a *App) Prompt(ctx context.Context, question string) (string, error) {
+	if a.StdinIsTerminal() {
+		fmt.Fprint(a.Stderr, question)
+	}
+	var line string
+	done := make(chan error, 1)
+	go func() { // ends with the process at the latest
+		var err error
+		line, err = a.ReadLine()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		if errors.Is(err, io.EOF) {
+			err = problem.Usage("standard input ended before an answer to %q", strings.TrimSpace(question))
+		}
+		return strings.TrimSpace(line), err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// Confirm is an error unless the person says yes.
+func (a *App) Confirm(ctx context.Context, question string) error {
+	answer, err := a.Prompt(ctx, question+" (y/n) ")
+	if answer = strings.ToLower(answer); err == nil && answer != "y" && answer != "yes" {
+		return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was sent"}
+	}
+	return err
+}

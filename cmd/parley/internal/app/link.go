@@ -1,0 +1,117 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// Link is what the commands need of a realnet.Client: one device, talking to the servers.
+type Link interface {
+	Start(realnet.Request)
+	Do(ctx context.Context, cmd chat.Command, passwords ...string) (replica.Reply, error)
+	Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error)
+	Void(ctx context.Context, dseq uint64) (replica.Reply, error)
+	Retry(ctx context.Context, dseq uint64, passwords ...string) (replica.Reply, error)
+	Watch(ctx context.Context, from realnet.WatchFrom) (Feed, error)
+	Pending() []realnet.PendingLine
+	Members() []string
+	Pos() replica.Pos
+	Kept(epoch uint64) uint64
+	Resume()
+	Events() <-chan realnet.Note
+	Status(ctx context.Context) []realnet.ServerStatus
+	Close() error
+}
+
+// Feed is what is read of a device's feed.
+type Feed interface {
+	Next(ctx context.Context) (replica.Push, error)
+	Attached() replica.Attached
+	Ack(n uint64, marks ...chat.Mark)
+	Settle(ctx context.Context, n uint64) error
+	Close()
+}
+
+// dialer makes a cluster out of what a client is told to be.
+type dialer func(realnet.ClientConfig) (Link, error)
+
+// Dial is the dialer of the real thing.
+func Dial(cfg realnet.ClientConfig) (Link, error) {
+	c, err := realnet.NewClient(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return realCluster{c}, nil
+}
+
+type realCluster struct{ *realnet.Client }
+
+func (c realCluster) Watch(ctx context.Context, from realnet.WatchFrom) (Feed, error) {
+	f, err := c.Client.Watch(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// ClientConfig is the configuration of a client without a device.
+func (a *App) ClientConfig() realnet.ClientConfig {
+	cfg := realnet.ClientConfig{
+		Servers: a.Settings.Servers, Timeout: a.Settings.Timeout, Insecure: a.Settings.Insecure,
+		Agent: "parley " + realnet.BuildVersion(), Keys: a.Keyring,
+	}
+	if a.recorder != nil {
+		cfg.Record = a.recorder.Observe
+	}
+	return cfg
+}
+
+// AnyServer is what some server says, without a device.
+func (a *App) AnyServer(ctx context.Context) (realnet.ServerStatus, error) {
+	visitor, err := a.Dial(a.ClientConfig())
+	if err != nil {
+		return realnet.ServerStatus{}, err
+	}
+	defer visitor.Close()
+	return a.AnyServerOf(ctx, visitor)
+}
+
+// AnyServerOf is what some server says. A round of Status gives each of them a second; those that are slow get another one,
+// for as long as an answer may take.
+func (a *App) AnyServerOf(ctx context.Context, link Link) (realnet.ServerStatus, error) {
+	for late := time.Now().Add(a.Settings.Timeout); ; {
+		var none []realnet.Unreachable
+		slow := false
+		for _, server := range link.Status(ctx) {
+			if server.Err == nil {
+				return server, nil
+			}
+			none = append(none, realnet.Unreachable{Server: server.Address, Err: server.Err})
+			slow = slow || problem.Reason(server.Err) == problem.NoAnswer
+		}
+		if !slow || ctx.Err() != nil || time.Now().After(late) {
+			return realnet.ServerStatus{}, problem.NoServer(none)
+		}
+		time.Sleep(BetweenRounds)
+	}
+}
+
+// BetweenRounds keeps a server that is known to be out of reach from being asked without a pause.
+const BetweenRounds = 100 * time.Millisecond
+
+const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise --feeds"
+
+// FeedRefused says, once, why no messages come.
+func (a *App) FeedRefused(n realnet.Note) {
+	var limit *realnet.LimitError
+	if errors.As(n.Cause, &limit) && a.noFeed.Swap(limit) == nil {
+		a.Note("%s; trying on. If no messages come, %s", safe.Text(limit.Error()), fewerFeeds)
+	}
+}

@@ -1,0 +1,185 @@
+package app
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/textinput"
+	"parley/realnet"
+)
+
+// Settings are the global flags. A flag beats the environment, the environment the config file (one
+// flag = value per line), the file the default. Servers that nobody names are those of the last login.
+type Settings struct {
+	Servers     []string
+	ServersFrom string // who named the servers: --server, PARLEY_SERVER, the config file, or FromLastLogin; empty: nobody
+	Profile     string
+	Timeout     time.Duration
+	Stale       bool
+	JSON        bool
+	Plain       bool
+	Quiet       bool
+	color       string
+	Notify      string
+	Record      string
+	Insecure    bool
+}
+
+// Flags defines the global flags.
+func (s *Settings) Flags(f *pflag.FlagSet) {
+	f.StringSliceVar(&s.Servers, "server", realnet.DefaultServers, "servers, as `H:P[,H:P…]`")
+	f.StringVar(&s.Profile, "profile", "default", "the `NAME` of the profile; each has its own login")
+	f.DurationVar(&s.Timeout, "timeout", usualTimeout, "how long to wait for an answer")
+	f.BoolVar(&s.Stale, "stale", false, "read from any server, however old its answer")
+	f.BoolVar(&s.JSON, "json", false, "print one JSON object per line")
+	f.BoolVar(&s.Plain, "plain", false, "print the prompts even into a pipe, and do not redraw")
+	f.BoolVarP(&s.Quiet, "quiet", "q", false, "print nothing but what was asked for")
+	f.StringVar(&s.color, "color", "auto", "`WHEN` to colour names: auto, always or never")
+	f.StringVar(&s.Notify, "notify", "", "`HOW` line mode tells of new messages: off, bell or desktop (default: as last time)")
+	f.StringVar(&s.Record, "record", "", "write a history of all calls and answers to a new `FILE`, for parley check")
+	f.BoolVar(&s.Insecure, "insecure", false, "take a server's first key without asking, and speak clear text to one that has none")
+}
+
+// environment names the variables that stand for flags.
+var environment = map[string]string{
+	"server": "PARLEY_SERVER", "profile": "PARLEY_PROFILE", "color": "PARLEY_COLOR",
+	"password-file": "PARLEY_PASSWORD_FILE",
+}
+
+// fill sets what the command line left open, from the environment and the config file.
+func (s *Settings) fill(f *pflag.FlagSet, getenv func(string) string, configPath string) error {
+	lines, err := readConfig(configPath)
+	if err != nil {
+		return err
+	}
+	known := func(name string) bool { return f.Lookup(name) != nil || name == "password-file" }
+	for _, l := range lines {
+		if !known(l.flag) || l.flag == "help" {
+			return problem.BadConfig(problem.DidYouMean("", problem.SimilarFlags(l.flag, f), "parley help lists the global flags"), "%s: no flag %q", configPath, l.flag)
+		}
+	}
+	var failed error
+	f.VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && flag.Name == "server" {
+			s.ServersFrom = "--server"
+		}
+		if flag.Changed || failed != nil {
+			return
+		}
+		value, from := getenv(environment[flag.Name]), environment[flag.Name]
+		if i := slices.IndexFunc(lines, func(l configLine) bool { return l.flag == flag.Name }); value == "" && i >= 0 {
+			value, from = lines[i].value, configPath
+		}
+		if value == "" || from == "" {
+			return
+		}
+		if err := flag.Value.Set(value); err != nil {
+			failed = problem.BadConfig("", "%s: %s: %v", from, flag.Name, err)
+		}
+		if flag.Name == "server" {
+			s.ServersFrom = from
+		}
+	})
+	return errors.Join(failed, s.check())
+}
+
+func (s *Settings) check() error {
+	if !slices.Contains([]string{"auto", "always", "never"}, s.color) {
+		return problem.BadConfig("auto, always or never", "--color %s is none of the choices", s.color)
+	}
+	if s.Notify != "" && NotifyChoices[s.Notify] == "" {
+		return problem.BadConfig("off, bell or desktop", "--notify %s is none of the choices", s.Notify)
+	}
+	if !profile.ValidName(s.Profile) {
+		return problem.BadConfig("letters, digits, '.', '_' and '-', beginning with a letter or digit", "%q cannot name a profile", s.Profile)
+	}
+	if s.Timeout <= 0 {
+		return problem.BadConfig("for example 10s", "--timeout %v: it must be above 0", s.Timeout)
+	}
+	var err error
+	if s.Servers, err = realnet.ServerAddresses(s.Servers); err != nil {
+		return problem.BadConfig("--server HOST:PORT[,HOST:PORT…], or PARLEY_SERVER", "--server: %v", err)
+	}
+	return nil
+}
+
+// configLine is one line of the config file.
+type configLine struct{ flag, value string }
+
+func readConfig(path string) ([]configLine, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, problem.BadConfig("", "read the configuration: %v", err)
+	}
+	defer file.Close()
+	all, err := textinput.NewReader(file).All()
+	if err != nil {
+		return nil, problem.BadConfig("", "read the configuration: %v", err)
+	}
+	if bad := textinput.Check(path, all); bad != nil {
+		return nil, problem.BadConfig(bad.Hint, "%s", bad.Text)
+	}
+	var lines []configLine
+	for i, text := range strings.Split(strings.ReplaceAll(all, "\r", "\n"), "\n") { // some old programs end lines with CR alone
+		n := i + 1
+		text = strings.TrimSpace(text)
+		if text == "" || text[0] == '#' {
+			continue
+		}
+		flag, value, ok := strings.Cut(text, "=")
+		if !ok {
+			return nil, problem.BadConfig("one flag = value per line", "%s, line %d: no '='", path, n)
+		}
+		lines = append(lines, configLine{strings.TrimSpace(flag), unquoted(strings.TrimSpace(value))})
+	}
+	return lines, nil
+}
+
+// unquoted takes off the quotes that many write around values; none of ours can have any.
+func unquoted(value string) string {
+	if n := len(value); n > 1 && value[0] == value[n-1] && (value[0] == '"' || value[0] == '\'') {
+		return value[1 : n-1]
+	}
+	return value
+}
+
+// usualTimeout is how long an answer may take if nobody says otherwise.
+const usualTimeout = 10 * time.Second
+
+// Scaled is how long to wait before something is done without an answer: d, or longer in the measure in which
+// --timeout says that answers take longer here.
+func (s *Settings) Scaled(d time.Duration) time.Duration {
+	return d * max(1, s.Timeout/usualTimeout)
+}
+
+// NotifyChoices are the choices, and what is said of each.
+var NotifyChoices = map[string]string{
+	"off":     "new messages are shown, and nothing more",
+	"bell":    "new messages ring the bell",
+	"desktop": "new messages show a notification, if this terminal can",
+}
+
+// Configure completes the parsed flags from the environment, the config file and what the profile remembers.
+func (a *App) Configure(flags *pflag.FlagSet) (err error) {
+	if a.Dirs, err = profile.FindDirs(a.Getenv); err != nil {
+		return err
+	}
+	if err := a.Settings.fill(flags, a.Getenv, a.Dirs.ConfigFile()); err != nil {
+		return err
+	}
+	if err := a.recallServers(); err != nil {
+		return err
+	}
+	return a.recallKeys()
+}

@@ -1,0 +1,248 @@
+// Package check is parley check: it judges recorded histories, and needs no server and no profile.
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	lin "parley/linearizability"
+	"parley/realnet/progress"
+)
+
+// A checker is `parley check`: it needs no server, no profile and no other part of Parley than the
+// package that judges.
+type checker struct {
+	*app.App
+	options lin.Options
+	html    output
+	core    output
+	join    string        // or "": each file is judged for itself
+	skew    time.Duration // of joined files
+	lease   time.Duration // or 0: as the file says
+	devices uint64        // the same
+}
+
+// New returns a checker with the default of each flag.
+func New(a *app.App) *checker {
+	return &checker{App: a, html: output{flag: "html", suffix: ".html"}, core: output{flag: "core", suffix: ".core.jsonl"}}
+}
+
+// Flags defines the flags that set the checker's options.
+func (c *checker) Flags(f *pflag.FlagSet) {
+	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order that the positions claim")
+	f.BoolVar(&c.options.Search, "search", false, "search for any order, without looking at positions")
+	f.StringVar(&c.core.path, "core", "", "write the few operations that fail alone, as a history: the file `OUT`, or one for each file in the directory OUT")
+	f.StringVar(&c.join, "join", "", "judge all files as one history, which is written to `OUT`")
+	f.DurationVar(&c.skew, "skew", time.Second, "by how much the clocks of joined recorders may have differed")
+	f.StringVar(&c.html.path, "html", "", "draw what was found: the page `OUT`, or one for each file in the directory OUT")
+	f.DurationVar(&c.lease, "lease", 0, "how long the cluster's leases last, usually 30s; one that ends sooner is illegal (default: as the file says)")
+	f.Uint64Var(&c.devices, "max-devices", 0, "the cluster allows `N` devices an account, usually 16 (default: as the file says)")
+	f.IntVar(&c.options.Budget, "budget", 0, fmt.Sprintf("`CONFIGURATIONS` per engine, then it gives up; the search adds 16 for each operation (default %d)", lin.DefaultBudget))
+}
+
+// Run judges the files. Its error has the exit code of the worst.
+func (c *checker) Run(ctx context.Context, files []string) error {
+	switch {
+	case c.options.Budget < 0:
+		return problem.Usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
+	case c.lease != 0 && c.lease < time.Millisecond:
+		return problem.Usage("--lease %v: at least 1ms", c.lease)
+	case c.skew < 0:
+		return problem.Usage("--skew %v: clocks differ by 0 or more", c.skew)
+	}
+	if done, err := c.judgeApart(ctx, files); done || err != nil {
+		return err
+	}
+	switch {
+	case c.join != "":
+		return c.judgeJoined(files)
+	}
+	return c.judgeAll(files)
+}
+
+// judgeAll goes on after a file that is none, and ends with the exit code of the worst.
+func (c *checker) judgeAll(files []string) error {
+	for _, o := range []*output{&c.html, &c.core} {
+		if err := o.prepare(files); err != nil {
+			return err
+		}
+	}
+	worst := &problem.Error{Quiet: true}
+	for _, file := range files {
+		report, err := c.check(file)
+		if err == nil {
+			err = c.tell(file, len(files) > 1, report)
+		}
+		p := &problem.Error{Exit: report.Verdict.ExitCode()}
+		switch {
+		case errors.As(err, &p):
+			c.complain(p)
+		case err != nil:
+			return err // nobody reads what we print
+		}
+		if severity(p.Exit) > severity(worst.Exit) {
+			worst.Exit = p.Exit
+		}
+	}
+	if worst.Exit == exit.OK {
+		return nil
+	}
+	return worst
+}
+
+// severity orders exit codes: what was found in one file is not hidden by another that cannot be
+// read, but that one hides what could not be decided.
+func severity(exitCode int) int {
+	order := []int{exit.OK, lin.Unknown.ExitCode(), exit.NoInput, exit.Data, lin.PositionContract.ExitCode(), lin.Illegal.ExitCode()}
+	for i, code := range order {
+		if code == exitCode {
+			return i
+		}
+	}
+	return len(order)
+}
+
+// complain is what App.Run would do, of one file among several.
+func (c *checker) complain(p *problem.Error) {
+	if c.Settings.JSON {
+		render.PrintJSON(c.Stdout, render.ProblemObject(p))
+	}
+	problem.Report(c.Stderr, p)
+}
+
+func (c *checker) check(file string) (lin.Report, error) {
+	h, size, err := c.load(file)
+	if err != nil {
+		return lin.Report{}, err
+	}
+	defer spare(size)()
+	h.Meta.LeaseMs = cmp.Or(uint64(c.lease.Milliseconds()), h.Meta.LeaseMs)
+	h.Meta.MaxDevices = cmp.Or(c.devices, h.Meta.MaxDevices)
+	end := c.progress().Start(fmt.Sprintf("judging %d events", h.Len()), 0, progress.Items) // a search has no known length
+	r := lin.Check(h, c.options)
+	end()
+	if r.Verdict > lin.Unknown {
+		c.doubtClocks(h)
+	}
+	return r, errors.Join(
+		c.html.write(file, func(w io.Writer) error { return r.HTML(w, h) }),
+		c.writeCore(file, r),
+	)
+}
+
+func (c *checker) load(file string) (*lin.History, int64, error) {
+	in, size, err := c.open(file)
+	if err != nil {
+		return nil, 0, &problem.Error{Exit: exit.NoInput, Text: err.Error()}
+	}
+	defer in.Close()
+	defer spare(size)()
+	h, err := c.read(file, in, size)
+	if size > large {
+		runtime.GC() // what only reading needed is most of the garbage there will be, and now cheap to find
+	}
+	return h, size, err
+}
+
+// writeCore writes the core of what fails, which may have none, or no history of its own.
+func (c *checker) writeCore(file string, r lin.Report) error {
+	switch {
+	case r.Core != nil && r.Core.History != nil:
+		return c.core.write(file, r.Core.History.Write)
+	case c.core.path != "" && r.Verdict > lin.Unknown:
+		c.Note("%s: no small set of operations fails alone; --core writes nothing.", safe.Text(file))
+	}
+	return nil
+}
+
+func (c *checker) read(name string, in io.Reader, size int64) (*lin.History, error) {
+	if name == "-" {
+		name = "standard input"
+	}
+	line := c.progress()
+	end := line.Start("reading the history", size, progress.Bytes)
+	h, err := lin.Read(line.Reader(in))
+	end()
+	var format *lin.FormatError
+	switch {
+	case errors.As(err, &format):
+		return nil, &problem.Error{Exit: exit.Data, Text: fmt.Sprintf("%s is no history: %v", name, format),
+			Hint: "docs/linearizability.md has the format"}
+	case err != nil:
+		return nil, &problem.Error{Exit: exit.NoInput, Text: fmt.Sprintf("%s: %s", name, problem.Cause(err))}
+	}
+	return h, nil
+}
+
+// large is the size of a file from which on a collection more or less matters.
+const large = 64 << 20
+
+// spare has the collector aim at seven eighths of the file's length, which is what a judgement
+// needs, and rest until then. GOMEMLIMIT and GOGC overrule it. What it returns ends that: the next
+// file is another.
+func spare(size int64) (end func()) {
+	if os.Getenv("GOMEMLIMIT") != "" || os.Getenv("GOGC") != "" || size == 0 {
+		return func() {}
+	}
+	const least = 256 << 20
+	limit, percent := debug.SetMemoryLimit(max(size/8*7, least)), debug.SetGCPercent(1000)
+	return func() {
+		debug.SetMemoryLimit(limit)
+		debug.SetGCPercent(percent)
+	}
+}
+
+// open finds the file, and its size if it has one.
+func (c *checker) open(name string) (io.ReadCloser, int64, error) {
+	if name == "-" {
+		return io.NopCloser(c.Stdin), 0, nil
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, 0, err
+	}
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+		return f, info.Size(), nil
+	}
+	return f, 0, nil
+}
+
+func (c *checker) progress() *progress.Line {
+	if c.Settings.Quiet {
+		return nil
+	}
+	return progress.New(c.Stderr)
+}
+
+// tell prints the judgement; of several files, each under its name.
+func (c *checker) tell(file string, several bool, r lin.Report) error {
+	if r.Findings == nil {
+		r.Findings = []lin.Finding{}
+	}
+	var text strings.Builder
+	if several {
+		fmt.Fprintf(&text, "%s: ", safe.Text(file))
+	}
+	for i, line := range strings.Split(strings.TrimSuffix(r.String(), "\n"), "\n") {
+		if i > 0 {
+			text.WriteByte('\n')
+		}
+		text.WriteString(safe.Text(line)) // names and texts of a stranger's file
+	}
+	return c.Show(render.ReportJSON{V: 1, T: "history", File: file, Report: r}, text.String())
+}

@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// CheckConversation refuses what can name neither an account nor a room.
+func CheckConversation(name string) error {
+	if !format.ValidName(strings.TrimPrefix(chat.ParseWhere(name).Name, "#")) {
+		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
+	}
+	return nil
+}
+
+// Query is Ask, with the details that a refusal may name.
+func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details) (replica.Reply, error) {
+	reply, err := s.Ask(ctx, q)
+	if err != nil && reply.Code != "" {
+		if reply.Why != "" {
+			d.Why = errors.New(reply.Why)
+		}
+		err = problem.Refusal(reply.Class, reply.Code, d)
+	}
+	return reply, err
+}
+
+// Listing asks about conversations, or about the one that is named.
+func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*replica.Listing, error) {
+	reply, err := s.Query(ctx, q, problem.Details{Name: name})
+	if err == nil && (reply.Listing == nil || len(reply.Listing.Conversations) == 0 && (name != "" || reply.Listing.More)) {
+		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer lists no conversation"}
+	}
+	return reply.Listing, err
+}
+
+// Summary says how one conversation stands.
+func (s *Session) Summary(ctx context.Context, name string) (chat.Summary, error) {
+	if err := CheckConversation(name); err != nil {
+		return chat.Summary{}, err
+	}
+	l, err := s.Listing(ctx, replica.ListConversations{Only: chat.ParseWhere(name)}, name)
+	switch {
+	case problem.HasCode(err, "E_NO_SUCH_MESSAGE"): // nothing was said yet
+		return chat.Summary{Name: name, Member: true}, nil
+	case err != nil:
+		return chat.Summary{}, err
+	}
+	return l.Conversations[0], nil
+}
+
+// Conversations lists the account's direct conversations and the rooms that it is a member of.
+func (s *Session) Conversations(ctx context.Context) ([]chat.Summary, error) {
+	return s.AllPages(ctx, func(last chat.Summary) replica.Query { return replica.ListConversations{After: last.ID} })
+}
+
+// AllPages collects a whole listing. after makes the query for the page behind a conversation.
+func (s *Session) AllPages(ctx context.Context, after func(chat.Summary) replica.Query) (all []chat.Summary, _ error) {
+	for last := (chat.Summary{}); ; last = all[len(all)-1] {
+		l, err := s.Listing(ctx, after(last), "")
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, l.Conversations...); !l.More {
+			return all, nil
+		}
+	}
+}
+
+// NamesPage is how many names are asked for at once.
+const NamesPage = 100
+
+// Names gives the names q asks for to show, page by page; limit 0 is all.
+func (s *Session) Names(ctx context.Context, q replica.List, limit int, show func(string) error) error {
+	for shown := 0; limit == 0 || shown < limit; {
+		q.Limit = NamesPage
+		if limit > 0 {
+			q.Limit = min(NamesPage, limit-shown)
+		}
+		reply, err := s.Ask(ctx, q)
+		if err != nil || reply.Page == nil {
+			return err
+		}
+		for _, name := range reply.Page.Names {
+			if err := show(name); err != nil {
+				return err
+			}
+			q.After = name
+			shown++
+		}
+		if !reply.Page.More || len(reply.Page.Names) == 0 {
+			return nil
+		}
+	}
+	return nil
+}
+
+// RoomsOnTab lists the rooms whose names begin with prefix, which has its #.
+func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
+	q := replica.ListRooms{Limit: NamesPage}
+	if before := []byte(strings.ToLower(prefix)); len(before) > 1 {
+		before[len(before)-1]--
+		q.After = string(before) + "~" // behind all names that sort before the prefix
+	}
+	reply, err := link.Ask(ctx, q, true)
+	if err != nil || reply.Listing == nil {
+		return nil
+	}
+	for _, c := range reply.Listing.Conversations {
+		if format.SameName(c.Name[:min(len(prefix), len(c.Name))], prefix) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// MoveMarks tells the cluster what was read, if it keeps read marks. A refusal does no harm: one has left that room.
+func MoveMarks(ctx context.Context, link app.Link, marks event.ReadMarks) error {
+	for id, seq := range marks {
+		if _, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: id}, Seq: seq}); problem.HasCode(err, "E_OLDER_SERVER") {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,200 @@
+package cluster
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// Login is a first contact, or a login that takes the device up again.
+type Login struct {
+	Signup   bool
+	Name     string
+	Label    string
+	Password string
+	Takeover bool
+	Invite   []byte // the code of one, for a signup
+}
+
+func (c Login) command(d *profile.Device) chat.Command {
+	if c.Signup {
+		return chat.Signup{Name: c.Name, Token: d.Token(), Label: c.Label}
+	}
+	return chat.Login{Name: c.Name, Token: d.Token(), Label: c.Label, Takeover: c.Takeover}
+}
+
+// LogIn signs up or logs in. The device is on the disk before the first byte leaves, so a lost
+// answer can be had again; it is forgotten when the cluster refused it.
+func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
+	if c.Label == "" {
+		c.Label = profile.DefaultLabel()
+	}
+	for range 3 {
+		reply, done, err := s.PrepareLogin(ctx, c)
+		if !done && err == nil {
+			reply, err = s.Await(ctx, realnet.Request{Command: c.command(s.Profile.Device), Invite: c.Invite}, problem.Details{Name: c.Name}, []string{c.Password})
+		}
+		again, err := s.entered(c, reply, err)
+		if !again {
+			return reply, err
+		}
+	}
+	return replica.Reply{}, &problem.Error{Exit: exit.NotApplied, Class: "rejected", Code: "E_RETRY",
+		Text: "the account changed each time it was asked", Hint: "run the command again"}
+}
+
+// PrepareLogin makes the device ready for c. If an earlier first contact was never answered, it is
+// asked again, and was perhaps all that was wanted: done.
+func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
+	d := s.Profile.Device
+	switch {
+	case d == nil, d.Known() && d.Over && !format.SameName(d.Account, c.Name):
+		return reply, false, s.newDevice(c)
+	case d.Known() && (c.Signup || !format.SameName(d.Account, c.Name)):
+		return reply, false, AlreadyLoggedIn(d)
+	case s.Link == nil:
+		if err := s.Connect(); err != nil {
+			return reply, false, err
+		}
+	}
+	if d.Known() {
+		return reply, false, nil
+	}
+	for _, line := range s.Link.Pending() {
+		if _, err := s.Await(ctx, realnet.Request{Retry: line.DSeq, Invite: c.Invite}, problem.Details{Name: d.Account}, []string{c.Password}); err != nil {
+			return reply, false, err
+		}
+	}
+	if me, err := s.Link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Code == "" && me.Identity != nil {
+		if !format.SameName(me.Identity.Name, c.Name) {
+			return reply, false, &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
+				Hint: "parley logout first, or use another --profile"}
+		}
+		me.Result.UID, me.Result.Cursor, me.Result.Queued = me.Identity.UID, me.Identity.Cursor, me.Identity.Queued
+		return me, true, nil
+	}
+	return reply, false, s.newDevice(c)
+}
+
+// AlreadyLoggedIn refuses a signup or login in a profile that has another account.
+func AlreadyLoggedIn(d *profile.Device) *problem.Error {
+	return &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("already logged in as %q", d.Account),
+		Hint: "parley logout first, or use another --profile"}
+}
+
+func (s *Session) newDevice(c Login) error {
+	s.Close()
+	if err := s.Profile.NewDevice(c.Name, c.Label); err != nil {
+		return err
+	}
+	return s.Connect()
+}
+
+// entered keeps or forgets the device, by what became of it. again: with a new device it may go
+// better.
+func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, _ error) {
+	var unknown *realnet.UnknownError
+	var p *problem.Error
+	d := s.Profile.Device
+	switch {
+	case err == nil:
+		d.UID, d.Account, d.Cursor, d.Over = reply.Result.UID, render.NameIn(c.Name, &reply), reply.Result.Cursor, false
+		d.Epoch = reply.Pos.Epoch
+		s.served.Store(true)
+		if s.outbox != nil {
+			s.Warn("keys of earlier messages are lost", s.Profile.InheritKeys(s.outbox))
+		}
+		s.Warn("the servers cannot be remembered", s.KeepServers(true, nil))
+		s.Warn("this machine cannot remember the login, parley login "+c.Name+" repeats it", s.Profile.Save())
+		return false, nil
+	case errors.As(err, &unknown), !errors.As(err, &p), d == nil:
+		return false, err
+	case p.Code == "E_NO_SESSION":
+		return true, s.Forget() // the device was closed: another one may log in
+	case d.Known():
+		return p.Code == "E_RETRY", keepUnless(p.Code == "E_RETRY", err)
+	case p.Code == "":
+		return false, err
+	}
+	return p.Code == "E_RETRY", errors.Join(s.Forget(), keepUnless(p.Code == "E_RETRY", err))
+}
+
+func keepUnless(drop bool, err error) error {
+	if drop {
+		return nil
+	}
+	return err
+}
+
+// Forget forgets the device: it is closed, or was never opened.
+func (s *Session) Forget() error {
+	s.Close()
+	return s.Profile.Forget()
+}
+
+// Logout closes the device.
+func (s *Session) Logout(ctx context.Context) error {
+	_, err := s.Decide(ctx, chat.Logout{}, problem.Details{})
+	var p *problem.Error
+	if errors.As(err, &p) && p.Code == "E_NO_SESSION" {
+		err = nil // it is closed already
+	}
+	if err == nil {
+		s.ForgetClosed()
+	}
+	return err
+}
+
+// ForgetClosed is Forget, when the cluster has closed the device.
+func (s *Session) ForgetClosed() {
+	s.Warn("this device is logged out, but its files stay", s.Forget())
+}
+
+// DeleteAccount ends the account. gone: there was none any more.
+func (s *Session) DeleteAccount(ctx context.Context, password string) (reply replica.Reply, gone bool, err error) {
+	for range 3 {
+		reply, err = s.Decide(ctx, chat.DeleteAccount{}, problem.Details{Name: s.Profile.Device.Account}, password)
+		var p *problem.Error
+		switch {
+		case err == nil:
+			s.ForgetClosed()
+			return reply, false, nil
+		case errors.As(err, &p) && p.Code == "E_NO_SESSION": // the account may well exist
+			p.Text = "nothing was deleted: " + p.Text
+			p.Hint = "parley login " + s.Profile.Device.Account + " first; it says if the account is suspended or gone"
+			return reply, false, p
+		case errors.As(err, &p) && p.Code == "E_NO_SUCH_USER":
+			s.ForgetClosed()
+			return reply, true, nil
+		case !errors.As(err, &p) || p.Code != "E_RETRY":
+			return reply, false, err
+		}
+	}
+	return reply, false, err
+}
+
+// AccountObject is the profile's account as JSON.
+func (s *Session) AccountObject(state string, queued uint64) render.AccountJSON {
+	d := s.Profile.Device
+	return render.AccountJSON{V: 1, T: "account", Name: d.Account, UID: uint64(d.UID), State: state, Label: d.Label,
+		Device: hex.EncodeToString(d.ID[:]), Queued: queued}
+}
+
+// Identity asks the cluster who this device is.
+func (s *Session) Identity(ctx context.Context) (chat.Identity, error) {
+	reply, err := s.Ask(ctx, replica.Whoami{})
+	if err != nil {
+		return chat.Identity{}, err
+	}
+	return *reply.Identity, nil
+}

@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// EachPending yields the lines of the outbox. It begins anew if a restore changes their numbers meanwhile.
+func (s *Session) EachPending(yield func(realnet.PendingLine) bool) {
+	epoch := s.Link.Pos().Epoch
+	for _, line := range s.Link.Pending() {
+		if epoch != 0 && s.Link.Pos().Epoch != epoch {
+			s.EachPending(yield)
+			return
+		}
+		if !yield(line) {
+			return
+		}
+	}
+}
+
+// ShowSettled does what a late answer asks for, and tells it.
+func (s *Session) ShowSettled(line realnet.PendingLine, reply replica.Reply, err error) error {
+	if err != nil {
+		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(problem.From(err).Text))
+		return err
+	}
+	switch c := line.Command.(type) {
+	case chat.Send:
+		s.ShowSent(c.To, c.Body, reply)
+	case chat.Signup:
+		_, err := s.entered(Login{Signup: true, Name: c.Name}, reply, nil)
+		s.ShowDone(s.AccountObject("signed up", 0), render.SignupDone)
+		return err
+	case chat.Login:
+		_, err := s.entered(Login{Name: c.Name}, reply, nil)
+		s.ShowDone(s.AccountObject("logged in", reply.Result.Queued), render.LoginDone)
+		return err
+	case chat.Logout:
+		s.ShowDone(s.AccountObject("logged out", 0), render.LogoutDone)
+		s.Warn("the files of this device stay", s.Profile.Forget())
+	case chat.DeleteAccount:
+		s.ShowDone(s.AccountObject("deleted", 0), render.AccountDeleted)
+		s.Warn("the files of this device stay", s.Profile.Forget())
+	default:
+		s.ShowDone(render.PendingObject(line, "settled"), fmt.Sprintf("%4d  %s  done", line.DSeq, safe.Text(render.Describe(line.Command))))
+	}
+	return nil
+}
+
+// ShowSent keeps the receipt and tells.
+func (s *Session) ShowSent(to, body string, r replica.Reply) {
+	s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(to, body, r))
+	if news := s.Painter().Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
+		s.Note("%s", news)
+	}
+	line := "S[" + s.Painter().Name(render.NameIn(to, &r)) + "] " + safe.Text(body)
+	if s.Settings.Quiet {
+		line = ""
+	}
+	s.ShowDone(render.SentObject(to, r), line)
+}
+
+// Stopped is why a wait for the cluster ended.
+func (s *Session) Stopped(ctx context.Context) error {
+	u := &app.Unsettled{Cause: ctx.Err()}
+	for _, line := range s.Link.Pending() {
+		if !line.Void && !IsReadMark(line) {
+			u.Lines = append(u.Lines, line)
+		}
+	}
+	if len(u.Lines) == 0 {
+		return u.Cause
+	}
+	return u
+}
+
+// IsReadMark reports whether a line of the outbox only notes what was read. Nobody is told what becomes of it.
+func IsReadMark(line realnet.PendingLine) bool {
+	c, ok := line.Command.(chat.MarkRead)
+	return ok && !c.Back
+}

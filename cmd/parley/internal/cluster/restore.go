@@ -1,0 +1,134 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// AuditHint says what can be done about lost messages.
+const AuditHint = "parley audit --resend sends them again, parley audit --dismiss forgets them"
+
+// Audit are what a comparison of receipts with the cluster shows.
+type Audit struct {
+	Epoch     uint64
+	standing  int
+	unchecked int // in rooms that the account cannot read, or on torn lines
+	Missing   []profile.Receipt
+}
+
+func (f Audit) String() string {
+	text := fmt.Sprintf("messages sent from this profile: %d there, %d missing", f.standing, len(f.Missing))
+	if f.unchecked > 0 {
+		text += fmt.Sprintf(", %d cannot be checked", f.unchecked)
+	}
+	return text
+}
+
+// CompareReceipts looks for the chain of each receipt under its number.
+func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, err error) {
+	me, err := askFresh(ctx, link, replica.Whoami{})
+	if err != nil {
+		return f, err
+	}
+	list, torn, err := s.Profile.Receipts(me.Identity.UID)
+	if err != nil {
+		return f, fmt.Errorf("read the receipts: %w", err)
+	}
+	f.Epoch, f.unchecked = me.Pos.Epoch, torn
+	pages := auditPages{}
+	for _, r := range list {
+		t, err := pages.of(ctx, link, r)
+		if err != nil {
+			return f, err
+		}
+		switch {
+		case slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain }):
+			f.standing++
+		case r.InRoom() && (t.Last == 0 || r.Seq < t.First) && (r.Epoch == f.Epoch || r.Pos <= link.Kept(r.Epoch)):
+			f.unchecked++
+		default:
+			if i := slices.Index(t.Members[:], me.Identity.UID); i >= 0 {
+				r.To = cmp.Or(r.To, t.Names[1-i])
+			}
+			f.Missing = append(f.Missing, r)
+		}
+	}
+	return f, nil
+}
+
+// auditPages has the page that was read last of each conversation.
+type auditPages map[replica.History]*replica.Thread
+
+// of gives the page on which a receipt's message must be. It is empty if the account has no such conversation.
+func (pages auditPages) of(ctx context.Context, link app.Link, r profile.Receipt) (*replica.Thread, error) {
+	conv := replica.History{Members: [2]chat.UID{chat.UID(r.Members[0]), chat.UID(r.Members[1])}}
+	if r.InRoom() {
+		conv = replica.History{Conversation: chat.ConversationID(r.Conversation)}
+	}
+	if t := pages[conv]; t != nil && (r.Seq > t.Last || slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq })) {
+		return t, nil
+	}
+	q := conv
+	q.After, q.Limit = r.Seq-1, HistoryPage
+	reply, err := askFresh(ctx, link, q)
+	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) && reply.Code != string(replica.OlderServer) {
+		return nil, err
+	}
+	pages[conv] = cmp.Or(reply.Thread, &replica.Thread{})
+	return pages[conv], nil
+}
+
+// askFresh reads what the cluster has now, whatever --stale says: a server that is behind lacks messages, too.
+func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Reply, error) {
+	reply, err := link.Ask(ctx, q, false)
+	if errors.As(err, new(*realnet.UnknownError)) {
+		return reply, context.DeadlineExceeded
+	}
+	return reply, problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, problem.Details{})
+}
+
+// mostLost is how many missing messages are shown unasked.
+const mostLost = 10
+
+// RestoreNews says what was lost in a restore, once for each epoch. If that cannot be found out now, the next command tries.
+func (s *Session) RestoreNews(link app.Link) (lines []string) {
+	s.auditing.Lock()
+	defer s.auditing.Unlock()
+	if epoch := link.Pos().Epoch; epoch <= 1 || epoch == s.Profile.Audited() || s.ComparesReceipts.Load() {
+		return nil
+	}
+	f, err := s.CompareReceipts(context.Background(), link)
+	if err != nil {
+		return nil
+	}
+	s.Warn("the receipts will be compared again", s.Profile.SetAudited(f.Epoch))
+	if len(f.Missing) == 0 {
+		return nil
+	}
+	lines = []string{fmt.Sprintf("the cluster was restored to an earlier time; %v", f)}
+	for _, r := range f.Missing[:min(len(f.Missing), mostLost)] {
+		lines = append(lines, r.String())
+	}
+	if len(f.Missing) > mostLost {
+		lines = append(lines, "parley audit shows all")
+	}
+	return append(lines, AuditHint)
+}
+
+func (s *Session) tellOfRestore() {
+	for _, line := range s.RestoreNews(s.Link) {
+		s.Note("%s", line)
+	}
+}

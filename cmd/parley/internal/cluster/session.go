@@ -1,0 +1,243 @@
+// Package cluster talks to the servers for one profile. A Session logs in, has commands decided and asks queries; a
+// Reader takes the feed into the inbox. Single commands and line mode share both.
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet"
+)
+
+// Session is a profile at the cluster: who asks, and whom.
+type Session struct {
+	*app.App
+	Profile *profile.Profile
+	Link    app.Link            // nil until Connect
+	outbox  *realnet.OutboxFile // of Link
+	// Timeout is how long a command may take to be decided; 0: as long as it needs.
+	Timeout    time.Duration
+	served     atomic.Bool // the cluster knows this device
+	HoldOutbox bool        // send nothing of the outbox by itself
+
+	ComparesReceipts atomic.Bool // the command compares the receipts itself
+	auditing         sync.Mutex  // held by restoreNews
+
+	earlier []realnet.PendingLine // what the outbox had at first
+	leaving chan struct{}         // closed when hear is to end; nil: it did not begin
+	heard   chan struct{}         // closed when it has
+}
+
+// Open opens the profile.
+func Open(a *app.App) (*Session, error) {
+	p, err := profile.Open(a.Dirs, a.Settings.Profile)
+	if err != nil {
+		return nil, err
+	}
+	return &Session{App: a, Profile: p, Timeout: a.Settings.Timeout}, nil
+}
+
+// OpenLoggedIn opens the profile of somebody who is logged in, and connects. Commands of earlier
+// lives go before those of this one; one that needs a password stands in the way of all. What is
+// heard of the connection goes to news, if that is not nil.
+func OpenLoggedIn(a *app.App, news func(realnet.Note)) (*Session, error) {
+	s, err := Open(a)
+	if err != nil {
+		return nil, err
+	}
+	if !s.Profile.Device.Known() {
+		return nil, &problem.Error{Exit: exit.Refused, Text: "not logged in", Hint: "parley login NAME, or parley signup NAME"}
+	}
+	if err := s.Connect(); err != nil {
+		return nil, err
+	}
+	for _, line := range s.Link.Pending() {
+		if line.Secret && !line.Void {
+			s.Close()
+			return nil, &problem.Error{Exit: exit.Unknown, Class: "unknown",
+				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password", render.Describe(line.Command)),
+				Hint: "parley outbox retry asks for it, parley outbox void gives it up"}
+		}
+	}
+	s.earlier, s.leaving, s.heard = s.Link.Pending(), make(chan struct{}), make(chan struct{})
+	go s.hear(s.Link.Events(), news)
+	return s, nil
+}
+
+// late tells of an answer for which the command that asked did not wait.
+func (s *Session) late(cmd chat.Command, r *replica.Reply) {
+	send, isSend := cmd.(chat.Send)
+	i := slices.IndexFunc(s.earlier, func(line realnet.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) }) // a restore changes numbers
+	switch {
+	case i >= 0 && IsReadMark(s.earlier[i]):
+	case r.Code == "" && isSend:
+		s.Note("an earlier message was acknowledged: number %d of its conversation", r.Result.Seq)
+		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send.To, send.Body, *r))
+	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
+		what, p := "an earlier command has no effect:", problem.OfOutcome(realnet.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
+		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
+			what, p = "an earlier command:", problem.Refusal(session.Unknown, string(session.SeqReused), problem.Details{})
+		}
+		s.Warn(what+strings.TrimPrefix(render.PendingLine(s.earlier[i]), fmt.Sprintf("%4d ", s.earlier[i].DSeq)), p)
+	}
+}
+
+// hear tells what becomes of the commands of earlier lives, and keeps their receipts.
+func (s *Session) hear(events <-chan realnet.Note, news func(realnet.Note)) {
+	defer close(s.heard)
+	for {
+		var n realnet.Note
+		select {
+		case n = <-events:
+		case <-s.leaving:
+			select {
+			case n = <-events: // what came before the end is told
+			default:
+				return
+			}
+		}
+		if n.Kind == realnet.Settled && n.Reply != nil {
+			s.late(n.Command, n.Reply)
+		}
+		if n.Kind == realnet.Restored {
+			s.tellOfRestore()
+		}
+		switch {
+		case n.Kind == realnet.FeedRefused:
+			s.FeedRefused(n)
+		case news != nil:
+			news(n)
+		case len(n.Unreachable) > 0:
+			s.Note("%s; trying for %v", safe.Text(problem.Reasons(n.Unreachable)), s.Settings.Timeout)
+		case errors.As(n.Cause, new(*realnet.TLSError)):
+			s.Note("%s; trying for %v", safe.Text(problem.Obstacle(n.Cause).Text), s.Settings.Timeout)
+		}
+	}
+}
+
+// Connect makes the client of the profile's device.
+func (s *Session) Connect() error {
+	box, aside, err := s.Profile.OpenOutbox()
+	if err != nil {
+		return err
+	}
+	if aside != "" {
+		s.Note("the outbox was damaged: what could be read of it goes on, and the damaged file is kept as %s", aside)
+	}
+	cfg := s.ClientConfig()
+	cfg.Device, cfg.Secret, cfg.Store = s.Profile.Device.ID, s.Profile.Device.Secret, box
+	cfg.Hold, cfg.FollowRestore = s.HoldOutbox, true
+	cfg.MembersChanged = func(members []string) { _ = s.KeepServers(false, members) } // close tries again, and warns
+	link, err := s.Dial(cfg)
+	if err != nil {
+		box.Close()
+		return err
+	}
+	s.Link, s.outbox = link, box
+	return nil
+}
+
+// Close ends the connection, if there is one. Connect can make another.
+func (s *Session) Close() {
+	if s.Link != nil {
+		if s.served.Load() {
+			s.tellOfRestore()
+		}
+		s.Link.Close()
+		if s.served.Load() {
+			s.Warn("the servers cannot be remembered", s.KeepServers(false, s.Link.Members()))
+		}
+		if s.leaving != nil {
+			close(s.leaving)
+			<-s.heard
+			s.leaving = nil
+		}
+		s.outbox.Close()
+		s.Link, s.outbox = nil, nil
+	}
+}
+
+// Policy asks the servers what a client should know before it asks a person.
+func (s *Session) Policy(ctx context.Context) (realnet.ServerPolicy, error) {
+	if s.Link == nil {
+		server, err := s.AnyServer(ctx)
+		return server.Policy, err
+	}
+	server, err := s.AnyServerOf(ctx, s.Link)
+	return server.Policy, err
+}
+
+// Decide has the cluster decide a command. A refusal is a problem; d names what it may mention.
+func (s *Session) Decide(ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string) (replica.Reply, error) {
+	return s.Await(ctx, realnet.Request{Command: cmd}, d, passwords)
+}
+
+// Await is Decide for any request, such as a retry or a command with a key.
+func (s *Session) Await(ctx context.Context, r realnet.Request, d problem.Details, passwords []string) (replica.Reply, error) {
+	done := make(chan realnet.Outcome, 1)
+	r.Timeout = s.Timeout
+	r.Done = func(o realnet.Outcome) { done <- o }
+	if len(passwords) > 0 {
+		r.Password = passwords[0]
+	}
+	if len(passwords) > 1 {
+		r.NewPassword = passwords[1]
+	}
+	s.Link.Start(r)
+	select {
+	case o := <-done:
+		if o.Err == nil {
+			s.Decided.Store(true)
+		}
+		if o.Err == nil && o.Reply.Code == "" {
+			s.served.Store(true)
+		}
+		return o.Reply, problem.OfOutcome(o, d)
+	case <-ctx.Done():
+		err := s.Stopped(ctx)
+		select {
+		case o := <-done: // just in time
+			return o.Reply, problem.OfOutcome(o, d)
+		default:
+			return replica.Reply{}, err
+		}
+	}
+}
+
+// Ask reads.
+func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, error) {
+	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
+	var d problem.Details
+	if h, ok := q.(replica.History); ok {
+		d.Name = h.With
+	}
+	var unknown *realnet.UnknownError
+	if errors.As(err, &unknown) { // a read leaves no trace
+		err = problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{Name: d.Name, Why: unknown.Cause})
+	}
+	err = problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, d)
+	if err != nil {
+		return reply, err
+	}
+	s.served.Store(true)
+	if s.Settings.Stale {
+		s.Note("as of position %d, which may be long ago", reply.Pos.Index)
+	}
+	return reply, nil
+}

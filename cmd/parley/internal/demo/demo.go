@@ -1,0 +1,262 @@
+// Package demo is parley demo: three servers, two people, kill -9 of the leader, and the proof that nothing was lost.
+// Each step prints one line with what it measured; the first that does not hold ends the demo.
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	lin "parley/linearizability"
+	"parley/realnet/recording"
+)
+
+// Options are what the flags of parley demo say.
+type Options struct {
+	Messages int  // how many ada writes
+	Keep     bool // the directory stays in any case
+}
+
+// demo is one run.
+type demo struct {
+	*app.App
+	Options
+	dir     string
+	begun   time.Time
+	cluster *Cluster
+	record  *recording.Recorder
+	ada     *client
+	bob     *client
+}
+
+// limit is how long one line may take: one that takes longer has failed.
+func (o Options) limit() time.Duration {
+	return 30*time.Second + time.Duration(o.Messages)*50*time.Millisecond
+}
+
+// Run runs the demo in a temporary directory. The directory stays if a step fails.
+func Run(ctx context.Context, a *app.App, o Options) error {
+	dir, err := os.MkdirTemp("", "parley-demo-")
+	if err != nil {
+		return err
+	}
+	d := &demo{App: a, Options: o, dir: dir, begun: time.Now()}
+	broken, err := d.steps(ctx)
+	d.close()
+	if errors.Is(err, context.Canceled) {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	if err != nil {
+		return &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the line %q broke: %s", broken, err), Hint: "data, logs and history are in " + dir}
+	}
+	took := time.Since(d.begun)
+	if err := d.say(render.DemoJSON{Line: "ok", Text: fmt.Sprintf("%.1f s", took.Seconds()), Ms: took.Milliseconds()}); err != nil || o.Keep {
+		if o.Keep {
+			a.Note("data, logs and history are in %s", dir)
+		}
+		return err
+	}
+	return os.RemoveAll(dir)
+}
+
+func (d *demo) say(l render.DemoJSON) error {
+	l.V, l.T = 1, "demo"
+	return d.Show(l, fmt.Sprintf("%-10s %s", l.Line, l.Text))
+}
+
+// steps are the lines of the report. It returns the name of the one that broke.
+func (d *demo) steps(ctx context.Context) (broken string, err error) {
+	for _, step := range []struct {
+		name string
+		run  func(context.Context) (render.DemoJSON, error)
+	}{
+		{"start", d.start}, {"leader", d.leader}, {"accounts", d.accounts}, {"messages", d.firstHalf},
+		{"failover", d.failover}, {"delivery", d.delivery}, {"restart", d.restart}, {"history", d.history},
+	} {
+		if err := d.step(ctx, step.name, step.run); err != nil {
+			return step.name, err
+		}
+	}
+	return "", nil
+}
+
+func (d *demo) step(ctx context.Context, name string, run func(context.Context) (render.DemoJSON, error)) error {
+	limited, cancel := context.WithTimeoutCause(ctx, d.limit(), fmt.Errorf("not done after %v", d.limit()))
+	defer cancel()
+	line, err := run(limited)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w: %w", context.Cause(limited), err)
+	}
+	if err != nil {
+		return err
+	}
+	line.Line = name
+	return d.say(line)
+}
+
+func (d *demo) close() {
+	for _, c := range []*client{d.ada, d.bob} {
+		if c != nil {
+			c.close()
+		}
+	}
+	if d.cluster != nil {
+		d.cluster.Close()
+	}
+	if d.record != nil {
+		d.record.Close()
+		d.record = nil
+	}
+}
+
+func (d *demo) historyFile() string { return filepath.Join(d.dir, "history.jsonl") }
+
+func (d *demo) start(ctx context.Context) (render.DemoJSON, error) {
+	record, err := app.NewRecorder(d.historyFile(), lin.LoginExclusive, "")
+	if err != nil {
+		return render.DemoJSON{}, err
+	}
+	d.record = record
+	if d.cluster, err = NewCluster(d.dir); err != nil {
+		return render.DemoJSON{}, err
+	}
+	return render.DemoJSON{Text: "3 replica processes on loopback, data in a temporary directory"}, d.cluster.StartAll()
+}
+
+func (d *demo) leader(ctx context.Context) (render.DemoJSON, error) {
+	lead, err := d.cluster.Leader(ctx, 0)
+	took := time.Since(d.cluster.started)
+	return render.DemoJSON{
+		Text: fmt.Sprintf("%s, term %d, after %d ms", lead.name, lead.Term, took.Milliseconds()), Ms: took.Milliseconds(),
+	}, err
+}
+
+func (d *demo) accounts(ctx context.Context) (render.DemoJSON, error) {
+	var err error
+	if d.ada, err = newClient(ctx, d.cluster, d.record, "ada"); err != nil {
+		return render.DemoJSON{}, err
+	}
+	if d.bob, err = newClient(ctx, d.cluster, d.record, "bob"); err != nil {
+		return render.DemoJSON{}, err
+	}
+	return render.DemoJSON{Text: "ada and bob signed up"}, d.bob.listen(ctx)
+}
+
+// firstHalf sends half of the messages one by one, and kills the leader with the next on its way.
+func (d *demo) firstHalf(ctx context.Context) (render.DemoJSON, error) {
+	half := d.Messages / 2
+	for i := range half {
+		if err := d.ada.send(ctx, "bob", d.body(i)); err != nil {
+			return render.DemoJSON{}, err
+		}
+	}
+	lead, err := d.cluster.Leader(ctx, 0)
+	if err != nil {
+		return render.DemoJSON{}, err
+	}
+	d.ada.startSend("bob", d.body(half))
+	if err := d.cluster.Kill(lead); err != nil {
+		return render.DemoJSON{}, err
+	}
+	return render.DemoJSON{Text: fmt.Sprintf("%d of %d acknowledged; kill -9 %s", half, d.Messages, lead.name), Count: half}, nil
+}
+
+func (d *demo) body(i int) string { return fmt.Sprintf("message %d of %d", i+1, d.Messages) }
+
+func (d *demo) failover(ctx context.Context) (render.DemoJSON, error) {
+	if err := d.ada.finishSend(ctx); err != nil {
+		return render.DemoJSON{}, err
+	}
+	took := time.Since(d.cluster.killed)
+	lead, err := d.cluster.Leader(ctx, d.cluster.KilledTerm)
+	if err != nil {
+		return render.DemoJSON{}, err
+	}
+	for i := d.Messages/2 + 1; i < d.Messages; i++ {
+		if err := d.ada.send(ctx, "bob", d.body(i)); err != nil {
+			return render.DemoJSON{}, err
+		}
+	}
+	return render.DemoJSON{Text: fmt.Sprintf("%s leads term %d; %d ms from the kill to the next acknowledgement",
+		lead.name, lead.Term, took.Milliseconds()), Ms: took.Milliseconds()}, nil
+}
+
+func (d *demo) delivery(ctx context.Context) (render.DemoJSON, error) {
+	got, err := d.bob.received(ctx, d.Messages)
+	if err != nil {
+		return render.DemoJSON{}, fmt.Errorf("%d of %d came: %w", len(got), d.Messages, err)
+	}
+	for i, body := range got {
+		if body != d.body(i) {
+			return render.DemoJSON{}, fmt.Errorf("message %d is %q, want %q", i+1, body, d.body(i))
+		}
+	}
+	return render.DemoJSON{Text: fmt.Sprintf("%d of %d, each once, in order", len(got), d.Messages), Count: len(got)}, nil
+}
+
+// restart stops the servers when nothing is under way any more, and compares what they hold before
+// and after.
+func (d *demo) restart(ctx context.Context) (render.DemoJSON, error) {
+	if err := d.bob.stopListening(ctx); err != nil {
+		return render.DemoJSON{}, err
+	}
+	before, err := d.cluster.digest(ctx, 2)
+	if err != nil {
+		return render.DemoJSON{}, fmt.Errorf("before: %w", err)
+	}
+	if err := d.cluster.stopAll(ctx); err != nil {
+		return render.DemoJSON{}, err
+	}
+	if err := d.cluster.StartAll(); err != nil {
+		return render.DemoJSON{}, err
+	}
+	if _, err := d.cluster.Leader(ctx, 0); err != nil {
+		return render.DemoJSON{}, err
+	}
+	after, err := d.cluster.digest(ctx, 3)
+	switch {
+	case err != nil:
+		return render.DemoJSON{}, fmt.Errorf("after: %w", err)
+	case before != after:
+		return render.DemoJSON{}, fmt.Errorf("digest %s before, %s after", before, after)
+	}
+	return render.DemoJSON{Text: "all stopped, all started; digest " + after + " unchanged"}, nil
+}
+
+// history reads everything once more, and has all that was seen judged.
+func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
+	d.record.Phase(lin.PhaseHealed)
+	if err := errors.Join(d.ada.readAll(ctx), d.bob.readAll(ctx), d.bob.listen(ctx)); err != nil { // bob has it all, even so
+		return render.DemoJSON{}, err
+	}
+	d.record.Phase(lin.PhaseDrained)
+	d.ada.close()
+	d.bob.close()
+	err := d.record.Close()
+	d.record = nil
+	if err != nil {
+		return render.DemoJSON{}, err
+	}
+	file, err := os.Open(d.historyFile())
+	if err != nil {
+		return render.DemoJSON{}, err
+	}
+	defer file.Close()
+	h, err := lin.Read(file)
+	if err != nil {
+		return render.DemoJSON{}, fmt.Errorf("read the history: %w", err)
+	}
+	report := lin.Check(h, lin.Options{})
+	if report.Verdict != lin.Pass {
+		return render.DemoJSON{}, errors.New(strings.TrimSpace(report.String()))
+	}
+	return render.DemoJSON{Text: fmt.Sprintf("%d operations: linearizable", report.Stats.Operations), Count: report.Stats.Operations}, nil
+}

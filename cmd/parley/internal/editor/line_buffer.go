@@ -1,0 +1,120 @@
+package editor
+
+import (
+	"strings"
+	"unicode"
+)
+
+// lineBuffer is the line being typed. What people see as one character is one for the cursor too, however
+// many runes it has.
+type lineBuffer struct {
+	text string
+	pos  int    // where the cursor is, in bytes
+	cut  string // what was deleted last, for Ctrl+Y
+}
+
+// set replaces the text, and puts the cursor at its end.
+func (e *lineBuffer) set(text string) { e.text, e.pos = text, len(text) }
+
+func (e *lineBuffer) insert(text string) {
+	e.text = e.text[:e.pos] + text + e.text[e.pos:]
+	e.moveTo(e.pos + len(text))
+}
+
+// moveTo puts the cursor at pos, or after the character that pos is in the midst of.
+func (e *lineBuffer) moveTo(pos int) {
+	e.pos = 0
+	for e.pos < pos {
+		e.pos = characterEnd(e.text, e.pos)
+	}
+}
+
+// before and after are the ends of the characters beside the cursor.
+func (e *lineBuffer) before() int {
+	before := 0
+	for next := 0; next < e.pos; next = characterEnd(e.text, next) {
+		before = next
+	}
+	return before
+}
+
+func (e *lineBuffer) after() int { return characterEnd(e.text, e.pos) }
+
+// wordBefore is where the word before the cursor begins, wordAfter where the next one ends.
+func (e *lineBuffer) wordBefore() int {
+	text := strings.TrimRightFunc(e.text[:e.pos], unicode.IsSpace)
+	return len(strings.TrimRightFunc(text, notSpace))
+}
+
+func (e *lineBuffer) wordAfter() int {
+	text := strings.TrimLeftFunc(e.text[e.pos:], unicode.IsSpace)
+	return len(e.text) - len(strings.TrimLeftFunc(text, notSpace))
+}
+
+func notSpace(r rune) bool { return !unicode.IsSpace(r) }
+
+// delete takes out what is between from and to, and leaves the cursor there.
+func (e *lineBuffer) delete(from, to int) (was string) {
+	was = e.text[from:to]
+	e.text = e.text[:from] + e.text[to:]
+	e.moveTo(from)
+	return was
+}
+
+// remove takes out a part, and keeps it for Ctrl+Y.
+func (e *lineBuffer) remove(from, to int) {
+	if from < to {
+		e.cut = e.delete(from, to)
+	}
+}
+
+// transpose swaps the characters around the cursor, or the last two.
+func (e *lineBuffer) transpose() {
+	if e.pos == len(e.text) {
+		e.pos = e.before()
+	}
+	if e.pos == 0 {
+		return
+	}
+	end := e.after()
+	left := e.delete(e.before(), e.pos)
+	e.pos = end - len(left)
+	e.insert(left)
+}
+
+// do does what a key does to the line, and reports whether it is such a key.
+func (e *lineBuffer) do(does action) bool {
+	switch does {
+	case keyLeft:
+		e.pos = e.before()
+	case keyRight:
+		e.pos = e.after()
+	case keyWordLeft:
+		e.pos = e.wordBefore()
+	case keyWordRight:
+		e.pos = e.wordAfter()
+	case keyHome:
+		e.pos = 0
+	case keyEnd:
+		e.pos = len(e.text)
+	case keyErase:
+		e.delete(e.before(), e.pos)
+	case keyDelete, keyEndInput:
+		e.delete(e.pos, e.after())
+	case keyCutWord:
+		e.remove(e.wordBefore(), e.pos)
+	case keyCutNextWord:
+		e.remove(e.pos, e.wordAfter())
+	case keyCutToHome:
+		e.remove(0, e.pos)
+	case keyCutToEnd:
+		e.remove(e.pos, len(e.text))
+	case keyPutBack:
+		e.insert(e.cut)
+	case keyTranspose:
+		e.transpose()
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,74 @@
+package editor
+
+import "strings"
+
+// Wrap breaks lines that are wider than a terminal at their spaces; the rows below the first are indented
+// by hang columns. Text without spaces breaks anywhere, but for links: the terminal breaks those, and they stay
+// whole for whoever copies them.
+func Wrap(text string, width, hang int) string {
+	if hang > width/2 {
+		hang = min(4, width/4)
+	}
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if printed(line) > width {
+			lines[i] = wrapLine(line, width, "\n"+strings.Repeat(" ", hang))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func wrapLine(line string, width int, turn string) string {
+	var b strings.Builder
+	body := strings.TrimLeft(line, " ")
+	b.WriteString(line[:len(line)-len(body)])
+	column, blank := b.Len(), ""
+	for word := range strings.SplitSeq(body, " ") {
+		n := printed(word)
+		switch {
+		case blank == "":
+		case column+len(blank)+n > width && len(turn)-1+n <= width:
+			b.WriteString(turn)
+			column = len(turn) - 1
+		default:
+			b.WriteString(blank)
+			column += len(blank)
+		}
+		blank = " "
+		if column+n > width && !strings.Contains(word, "://") {
+			column = breakWord(&b, word, column, width, turn)
+			continue
+		}
+		b.WriteString(word)
+		if column += n; column > width {
+			column %= width
+		}
+	}
+	return b.String()
+}
+
+// breakWord writes a word that is too long for a row, and returns the column after it.
+func breakWord(b *strings.Builder, word string, column, width int, turn string) int {
+	for word != "" {
+		end := colour(word)
+		if end == 0 {
+			end = characterEnd(word, 0)
+		}
+		n := printed(word[:end])
+		if column+n > width {
+			b.WriteString(turn)
+			column = len(turn) - 1
+		}
+		b.WriteString(word[:end])
+		column, word = column+n, word[end:]
+	}
+	return column
+}
+
+// printed is how many columns a text takes, at most: terminals differ. Colours take none.
+func printed(s string) (n int) {
+	for _, c := range cells(s, &charset{}) {
+		n += max(c.columns, c.apart)
+	}
+	return n
+}

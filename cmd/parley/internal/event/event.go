@@ -1,0 +1,156 @@
+// Package event holds what a feed or a history tells, in the form that the inbox stores and the screen shows.
+package event
+
+import (
+	"parley/cmd/parley/internal/format"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Event is one thing that the feed told, with all that is needed to show it. Its JSON is the format
+// of the inbox file. In a room, Members are 0 and the room's id, and Names are those of the room and the author.
+type Event struct {
+	N         uint64    `json:"n"` // place in the feed; 0: not from the feed
+	Epoch     uint64    `json:"epoch"`
+	Pos       uint64    `json:"pos"`
+	Kind      string    `json:"kind"`
+	Me        uint64    `json:"me"`
+	Members   [2]uint64 `json:"members"`
+	Names     [2]string `json:"names"`
+	Seq       uint64    `json:"seq"`
+	To        uint64    `json:"to,omitempty"` // undeliverable, skipped: messages Seq to To
+	From      uint64    `json:"from,omitempty"`
+	Date      int64     `json:"date,omitempty"`
+	Body      string    `json:"body,omitempty"`
+	ReplyTo   uint64    `json:"reply,omitempty"`
+	Recreated int64     `json:"recreated,omitempty"`
+	More      bool      `json:"more,omitempty"` // N is not complete without what follows
+
+	Conversation chat.ConversationID `json:"conv,omitempty"`
+	Notice       bool                `json:"notice,omitempty"` // the message tells what its author did to the room
+	Edited       bool                `json:"edited,omitempty"` // without a body: taken back
+	Mention      bool                `json:"mention,omitempty"`
+	Quote        *Quote              `json:"quote,omitempty"`
+	Change       chat.EventKind      `json:"change,omitempty"` // of a membership
+}
+
+// The kinds of events.
+const (
+	KindMessage       = "msg"
+	KindUndeliverable = "undeliverable"
+	KindEdit          = "edit"
+	KindMembership    = "membership"
+	KindSkipped       = "skipped" // messages of a room that are too many for a terminal
+)
+
+// MembersOf is event.Members, which tells conversations apart.
+func MembersOf(members [2]chat.UID, id chat.ConversationID) [2]uint64 {
+	if members[0] == 0 {
+		return [2]uint64{0, uint64(id)}
+	}
+	return [2]uint64{uint64(members[0]), uint64(members[1])}
+}
+
+// InRoom reports whether the event belongs to a room.
+func (e *Event) InRoom() bool { return chat.IsRoom(e.Names[0]) }
+
+// IsIn reports whether the event belongs to the conversation of that name.
+func (e *Event) IsIn(name string) bool {
+	if id := chat.ParseWhere(name).ID; id != 0 {
+		return e.Conversation == id
+	}
+	return format.SameName(e.Peer(), name)
+}
+
+// Unsent reports whether the message was taken back.
+func (e *Event) Unsent() bool { return e.Edited && e.Body == "" }
+
+// Peer is the name of whom the conversation is with: one's own, of a note to oneself.
+func (e *Event) Peer() string {
+	if e.Members[0] == e.Me {
+		return e.Names[1]
+	}
+	return e.Names[0]
+}
+
+// Mine reports whether I said it; a note to oneself counts as received.
+func (e *Event) Mine() bool { return e.From == e.Me && e.Members[0] != e.Members[1] }
+
+// Own reports whether this account wrote it, be it to itself.
+func (e *Event) Own() bool { return (e.Kind == KindMessage || e.Kind == KindEdit) && e.From == e.Me }
+
+// Author is the name of who said it.
+func (e *Event) Author() string {
+	if e.From == e.Members[0] {
+		return e.Names[0]
+	}
+	return e.Names[1]
+}
+
+// Place is where a message stands.
+type Place struct {
+	Members [2]uint64
+	Seq     uint64
+}
+
+// Quote is the message that a reply answers. A reply holds only its number, so the quote follows edits and the reader's rights.
+type Quote struct {
+	From string `json:"from"`
+	Body string `json:"body"` // empty: it was taken back
+}
+
+// AsQuote is the message as a reply quotes it.
+func (e *Event) AsQuote() *Quote { return &Quote{e.Author(), e.Body} }
+
+// HistoryQuery asks for the event's conversation. Older servers know a direct one only by its members.
+func (e *Event) HistoryQuery() replica.History {
+	if e.Members[0] == 0 {
+		return replica.History{Conversation: e.Conversation}
+	}
+	return replica.History{Members: [2]chat.UID{chat.UID(e.Members[0]), chat.UID(e.Members[1])}}
+}
+
+// ApplyEdit changes the events that still show the older text of a message.
+func ApplyEdit(events []Event, edit *Event) {
+	for i := range events {
+		switch e := &events[i]; {
+		case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
+		case e.Seq == edit.Seq && (e.Kind == KindMessage || e.Kind == KindEdit):
+			e.Body, e.Edited = edit.Body, true
+		case e.ReplyTo == edit.Seq && e.Quote != nil:
+			e.Quote = edit.AsQuote()
+		}
+	}
+}
+
+// WithoutSeenEdits leaves out the edits whose text an earlier one of the events shows already.
+func WithoutSeenEdits(events []Event) []Event {
+	seen := map[Place]bool{}
+	var list []Event
+	for _, e := range events {
+		at := Place{e.Members, e.Seq}
+		if e.Kind != KindEdit || !seen[at] {
+			list = append(list, e)
+		}
+		if e.Edited {
+			seen[at] = true
+		}
+	}
+	return list
+}
+
+// ReadMarks holds the last message of each conversation that somebody was shown.
+type ReadMarks map[chat.ConversationID]uint64
+
+// With moves the marks to the messages that others wrote among the events. m may be nil.
+func (m ReadMarks) With(events ...Event) ReadMarks {
+	if m == nil {
+		m = ReadMarks{}
+	}
+	for _, e := range events {
+		if e.Kind == KindMessage && !e.Own() && e.Conversation != 0 {
+			m[e.Conversation] = max(m[e.Conversation], e.Seq)
+		}
+	}
+	return m
+}

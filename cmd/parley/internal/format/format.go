@@ -1,0 +1,64 @@
+// Package format says how names, times and counts are written.
+package format
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+)
+
+// ValidName is the grammar of account names. The servers check again.
+func ValidName(name string) bool {
+	if name == "" || len(name) > 32 {
+		return false
+	}
+	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+	return strings.IndexByte(letters, name[0]) >= 0 && strings.Trim(name, letters+"._-") == ""
+}
+
+// SameName reports whether two spellings are one name: ASCII case does not count.
+func SameName(a, b string) bool { return strings.EqualFold(a, b) && len(a) == len(b) }
+
+// Room adds the # that may be left out where only a room can be meant.
+func Room(name string) string { return "#" + strings.TrimPrefix(name, "#") }
+
+// Address is a conversation as prompts and JSON name it: @alice or #ops.
+func Address(name string) string {
+	if chat.IsRoom(name) {
+		return name
+	}
+	return "@" + name
+}
+
+// Node is what people call a server: n1.
+func Node(id uint64) string { return fmt.Sprintf("n%d", id) }
+
+// Role is the word for a role in a room.
+func Role(owner bool) string {
+	if owner {
+		return "owner"
+	}
+	return "member"
+}
+
+// Clock is a time of day, with the day if that is not today.
+func Clock(ms int64) string {
+	t, now := time.UnixMilli(ms), time.Now()
+	if t.Format(time.DateOnly) == now.Format(time.DateOnly) {
+		return t.Format("15:04")
+	}
+	return t.Format("2006-01-02 15:04")
+}
+
+// Day is the date of a time in Unix milliseconds.
+func Day(ms int64) string { return time.UnixMilli(ms).Format(time.DateOnly) }
+
+// Count is "1 member" or "2 members".
+func Count[N int | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

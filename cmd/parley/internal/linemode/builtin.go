@@ -1,0 +1,101 @@
+package linemode
+
+import (
+	"strconv"
+	"strings"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+)
+
+// The verbs that are part of the dialogue itself, mostly because they ask further questions. All others are jobs.
+
+// List is \list [PREFIX].
+func (d *Dialogue) List(c Call) []Action {
+	if prefix := strings.TrimSpace(c.Rest); prefix != "" {
+		return d.work(showNames{prefix})
+	}
+	d.mode = atQuery
+	return d.hint("the first letters of names; Enter alone lists all")
+}
+
+// Outbox is \outbox.
+func (d *Dialogue) Outbox(Call) []Action { return d.work(showOutbox{}) }
+
+// Status is \status.
+func (d *Dialogue) Status(Call) []Action { return d.work(showStatus{}) }
+
+// Logout is \logout.
+func (d *Dialogue) Logout(Call) []Action { return d.work(logout{}) }
+
+// Delete is \delete. It asks first.
+func (d *Dialogue) Delete(Call) []Action {
+	d.mode = atConfirm
+	return nil
+}
+
+// Passwd is \passwd.
+func (d *Dialogue) Passwd(Call) []Action { return d.withPassword(atPresent) }
+
+// Quit is \quit.
+func (d *Dialogue) Quit(Call) []Action { return []Action{quit{exit.OK}} }
+
+// Help is \help.
+func (d *Dialogue) Help(Call) []Action {
+	if !d.terminal {
+		return []Action{hello{d.verbs.sections(InPipes)}}
+	}
+	return []Action{say{text: d.verbs.Help(), hang: helpColumn}}
+}
+
+// Send is \send [NAME [TEXT]]. It asks for what the line does not say.
+func (d *Dialogue) Send(c Call) []Action {
+	to, text := CutWord(strings.TrimLeft(c.Rest, " "))
+	if to == "" {
+		d.mode = atTo
+		return nil
+	}
+	d.draftTo = strings.TrimPrefix(to, "@")
+	if text == "" {
+		d.mode = atText
+		return nil
+	}
+	return d.write(d.draftTo, text)
+}
+
+// History is \history [NAME] [N].
+func (d *Dialogue) History(c Call) []Action {
+	ask := showPast{with: d.to, limit: 20}
+	named := false
+	for _, word := range strings.Fields(c.Rest) {
+		if n, err := strconv.Atoi(word); err == nil && n > 0 && ask.with != "" {
+			ask.limit = min(n, 1000)
+			continue
+		}
+		if named {
+			return d.failure(&problem.Error{Exit: exit.Usage, Text: strconv.Quote(word) + " is not a number of messages",
+				Hint: `\history ` + ask.with + " 50 shows the last 50"}, "")
+		}
+		ask.with, named = strings.TrimPrefix(word, "@"), true
+	}
+	if ask.with == "" {
+		return d.Invalid(c.Line, `with whom? \history NAME`)
+	}
+	return d.work(ask)
+}
+
+// Notify is \notify [HOW]. The choice is tried at once.
+func (d *Dialogue) Notify(c Call) []Action {
+	const choices = `\notify off, \notify bell or \notify desktop`
+	how := strings.TrimSpace(c.Rest)
+	switch {
+	case !d.terminal:
+		return d.unknownCommand(c.Verb, c.Line)
+	case how == "":
+		return d.hint(choices)
+	case app.NotifyChoices[how] == "":
+		return d.Invalid(c.Line, choices)
+	}
+	return []Action{choose{how}, note{app.NotifyChoices[how]}, alert{"parley", "this is how you are told of new messages"}}
+}

@@ -1,0 +1,108 @@
+package linemode
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/format"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// completeWithin is how long Tab may wait for names.
+const completeWithin = 300 * time.Millisecond
+
+// firstArgument matches a line that ends in the first argument of a verb.
+var firstArgument = regexp.MustCompile(`^[\\/](\S+) +\S*$`)
+
+// roomFollows reports whether the last word of a line can only be a room.
+func (d Dialogue) roomFollows(line string) bool {
+	m := firstArgument.FindStringSubmatch(line)
+	return m != nil && d.verbs.find(m[1]).RoomOnly
+}
+
+// wordBefore is the word that Tab completes.
+func wordBefore(line string, pos int) (word string, first bool) {
+	begin := strings.LastIndexByte(line[:pos], ' ') + 1
+	return line[begin:pos], begin == 0
+}
+
+// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, and rooms.
+func (d Dialogue) completions(line string, pos int, names func(prefix string) []string) []string {
+	word, first := wordBefore(line, pos)
+	mark := ""
+	if word != "" && strings.ContainsRune(`\/@`, rune(word[0])) {
+		mark, word = word[:1], word[1:]
+	}
+	var fit []string
+	switch {
+	case d.mode == atWork && mark == "" && d.roomFollows(line[:pos]):
+		fit = names(format.Room(word))
+	case d.mode == atText, mark == "" && word == "":
+		return nil
+	case mark == "" || mark == "@":
+		fit = names(word)
+	case first && d.mode == atWork:
+		for _, name := range d.verbs.names() {
+			if strings.HasPrefix(name, word) {
+				fit = append(fit, name)
+			}
+		}
+	}
+	list := make([]string, len(fit))
+	for i, name := range fit {
+		list[i] = mark + name
+	}
+	return list
+}
+
+// vanishes says whether a line comes back as a message, and so must not stay where it was typed: the
+// dialogue is tried on it.
+func (d Dialogue) vanishes(line string) bool {
+	if d.mode == atPaste || d.mode == atWork && line == "" {
+		return true
+	}
+	d.sent, d.talks = pendingSends{}, nil
+	for _, a := range d.typed(line) {
+		switch a.(type) {
+		case send:
+			return true
+		case findRoom:
+			_, text := CutWord(line)
+			return text != ""
+		case meet:
+			return d.draft != ""
+		}
+	}
+	return d.mode == atPaste
+}
+
+// question is what is asked next. It is answered elsewhere, by a dialogue of its own.
+func (m *shell) question() editor.Question {
+	d, link := m.dialogue, m.Link
+	prompt, secret := d.prompt()
+	q := editor.Question{Prompt: prompt, Secret: secret}
+	if !d.terminal || secret || d.me == "" {
+		return q
+	}
+	q.Vanish = d.vanishes
+	q.Complete = func(line string, pos int) []string {
+		return d.completions(line, pos, func(prefix string) []string {
+			ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completeWithin))
+			defer cancel()
+			if chat.IsRoom(prefix) {
+				return cluster.RoomsOnTab(ctx, link, prefix)
+			}
+			reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: cluster.NamesPage}, true)
+			if err != nil || reply.Page == nil {
+				return nil
+			}
+			return reply.Page.Names
+		})
+	}
+	return q
+}

@@ -1,0 +1,157 @@
+package linemode
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// desk is line mode at a terminal of the test's own, and without servers.
+type desk struct {
+	*shell
+	keys           *io.PipeWriter
+	giveBack       func()
+	screen, stderr bytes.Buffer
+}
+
+func atDesk(t *testing.T) *desk {
+	d := &desk{}
+	in, keys := io.Pipe()
+	e := editor.New(in, &d.screen, 80, nil)
+	d.giveBack = sync.OnceFunc(e.Close)
+	t.Cleanup(func() { keys.Close(); d.giveBack() })
+	d.keys, d.shell = keys, loggedIn(t, &app.App{Stderr: &aside{e, &d.stderr}})
+	d.console = &terminalConsole{e}
+	return d
+}
+
+// loggedIn is ada's line mode, without a console and before it reads her feed.
+func loggedIn(t *testing.T, a *app.App) *shell {
+	a.Dirs, a.Settings.Profile = profile.Dirs{State: filepath.Join(t.TempDir(), "state")}, "default"
+	s, err := cluster.Open(a)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Profile.Device = &profile.Device{Account: "ada", UID: 1}
+	r, err := s.OpenReader()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(r.Close)
+	return &shell{Session: s, ctx: t.Context(), tasks: newTaskQueue(), dialogue: *atTerminal(), reader: r}
+}
+
+// press types keys, and returns all that the screen has got when the editor has done them. It needs a synctest bubble.
+func (d *desk) press(keys string) string {
+	io.WriteString(d.keys, keys)
+	synctest.Wait()
+	return d.screen.String()
+}
+
+// What the rest of the program has to tell stands above the line being typed, until the terminal is given back.
+func TestConsoleKeepsTheLineWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := atDesk(t)
+		m.askNext()
+		m.press("half")
+		m.Note("as of position %d", 7)
+		m.Warn("no receipt", errors.New("disk full"))
+		want := "half\r\x1b[J-- as of position 7\r\nhalf\r\x1b[J-- warning: no receipt: disk full\r\nhalf"
+		if got := m.screen.String(); got != want || m.stderr.Len() > 0 {
+			t.Errorf("screen\n got %q, and %q\nwant %q", got, &m.stderr, want)
+		}
+		m.giveBack()
+		if m.Note("bye"); m.stderr.String() != "parley: bye\n" {
+			t.Errorf("standard error got %q", &m.stderr)
+		}
+	})
+}
+
+// What was typed just before the login ended is no answer to the first prompt: it is repeated, unless it is a
+// password, and the next question is asked once.
+func TestConsoleAnswerThatComesTooLate(t *testing.T) {
+	for mode, said := range map[mode]string{atWork: "-- too late, and not done: hunter2\r\n", atPresent: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			m := atDesk(t)
+			m.dialogue.mode = mode
+			m.askNext()
+			m.press("hunter2\r")
+			line := <-m.console.lines()
+			m.step(feedOver{why: "over"})
+			m.typed(line)
+			m.askNext()
+			_, got, _ := strings.Cut(m.press("1|ada\r"), "-- over\r\n")
+			if next := <-m.console.lines(); next.Text != "1|ada" || next.Err != nil {
+				t.Errorf("the next line: %+v", next)
+			}
+			if want := said + askDoor + "1|ada\r\n"; got != want {
+				t.Errorf("screen\n got %q\nwant %q", got, want)
+			}
+		})
+	}
+}
+
+// A session that ends elsewhere is left when nobody looks anything up in it any more.
+func TestConsoleSessionEndsDuringLookUp(t *testing.T) {
+	m := atDesk(t)
+	release, uid := make(chan struct{}), make(chan uint64, 1)
+	m.later(func(context.Context) input {
+		<-release
+		uid <- uint64(m.Profile.Device.UID)
+		return workDone{}
+	})
+	m.feedFailed(&realnet.FeedEndedError{Why: replica.NoSession})
+	close(release)
+	if <-uid != 1 {
+		t.Error("the device was forgotten while it was in use")
+	}
+	<-m.tasks.bell
+	for _, f := range m.tasks.take() {
+		f()
+	}
+	if m.Profile.Device != nil || m.dialogue.me != "" {
+		t.Errorf("still logged in as %q", m.dialogue.me)
+	}
+}
+
+// slowFeed grants no feed, and takes a while to notice that none is wanted any more.
+type slowFeed struct {
+	app.Link
+	returned bool
+}
+
+func (*slowFeed) Pos() replica.Pos { return replica.Pos{} }
+
+func (s *slowFeed) Watch(ctx context.Context, _ realnet.WatchFrom) (app.Feed, error) {
+	<-ctx.Done()
+	time.Sleep(time.Second)
+	s.returned = true
+	return nil, ctx.Err()
+}
+
+// When somebody leaves right after the login, the link is not closed under the goroutine that opens the feed.
+func TestDetachWaitsForTheFeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		link := &slowFeed{}
+		m := loggedIn(t, &app.App{})
+		m.Link = link
+		m.attach()
+		if m.detach(); !link.returned {
+			t.Error("the link is still in use")
+		}
+	})
+}

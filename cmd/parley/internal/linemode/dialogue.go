@@ -1,0 +1,415 @@
+// Package linemode is parley without a command. A Dialogue decides what each typed line means and what to print; a
+// shell (shell.go) connects it to the console and the cluster. The caller of Run supplies the verbs.
+package linemode
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Dialogue is line mode without its terminal: a machine that is told what was typed and what came
+// of it, and says what to print and what to do. Prompt says what to ask for next; while busy, nothing
+// is asked.
+type Dialogue struct {
+	mode   mode
+	me     string   // who is logged in
+	to     string   // where plain lines go; empty: nowhere
+	toUID  chat.UID // the account that is meant by it, so that a later one of that name gets nothing; 0: not known
+	heard  string   // who wrote last
+	absent string   // who was said to be away
+	gone   string   // instead of to: who turned out not to exist, while a line for them may be half typed
+
+	entering cluster.Login // what is being typed at the door
+	open     *bool         // whether the cluster goes without passwords; nil: not known yet
+	secretAt mode          // which password is asked for, if it has them
+	old, new string        // \passwd
+	draft    string        // what is to be sent, while something is asked about it
+	draftTo  string
+
+	// terminal: somebody reads along, and gets times, counts and hints. Without it all texts are those
+	// of the released version, which scripts may compare.
+	terminal bool
+	now      time.Time // of this step; the shell sets it
+	day      string    // of the last message on the screen
+	talks    map[[2]uint64]recalled
+	rooms    map[string]bool // that were on the screen, in lower case
+
+	seen event.ReadMarks // shown, and not marked as read yet; the shell takes them
+	told []uint64        // positions of the commands whose results jobs have shown
+
+	verbs Verbs
+	sent  pendingSends
+	paint render.Painter
+}
+
+// mode is what the next line means.
+type mode uint8
+
+const (
+	atDoor     mode = iota // the first prompt
+	atPassword             // a password for what was asked at the door
+	atRepeat               // a new one, again
+	atWork                 // logged in: commands
+	atTo                   // \send: recipient
+	atText                 // \send: message
+	atQuery                // \list: query
+	atConfirm              // \delete: y
+	atSecret               // \delete: password
+	atPaste                // several lines: y
+	atPresent              // \passwd: the present password
+	atNew                  // \passwd: the new one
+	atNewAgain             // \passwd: again
+	busy                   // waiting for an answer; nothing is asked
+)
+
+// input is what happens to a dialogue; the set is closed.
+type input interface{ isInput() }
+
+type (
+	typed    struct{ text string }
+	ctrlC    struct{} // on an empty line, or while busy
+	inputEnd struct{} // Ctrl+D on an empty line, or the end of a script
+
+	// begun: there is none yet. name: who was logged in here, until another device took over.
+	begun struct{ name string }
+	// resumed: there was a device already.
+	resumed struct{ name string }
+	// policyIs answers askPolicy.
+	policyIs struct {
+		open bool
+		err  error
+	}
+	// enterDone answers enter, leftDone logout, deleteDone remove, workDone the rest.
+	enterDone struct {
+		name string
+		err  error
+	}
+	leftDone   struct{ err error }
+	deleteDone struct {
+		gone bool
+		err  error
+	}
+	workDone struct {
+		acts []Action // what to print
+		past *past    // or a history
+		err  error
+	}
+	// sendSlow: a message has no answer yet. sendDone: it has.
+	sendSlow struct{ id uint64 }
+	sendDone struct {
+		id    uint64
+		reply replica.Reply
+		err   error
+	}
+	// came is what the feed brought, missed what it had when this device came back.
+	came   struct{ event event.Event }
+	missed struct{ events []event.Event }
+	// met answers meet. like: names that may have been meant, if there is none like that.
+	met struct {
+		name string
+		uid  chat.UID
+		past []event.Event // the last few messages
+		like []string
+		err  error
+	}
+	// feedOver: this device is not logged in any more.
+	feedOver struct {
+		why  string
+		name string // who may log in again; empty: a new device is needed
+	}
+)
+
+func (begun) isInput()      {}
+func (met) isInput()        {}
+func (missed) isInput()     {}
+func (typed) isInput()      {}
+func (ctrlC) isInput()      {}
+func (inputEnd) isInput()   {}
+func (resumed) isInput()    {}
+func (policyIs) isInput()   {}
+func (enterDone) isInput()  {}
+func (leftDone) isInput()   {}
+func (deleteDone) isInput() {}
+func (workDone) isInput()   {}
+func (sendSlow) isInput()   {}
+func (sendDone) isInput()   {}
+func (came) isInput()       {}
+func (feedOver) isInput()   {}
+
+// Action is what a dialogue asks for; the set is closed.
+type Action interface{ isAct() }
+
+type (
+	// say prints a line of data, or with --json the object. At a terminal hang is how far the second
+	// row of a long text is indented; 0: it breaks anywhere.
+	say struct {
+		text   string
+		object any
+		hang   int
+	}
+	// note prints what is not data, hello what only people need.
+	note  struct{ text string }
+	hello struct{ text string }
+	// fail says that something was refused: in the words of line mode to people at a terminal, as
+	// a problem in scripts.
+	fail struct {
+		words   string
+		problem *problem.Error
+	}
+
+	askPolicy struct{}
+	enter     struct{ contact cluster.Login }
+	logout    struct{}
+	remove    struct{ password string }
+	change    struct{ old, new string } // the password
+	send      struct{ letter pendingSend }
+	// meet asks who it is that plain lines shall go to from now on.
+	meet struct{ name string }
+	// alert tells somebody who looks elsewhere that a message came.
+	alert     struct{ from, text string }
+	choose    struct{ notice string } // how that is done
+	showNames struct{ prefix string }
+	showPast  struct {
+		with  string
+		limit int
+	}
+	showOutbox struct{}
+	showStatus struct{}
+	quit       struct{ exit int }
+)
+
+func (alert) isAct()      {}
+func (change) isAct()     {}
+func (choose) isAct()     {}
+func (meet) isAct()       {}
+func (say) isAct()        {}
+func (note) isAct()       {}
+func (hello) isAct()      {}
+func (fail) isAct()       {}
+func (askPolicy) isAct()  {}
+func (enter) isAct()      {}
+func (logout) isAct()     {}
+func (remove) isAct()     {}
+func (send) isAct()       {}
+func (showNames) isAct()  {}
+func (showPast) isAct()   {}
+func (showOutbox) isAct() {}
+func (showStatus) isAct() {}
+func (quit) isAct()       {}
+
+// prompt is what to ask for, without echo if secret.
+func (d *Dialogue) prompt() (text string, secret bool) {
+	switch d.mode {
+	case atDoor:
+		return askDoor, false
+	case atPassword, atRepeat, atSecret:
+		return askSecret, true
+	case atPresent:
+		return "Present password: ", true
+	case atNew:
+		return "New password: ", true
+	case atNewAgain:
+		return "New password again: ", true
+	case atTo:
+		return askTo, false
+	case atText:
+		return askText, false
+	case atQuery:
+		return askQuery, false
+	case atConfirm:
+		return render.AskDelete, false
+	case atPaste:
+		return d.pasted() + fmt.Sprintf("Send these %d lines as one message? [y]: ", 1+strings.Count(d.draft, "\n")), false
+	}
+	if d.to != "" {
+		return "[" + safe.Text(format.Address(d.to)) + "] ", false
+	}
+	return "", false
+}
+
+// step is the only way in.
+func (d *Dialogue) step(in input) []Action {
+	switch in := in.(type) {
+	case typed:
+		return d.typed(in.text)
+	case ctrlC:
+		return d.interrupt()
+	case inputEnd:
+		return []Action{quit{exit.OK}}
+	case begun:
+		return d.welcome(in.name)
+	case resumed:
+		d.mode, d.me = atWork, in.name
+		return append([]Action{note{"logged in as " + safe.Text(in.name)}, hello{commands}}, d.hint(nextSteps)...)
+	case policyIs:
+		return d.policyIs(in)
+	case enterDone:
+		return d.entered(in)
+	case leftDone:
+		if in.err != nil {
+			d.mode = atWork
+			return d.failure(in.err, "")
+		}
+		name := d.me
+		d.door()
+		return []Action{say{text: render.LogoutDone, object: account(name, "logged out")}}
+	case deleteDone:
+		return d.deleted(in)
+	case workDone:
+		if d.me != "" { // it may have ended meanwhile
+			d.mode = atWork
+		}
+		return slices.Concat(in.acts, d.pastWith(in.past), d.failure(in.err, ""))
+	case sendSlow:
+		var acts []Action
+		for _, l := range d.sent.slow(in.id) {
+			acts = append(acts, d.dated(d.now.UnixMilli(), sendLine(d.own(), l)+pendingMark, nil)...)
+		}
+		return acts
+	case sendDone:
+		return d.answered(in)
+	case came:
+		return d.came(in.event)
+	case missed:
+		return d.missed(in.events)
+	case met:
+		return d.met(in)
+	case roomFound:
+		return d.roomFound(in)
+	case jobDone:
+		return d.jobDone(in)
+	case feedOver:
+		return d.over(in)
+	}
+	panic(fmt.Sprintf("parley: no such input: %T", in))
+}
+
+// door goes back to the first prompt.
+func (d *Dialogue) door() {
+	*d = Dialogue{verbs: d.verbs, open: d.open, sent: d.sent, paint: d.paint, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
+}
+
+func (d *Dialogue) over(in feedOver) []Action {
+	unsaid := d.unsaid(d.draftTo, d.draft)
+	d.door()
+	again := ""
+	if in.name != "" {
+		again = "; 2|" + safe.Text(in.name) + "! takes it back"
+	}
+	return append(unsaid, note{safe.Text(in.why) + again})
+}
+
+// failure says what went wrong: in the words given, or in those of the problem.
+func (d *Dialogue) failure(err error, words string) []Action {
+	if err == nil {
+		return nil
+	}
+	p := problem.From(err)
+	return append([]Action{fail{words, p}}, d.remedy(p)...)
+}
+
+// Invalid refuses a line. hint is for people: what to type instead.
+func (d *Dialogue) Invalid(line, hint string) []Action {
+	return append([]Action{fail{invalidCommand, &problem.Error{Exit: exit.Usage, Text: strconv.Quote(line) + " is not a command",
+		Hint: "parley help line-mode"}}}, d.hint("%s", hint)...)
+}
+
+// interrupt is Ctrl+C: it logs out, as the original promised; where there is nothing to log out of,
+// or a logout is under way, it quits.
+func (d *Dialogue) interrupt() []Action {
+	switch d.mode {
+	case atDoor, atPassword, atRepeat, busy:
+		return []Action{quit{exit.Interrupted}}
+	case atPaste:
+		return d.keepPaste()
+	case atPresent, atNew, atNewAgain:
+		return d.unchanged("interrupted")
+	}
+	d.mode = busy
+	return []Action{logout{}}
+}
+
+func (d *Dialogue) typed(line string) []Action {
+	switch d.mode {
+	case atDoor:
+		return d.atDoor(line)
+	case atPassword, atRepeat:
+		return d.atPassword(line)
+	case atTo:
+		d.mode, d.draftTo = atText, strings.TrimPrefix(strings.TrimSpace(line), "@")
+	case atText:
+		d.mode = atWork
+		return d.write(d.draftTo, line)
+	case atQuery:
+		return d.work(showNames{strings.TrimSpace(line)})
+	case atConfirm:
+		return d.confirmed(line)
+	case atSecret:
+		d.mode = busy
+		return []Action{remove{line}}
+	case atPresent, atNew, atNewAgain:
+		return d.changing(line)
+	case atPaste:
+		if line != "y" {
+			return d.keepPaste()
+		}
+		d.mode = atWork
+		return d.post(d.draftTo, d.draft)
+	case atWork:
+		return d.command(line)
+	}
+	return nil
+}
+
+// keepPaste answers the question about several lines with no.
+func (d *Dialogue) keepPaste() []Action {
+	d.mode, d.draft = atWork, ""
+	return []Action{note{"not sent"}}
+}
+
+// work asks for something that must be done before the next line.
+func (d *Dialogue) work(a Action) []Action {
+	d.mode = busy
+	return []Action{a}
+}
+
+// confirmed is the answer to whether the account shall go.
+func (d *Dialogue) confirmed(line string) []Action {
+	if line != "y" {
+		d.mode = atWork
+		return []Action{say{text: notDeleted}}
+	}
+	return d.withPassword(atSecret)
+}
+
+func (d *Dialogue) deleted(in deleteDone) []Action {
+	if in.err != nil {
+		d.mode = atWork
+		return d.failure(in.err, "")
+	}
+	text, state := render.AccountDeleted, "deleted"
+	if in.gone {
+		text, state = render.NoUser, "gone"
+	}
+	object := account(d.me, state)
+	d.door()
+	return []Action{say{text: text, object: object}}
+}
+
+// account is what --json says of one's own account.
+func account(name, state string) render.AccountJSON {
+	return render.AccountJSON{V: 1, T: "account", Name: name, State: state}
+}

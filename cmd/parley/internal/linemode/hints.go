@@ -1,0 +1,123 @@
+package linemode
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+)
+
+// What line mode tells people at a terminal beside the words of the released version: what to do next,
+// and what to type instead.
+
+// hint is for a terminal; each line of it stands on one of its own.
+func (d *Dialogue) hint(format string, args ...any) []Action {
+	text := fmt.Sprintf(format, args...)
+	if !d.terminal || text == "" {
+		return nil
+	}
+	var acts []Action
+	for line := range strings.Lines(text) {
+		acts = append(acts, note{strings.TrimSuffix(line, "\n")})
+	}
+	return acts
+}
+
+const (
+	nameRule = "A name: 1 to 32 of a-z, 0-9, '.', '_' and '-'; a letter or digit first."
+
+	doorHelp = `1|NAME    sign up: a new account
+2|NAME    log in
+2|NAME!   log in, end the login elsewhere
+Ctrl+C    leave
+` + nameRule
+
+	// firstSteps fits a terminal of 40 columns.
+	firstSteps = `What to try next:
+  \list           who is here
+  @NAME hello     write, then type on
+  \history NAME   what was said
+  \rooms          where groups talk
+  \help           all commands
+  Ctrl+D          leave for now`
+
+	// nextSteps is for those who come back.
+	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands`
+
+	OneDevice = "This cluster allows one device at a time. Whoever runs it can allow several: parleyd set login-policy multi"
+)
+
+// welcome is the first screen.
+func (d *Dialogue) welcome(name string) []Action {
+	if name != "" {
+		return d.hint("You were logged in as %s: 2|%s! takes it back. help explains more.", name, name)
+	}
+	return d.hint("Welcome to Parley. To sign up as anna, type 1|anna\nhelp explains more, Ctrl+C leaves.\n%s", nameRule)
+}
+
+// lost refuses a line at the first prompt, and says what was expected.
+func (d *Dialogue) lost(line string) []Action {
+	if d.terminal {
+		switch strings.ToLower(strings.TrimLeft(line, `\/`)) {
+		case "help", "?", "h":
+			return d.hint(doorHelp)
+		case "quit", "exit", "q":
+			return []Action{quit{exit.OK}}
+		}
+	}
+	how := "1|NAME signs up, 2|NAME logs in"
+	refused := []Action{fail{invalidInput, &problem.Error{Exit: exit.Usage, Text: invalidInput, Hint: how}}}
+	what, name, cut := strings.Cut(line, "|")
+	switch {
+	case format.ValidName(line):
+		how = fmt.Sprintf("1|%s signs up, 2|%s logs in", line, line)
+	case cut && name != "" && (what == "1" || what == "2"):
+		how = nameRule
+	}
+	return append(refused, d.hint("%s", how)...)
+}
+
+// remedy is what helps against a problem. Hints that name a command of the shell are not for here.
+func (d *Dialogue) remedy(p *problem.Error) []Action {
+	switch {
+	case !strings.HasPrefix(p.Hint, "parley "):
+		return d.hint("%s", safe.Text(p.Hint))
+	case strings.HasPrefix(p.Hint, "parley room "):
+		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
+	case p.Code == "E_NO_SUCH_MESSAGE", p.Code == "E_NOT_ALLOWED":
+		return d.hint(`\reply or \edit alone shows the numbers`)
+	case p.Exit == exit.NotApplied && d.me == "":
+		return d.hint("parley --server HOST:PORT asks another server; parleyd dev starts some here")
+	case p.Exit == exit.NotApplied:
+		return d.hint(`\status shows the servers`)
+	}
+	return nil
+}
+
+// toWhom refuses a plain line when nobody is chosen.
+func (d *Dialogue) toWhom(text string) []Action {
+	switch word := strings.ToLower(text); {
+	case d.terminal && (word == "help" || word == "?"):
+		return d.Help(Call{})
+	case slices.Contains(d.verbs.names(), word):
+		return d.Invalid(text, `commands begin with \: `+`\`+word)
+	}
+	if len(text) > 20 || strings.Contains(text, "\n") {
+		text = "TEXT"
+	}
+	name := cmp.Or(d.heard, "NAME")
+	return d.Invalid(text, fmt.Sprintf("to whom? %s %s writes to %s, and so does what you type then", format.Address(name), safe.Text(text), name))
+}
+
+func (d *Dialogue) unknownCommand(word, line string) []Action {
+	otherwise := `\help shows all commands`
+	if line[0] == '/' {
+		otherwise += ", // begins a text with /"
+	}
+	return d.Invalid(line, "there is no "+line[:1]+safe.Text(word)+": "+problem.DidYouMean(line[:1], problem.Similar(word, d.verbs.names()), otherwise))
+}

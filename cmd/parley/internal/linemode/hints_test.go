@@ -1,0 +1,132 @@
+package linemode
+
+import (
+	"testing"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+)
+
+// The first screen explains itself: what may be typed is said before it is asked for.
+func TestFirstScreen(t *testing.T) {
+	d := &Dialogue{terminal: true, now: monday}
+	play(t, d, []exchange{
+		{begun{}, "-- Welcome to Parley. To sign up as anna, type 1|anna\n-- help explains more, Ctrl+C leaves.\n-- " + nameRule, askDoor},
+		{typed{"help"}, told(d.hint(doorHelp)), askDoor},
+		{typed{"?"}, told(d.hint(doorHelp)), askDoor},
+		{typed{"anna"}, invalidInput + "\n-- 1|anna signs up, 2|anna logs in", askDoor},
+		{typed{"1|müller"}, invalidInput + "\n-- " + nameRule, askDoor},
+		{typed{"3|anna"}, invalidInput + "\n-- 1|NAME signs up, 2|NAME logs in", askDoor},
+		{typed{"1|anna"}, "askPolicy {}>", "busy"},
+		{policyIs{open: false}, "-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
+		{typed{""}, "-- a password has at least one character", askSecret},
+		{typed{"s"}, "", askSecret},
+		{typed{"s"}, `<enter anna signup=true password="s" takeover=false>`, "busy"},
+		{enterDone{"anna", no("E_NAME_TAKEN", problem.Details{})}, nameTaken + "\n-- if it is yours: 2|anna", askDoor},
+		{typed{"1|anna"}, "-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
+		{typed{"s"}, "", askSecret},
+		{typed{"s"}, `<enter anna signup=true password="s" takeover=false>`, "busy"},
+		{enterDone{"anna", nil}, render.SignupDone + "\n" + commands + "\n" + told(d.hint(firstSteps)), ""},
+	})
+	play(t, &Dialogue{terminal: true}, []exchange{
+		{begun{"anna"}, "-- You were logged in as anna: 2|anna! takes it back. help explains more.", askDoor},
+		{typed{`\quit`}, "quit {0}>", askDoor},
+	})
+}
+
+// A second login that is refused says that it is the cluster's choice, and where that is made.
+func TestRefusedLoginNamesThePolicy(t *testing.T) {
+	open := true
+	d := &Dialogue{terminal: true, open: &open}
+	d.step(typed{"2|bob"})
+	err := no("E_LOGGED_IN_ELSEWHERE", problem.Details{Name: "bob", Label: "vm", Since: 1})
+	play(t, d, []exchange{{enterDone{"bob", err}, elsewhere + "\n-- in use on \"vm\" since " + format.Clock(1) + "; 2|bob! takes over\n-- " + OneDevice, askDoor}})
+}
+
+// What is not understood is refused with its cause, and with what to type instead.
+func TestHintsAfterMistakes(t *testing.T) {
+	play(t, atTerminal(), []exchange{
+		{typed{""}, "", ""},
+		{typed{"hello"}, invalidCommand + "\n-- to whom? @NAME hello writes to NAME, and so does what you type then", ""},
+		{came{from("ivan", 1, 0, "hi")}, "09:00 R[ivan] hi\n<alert ivan>", ""},
+		{typed{"hello"}, invalidCommand + "\n-- to whom? @ivan hello writes to ivan, and so does what you type then", ""},
+		{typed{"logout"}, invalidCommand + "\n-- commands begin with \\: \\logout", ""},
+		{typed{`\hlep`}, invalidCommand + "\n-- there is no \\hlep: did you mean \\help? \\help shows all commands", ""},
+		{typed{`\nonsense`}, invalidCommand + "\n-- there is no \\nonsense: \\help shows all commands", ""},
+		{typed{`/usr/bin`}, invalidCommand + "\n-- there is no /usr/bin: \\help shows all commands, // begins a text with /", ""},
+		{typed{`\history`}, invalidCommand + "\n-- with whom? \\history NAME", ""},
+		{typed{`\history ivan abc`}, "-- \"abc\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
+		{typed{`\history ivan 0`}, "-- \"0\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
+		{typed{`\notify loud`}, invalidCommand + "\n-- \\notify off, \\notify bell or \\notify desktop", ""},
+		{typed{`\notify bell`}, "choose {bell}>\n-- new messages ring the bell\n<alert parley>", ""},
+		{typed{`\history ivan`}, "showPast {ivan 20}>", "busy"},
+		{workDone{past: &past{with: "ivan"}}, "-- no messages with ivan yet", ""},
+	})
+}
+
+// Plain words go to whom they were meant for, or to nobody: not to whom one wrote before, nor to a later
+// account of the same name.
+func TestPlainWordsNeverGoAstray(t *testing.T) {
+	unknown := no("E_NO_SUCH_USER", problem.Details{Name: "ivna"})
+	d := atTerminal()
+	play(t, d, []exchange{
+		{typed{"@ivan hi"}, "meet {ivan}>", "busy"},
+		{met{name: "ivan", uid: 7}, `<send ivan "hi">`, "[@ivan] "},
+		{typed{"@ivna I love you"}, "meet {ivna}>", "busy"},
+		{met{name: "ivna", like: []string{"ivan"}, err: unknown},
+			noRecipient + "\n-- not sent to ivna: I love you\n-- there is no ivna: did you mean @ivan? \\list shows who is here", ""},
+		{typed{"really"}, invalidCommand + "\n-- to whom? @NAME really writes to NAME, and so does what you type then", ""},
+		{typed{"@ivan"}, "meet {ivan}>", "busy"},
+		{met{name: "ivan", uid: 7}, "", "[@ivan] "},
+		{typed{"@müller hi"}, invalidCommand + "\n-- @NAME TEXT writes to NAME. " + nameRule, ""},
+		{typed{"@carl hi"}, "meet {carl}>", "busy"},
+		{met{name: "carl", err: no("E_UNAVAILABLE", problem.Details{})}, `<send carl "hi">`, "[@carl] "},
+		{sendDone{2, stored(0), no("E_NO_SUCH_USER", problem.Details{Name: "carl"})}, noRecipient + "\n-- not sent to carl: hi", ""},
+		{typed{"and more"}, "-- not sent to carl: and more\n-- @NAME says who gets what you type", ""},
+	})
+	d.to, d.toUID = "ivan", 7
+	if s, ok := d.step(typed{"hi"})[0].(send); !ok || s.letter.uid != 7 {
+		t.Errorf("a message to whom is known names the account %d, want 7", s.letter.uid)
+	}
+	// The login may end elsewhere while it is looked up who ivan is, or while pasted lines wait for a yes.
+	const over = "\n-- taken over by \"phone\"; 2|ada! takes it back"
+	play(t, atTerminal(), []exchange{
+		{typed{"@ivan hi"}, "meet {ivan}>", "busy"},
+		{feedOver{why: "taken over by \"phone\"", name: "ada"}, "-- not sent to ivan: hi" + over, askDoor},
+		{met{name: "ivan", uid: 7}, "", askDoor},
+	})
+	play(t, d, []exchange{
+		{typed{"one\ntwo"}, "", "one \u2424 two  Send these 2 lines as one message? [y]: "},
+		{typed{"n"}, "-- not sent", "[@ivan] "},
+		{feedOver{why: "taken over by \"phone\"", name: "ada"}, over[1:], askDoor},
+	})
+	// In a pipe nobody is asked, but a name that cannot be does not leave the words to somebody else.
+	play(t, &Dialogue{mode: atWork, me: "ada", to: "ivan"}, []exchange{
+		{typed{"@müller hi"}, invalidCommand, ""},
+		{typed{"I love you"}, invalidCommand, ""},
+	})
+}
+
+// \passwd asks for the present password, and twice for the new one.
+func TestChangePassword(t *testing.T) {
+	play(t, atTerminal(), []exchange{
+		{typed{`\passwd`}, "askPolicy {}>", "busy"},
+		{policyIs{open: false}, "", "Present password: "},
+		{typed{"old"}, "", "New password: "},
+		{typed{"new"}, "", "New password again: "},
+		{typed{"new"}, "change {old new}>", "busy"},
+		{workDone{acts: []Action{say{text: passwordDone}}}, passwordDone, ""},
+		{typed{`\passwd`}, "", "Present password: "},
+		{typed{"old"}, "", "New password: "},
+		{typed{""}, "-- a password has at least one character; yours stays as it is", ""},
+		{typed{`\passwd`}, "", "Present password: "},
+		{typed{"old"}, "", "New password: "},
+		{typed{"new"}, "", "New password again: "},
+		{typed{"nwe"}, "-- the two passwords differ; yours stays as it is", ""},
+		{typed{`\passwd`}, "", "Present password: "},
+		{ctrlC{}, "-- interrupted; yours stays as it is", ""},
+	})
+	open := true
+	play(t, &Dialogue{mode: atWork, me: "ada", open: &open}, []exchange{{typed{`\passwd`}, "-- this cluster has no passwords", ""}})
+}

@@ -1,0 +1,145 @@
+package linemode
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+)
+
+// atDoor takes 1|NAME, 2|NAME and 2|NAME!, which takes over.
+func (d *Dialogue) atDoor(line string) []Action {
+	what, name, _ := strings.Cut(strings.TrimSpace(line), "|")
+	c := cluster.Login{Name: name, Signup: what == "1"}
+	if what == "2" {
+		c.Name, c.Takeover = strings.CutSuffix(name, "!")
+	}
+	if !format.ValidName(c.Name) || what != "1" && what != "2" {
+		return d.lost(strings.TrimSpace(line))
+	}
+	d.entering = c
+	return d.withPassword(atPassword)
+}
+
+// withPassword asks for the password that mode m is about, if the cluster has passwords at all.
+func (d *Dialogue) withPassword(m mode) []Action {
+	d.secretAt = m
+	if d.open == nil {
+		return d.work(askPolicy{})
+	}
+	return d.policyIs(policyIs{open: *d.open})
+}
+
+// policyIs goes on with what needed to know about passwords.
+func (d *Dialogue) policyIs(in policyIs) []Action {
+	if in.err != nil {
+		if d.mode = atDoor; d.me != "" {
+			d.mode = atWork
+		}
+		return d.failure(in.err, "")
+	}
+	d.open = &in.open
+	switch {
+	case !in.open && d.secretAt == atPassword && d.entering.Signup:
+		d.mode = atPassword
+		return d.hint("choose a password for %s, eight characters or more are better; you type it twice, unseen", d.entering.Name)
+	case !in.open:
+		d.mode = d.secretAt
+		return nil
+	case d.secretAt == atPassword:
+		return d.work(enter{d.entering})
+	case d.secretAt == atSecret:
+		return d.work(remove{})
+	}
+	d.mode = atWork
+	return d.failure(&problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}, "")
+}
+
+// atPassword takes the password of a login, or that of a signup, twice.
+func (d *Dialogue) atPassword(line string) []Action {
+	switch {
+	case d.mode == atRepeat && line != d.entering.Password:
+		d.mode = atDoor
+		return append([]Action{note{"the two passwords differ"}}, d.hint("begin again with 1|%s", d.entering.Name)...)
+	case !d.terminal && d.mode == atRepeat && line == "":
+		d.mode = atDoor
+		return d.failure(&problem.Error{Exit: exit.Data, Text: "a password has at least one character"}, "")
+	case d.terminal && d.entering.Signup && line == "":
+		return d.hint("a password has at least one character")
+	case d.mode == atPassword && d.entering.Signup:
+		d.mode, d.entering.Password = atRepeat, line
+		return nil
+	}
+	c := d.entering
+	c.Password = line
+	d.entering.Password = ""
+	return d.work(enter{c})
+}
+
+// changing takes the passwords of \passwd.
+func (d *Dialogue) changing(line string) []Action {
+	switch {
+	case d.mode == atPresent:
+		d.mode, d.old = atNew, line
+		return nil
+	case line == "":
+		return d.unchanged("a password has at least one character")
+	case d.mode == atNew:
+		d.mode, d.new = atNewAgain, line
+		return nil
+	case line != d.new:
+		return d.unchanged("the two passwords differ")
+	}
+	c := change{d.old, d.new}
+	d.old, d.new = "", ""
+	return d.work(c)
+}
+
+func (d *Dialogue) unchanged(why string) []Action {
+	d.mode, d.old, d.new = atWork, "", ""
+	return d.failure(&problem.Error{Exit: exit.Data, Text: why + "; yours stays as it is"}, "")
+}
+
+func (d *Dialogue) entered(in enterDone) []Action {
+	if in.err != nil {
+		d.mode = atDoor
+		return d.refused(in.err)
+	}
+	done, state := render.LoginDone, "logged in"
+	if d.entering.Signup {
+		done, state = render.SignupDone, "signed up"
+	}
+	d.mode, d.me = atWork, in.name
+	steps := nextSteps
+	if d.entering.Signup {
+		steps = firstSteps
+	}
+	return append([]Action{say{text: done, object: account(in.name, state)}, hello{commands}}, d.hint("%s", steps)...)
+}
+
+// refused finds the original's words for why somebody does not get in.
+func (d *Dialogue) refused(err error) []Action {
+	var p *problem.Error
+	if !errors.As(err, &p) {
+		return d.failure(err, "")
+	}
+	name := safe.Text(d.entering.Name)
+	switch p.Code {
+	case "E_NAME_TAKEN":
+		return append(d.failure(err, nameTaken), d.hint("if it is yours: 2|%s", name)...)
+	case "E_NO_SUCH_USER":
+		return append(d.failure(err, noSuchUser), d.hint("1|%s signs up", name)...)
+	case "E_BAD_NAME":
+		return d.failure(err, invalidInput)
+	case "E_LOGGED_IN_ELSEWHERE":
+		acts := append(d.failure(err, elsewhere), note{fmt.Sprintf("in use on %s; 2|%s! takes over", safe.Text(p.Where), name)})
+		return append(acts, d.hint(OneDevice)...)
+	}
+	return d.failure(err, "")
+}

@@ -1,0 +1,249 @@
+package linemode
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// pendingSend is a message on its way from line mode.
+type pendingSend struct {
+	id   uint64
+	to   string
+	uid  chat.UID // the account that is meant, if it is known
+	body string
+	slow bool // it has been shown as pending
+
+	replyTo uint64
+	quote   *event.Quote
+}
+
+// pendingSends sees to it that each of one's own messages is shown once: when it is acknowledged here, or
+// when the feed brings one that another device sent. An acknowledgement and the feed's event of the
+// same message come in any order.
+type pendingSends struct {
+	last  uint64
+	under map[uint64]*pendingSend // by id: without an answer
+	acked map[event.Place]bool    // shown, and the feed has not brought them yet
+	held  []event.Event           // own messages from the feed, perhaps one of those under way
+	late  int                     // acknowledged after they were shown as pending, and not told yet
+}
+
+func (l *pendingSends) begin(to, body string) pendingSend { return l.beginFor(0, to, body) }
+
+func (l *pendingSends) beginFor(uid chat.UID, to, body string) pendingSend {
+	return l.add(pendingSend{to: to, uid: uid, body: body})
+}
+
+func (l *pendingSends) add(x pendingSend) pendingSend {
+	l.last++
+	x.id = l.last
+	if l.under == nil {
+		l.under, l.acked = map[uint64]*pendingSend{}, map[event.Place]bool{}
+	}
+	l.under[x.id] = &x
+	return x
+}
+
+// slow marks a message, and those sent before it, as shown pending, and gives them in order: each has a
+// timer of its own, and timers fire in any order. One that has its answer is not among them.
+func (l *pendingSends) slow(id uint64) []pendingSend {
+	var list []pendingSend
+	for _, k := range slices.Sorted(maps.Keys(l.under)) {
+		if x := l.under[k]; k <= id && !x.slow {
+			x.slow = true
+			list = append(list, *x)
+		}
+	}
+	return list
+}
+
+// pending reports whether any of those shown as pending has no answer yet.
+func (l *pendingSends) pending() bool {
+	for _, x := range l.under {
+		if x.slow {
+			return true
+		}
+	}
+	return false
+}
+
+// done takes a message's answer: r if it was accepted. The events that now turn out to be another
+// device's are to be shown.
+func (l *pendingSends) done(id uint64, r *chat.Result) (was pendingSend, others []event.Event) {
+	was = *l.under[id]
+	delete(l.under, id)
+	if r != nil && !toOneself(r) {
+		at := event.Place{Members: event.MembersOf(r.Members, r.Conversation), Seq: r.Seq}
+		if !l.release(at) {
+			l.acked[at] = true
+		}
+	}
+	if len(l.under) == 0 {
+		others, l.held = l.held, nil
+	}
+	return was, others
+}
+
+func toOneself(r *chat.Result) bool { return r.Members[0] != 0 && r.Members[0] == r.Members[1] }
+
+func (l *pendingSends) release(at event.Place) bool {
+	for i := range l.held {
+		if e := &l.held[i]; e.Members == at.Members && e.Seq == at.Seq {
+			l.held = append(l.held[:i], l.held[i+1:]...)
+			return true
+		}
+	}
+	return false
+}
+
+// came takes an own message from the feed, and says whether to show it now.
+func (l *pendingSends) came(e event.Event) bool {
+	at := event.Place{Members: e.Members, Seq: e.Seq}
+	switch {
+	case l.acked[at]:
+		delete(l.acked, at)
+		return false
+	case len(l.under) > 0:
+		l.held = append(l.held, e)
+		return false
+	}
+	return true
+}
+
+// answered prints a message that stands, or says why it does not.
+func (d *Dialogue) answered(in sendDone) []Action {
+	if in.err != nil {
+		l, others := d.sent.done(in.id, nil)
+		return slices.Concat(d.notSent(l, in.err), d.settled(), d.shown(others))
+	}
+	r := &in.reply.Result
+	l, others := d.sent.done(in.id, r)
+	l.to = render.NameIn(l.to, &in.reply)
+	d.onScreen(event.MembersOf(r.Members, r.Conversation))
+	var acts []Action
+	if news := d.paint.Recreated(l.to, r.Recreated); news != "" {
+		acts = []Action{note{news}}
+	}
+	switch {
+	case d.terminal && l.slow:
+		d.sent.late++
+		acts = append(acts, d.settled()...)
+	case d.terminal && toOneself(r): // a note to oneself comes from the feed
+	default:
+		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l), render.SentObject(l.to, in.reply)), d.presence(l.to, r.Sent))
+	}
+	return append(acts, d.shown(others)...)
+}
+
+// presence says, once, that somebody is not there to read.
+func (d *Dialogue) presence(name string, here bool) []Action {
+	switch known := format.SameName(name, d.absent); {
+	case here && known:
+		d.absent = ""
+	case !here && !known:
+		d.absent = name
+		return d.hint("%s is away, and gets it on return", name)
+	}
+	return nil
+}
+
+// settled says that what stands on the screen as pending has been sent: a message is there once.
+func (d *Dialogue) settled() []Action {
+	n := d.sent.late
+	if n == 0 || d.sent.pending() {
+		return nil
+	}
+	d.sent.late = 0
+	if n == 1 {
+		return []Action{note{"the pending message is sent"}}
+	}
+	return []Action{note{fmt.Sprintf("%d pending messages are sent", n)}}
+}
+
+// notSent says why, and repeats the text if its place on the screen is long gone. At a terminal it was
+// taken off the screen when it was typed.
+func (d *Dialogue) notSent(l pendingSend, err error) []Action {
+	var p *problem.Error
+	errors.As(err, &p)
+	text := note{"not sent to " + d.paint.Name(l.to) + ": " + safe.Text(l.body)}
+	var acts []Action
+	switch {
+	case errors.Is(err, realnet.ErrClosed): // the session ended before the answer came
+		return []Action{note{"no answer any more for " + d.paint.Name(l.to) + ": " + safe.Text(l.body)}}
+	case p != nil && p.Code == "E_NO_SUCH_USER":
+		d.lose(l.to)
+		acts = d.failure(err, noRecipient)
+	case p != nil && p.Code == "E_RECREATED":
+		d.lose(l.to)
+		acts = append(d.failure(err, ""), d.hint("@%s writes to the new account", l.to)...)
+	case problem.HasCode(err, "E_NO_SUCH_ROOM", "E_NOT_MEMBER"):
+		d.lose(l.to)
+		acts = d.failure(err, "")
+	case p != nil && p.Code == "E_EMPTY":
+		acts = d.failure(err, needBoth)
+	default:
+		acts = d.failure(err, "")
+	}
+	if d.terminal || l.slow || problem.From(err).Exit == exit.Refused {
+		acts = append(acts, text)
+	}
+	return acts
+}
+
+// lose stops plain lines from going to somebody who is not there: another may take the name.
+func (d *Dialogue) lose(name string) {
+	if d.terminal && format.SameName(name, d.to) {
+		d.to, d.toUID, d.gone = "", 0, d.to
+	}
+}
+
+// came shows what the feed brought.
+func (d *Dialogue) came(e event.Event) []Action {
+	if d.echoes(&e) || e.Kind == event.KindMessage && (d.fetched(&e) || e.Mine() && !d.sent.came(e)) {
+		return nil
+	}
+	acts := d.shown([]event.Event{e})
+	if d.terminal && e.Kind == event.KindMessage && e.From != e.Me {
+		switch {
+		case e.Mention:
+			acts = append(acts, alert{e.Author() + " in " + e.Peer(), e.Body})
+		case !e.InRoom() && !e.Unsent():
+			acts = append(acts, alert{e.Author(), e.Body})
+		}
+	}
+	return acts
+}
+
+func (d *Dialogue) shown(events []event.Event) []Action {
+	var acts []Action
+	for i := range events {
+		e := &events[i]
+		if news := d.paint.Warning(e); news != "" {
+			acts = append(acts, note{news})
+		}
+		if e.Kind != event.KindMembership {
+			d.onScreen(e.Members)
+		}
+		if e.Kind == event.KindMessage && e.From != e.Me {
+			d.heard = e.Peer()
+		}
+		acts = append(acts, d.line(e)...)
+	}
+	return acts
+}
+
+// sendLine is a message that line mode sends.
+func sendLine(p render.Painter, l pendingSend) string {
+	return p.Sent(l.to, "") + render.InReplyTo(l.replyTo, l.quote) + safe.Text(l.body)
+}

@@ -1,0 +1,145 @@
+package linemode
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+)
+
+// What can be typed in line mode about rooms and replies, and how a job is shown.
+
+type (
+	// runJob asks for a job. If it succeeds, the dialogue goes on with then.
+	runJob struct {
+		do   cluster.Job
+		then func(*Dialogue) []Action
+	}
+	jobDone struct {
+		result cluster.JobResult
+		then   func(*Dialogue) []Action
+		err    error
+	}
+	// findRoom asks whether one is a member of the room that a line begins with.
+	findRoom  struct{ line string }
+	roomFound struct {
+		line string
+		room chat.Summary
+		past []event.Event // the last few messages
+		err  error
+	}
+)
+
+func (runJob) isAct()      {}
+func (findRoom) isAct()    {}
+func (jobDone) isInput()   {}
+func (roomFound) isInput() {}
+
+// hash takes a line that begins with #. It goes to a room only if one is a member; every other such line is text.
+func (d *Dialogue) hash(line string) []Action {
+	switch room, text := CutWord(line); {
+	case !format.ValidName(room[1:]):
+		return d.plain(line)
+	case format.SameName(room, d.to) && text != "":
+		return d.plain(text)
+	}
+	return d.work(findRoom{line})
+}
+
+func (d *Dialogue) roomFound(in roomFound) []Action {
+	room, text := CutWord(in.line)
+	if d.me == "" { // logged out meanwhile
+		return d.unsaid(room, text)
+	}
+	d.mode = atWork
+	switch {
+	case in.room.Member:
+		d.to, d.toUID, d.gone = in.room.Name, chat.UID(in.room.ID), ""
+		d.noteRoom(d.to)
+		if text != "" {
+			return d.plain(text)
+		}
+		return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
+	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"), // who should get it is not known
+		in.err != nil && d.rooms[strings.ToLower(room)]: // one was removed, or it was archived: the text is not for others
+		d.to, d.toUID = "", 0
+		return append(d.failure(in.err, ""), d.unsaid(room, text)...)
+	case d.terminal && d.to == "":
+		err := cmp.Or(in.err, error(problem.Refusal(0, "E_NOT_MEMBER", problem.Details{Name: room})))
+		return append(d.failure(err, ""), d.unsaid(room, text)...)
+	case in.err == nil:
+		return append(d.hint(`you are not a member of %s, so this is text for %s; \join %[1]s joins it`, room, d.to), d.plain(in.line)...)
+	}
+	return d.plain(in.line)
+}
+
+// noteRoom remembers that somebody at a terminal has seen a conversation, if it is a room.
+func (d *Dialogue) noteRoom(name string) {
+	if !d.terminal || !chat.IsRoom(name) {
+		return
+	}
+	if d.rooms == nil {
+		d.rooms = map[string]bool{}
+	}
+	d.rooms[strings.ToLower(name)] = true
+}
+
+// notAMention tells somebody in a room that a line which begins with @NAME leaves it.
+func (d *Dialogue) notAMention(line string) []Action {
+	if name, text := CutWord(line[1:]); chat.IsRoom(d.to) && format.ValidName(name) && text != "" {
+		return d.hint("this goes to %s alone; %s @%[1]s TEXT is a mention in the room", name, d.to)
+	}
+	return nil
+}
+
+// Reply looks the message up, for its quote, and then sends like any other line.
+func (d *Dialogue) Reply(seq uint64, text string) []Action {
+	to, uid := d.to, d.toUID
+	var answered event.Event
+	return d.work(runJob{
+		func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
+			answered, err = s.MessageToAnswer(ctx, to, seq)
+			return cluster.JobResult{}, err
+		},
+		func(d *Dialogue) []Action {
+			return []Action{send{d.sent.add(pendingSend{to: to, uid: uid, body: text, replyTo: answered.Seq, quote: answered.AsQuote()})}}
+		},
+	})
+}
+
+func (d *Dialogue) jobDone(in jobDone) []Action {
+	if d.me != "" { // it may have ended meanwhile
+		d.mode = atWork
+	}
+	if in.err != nil {
+		return d.failure(in.err, "")
+	}
+	var acts []Action
+	for _, line := range in.result.Lines {
+		acts = append(acts, say{line.Text, line.Object, timeColumns})
+	}
+	for _, text := range in.result.Notes {
+		acts = append(acts, note{text})
+	}
+	if in.result.Pos != 0 {
+		d.told = append(d.told, in.result.Pos)
+	}
+	if in.then != nil && d.me != "" {
+		acts = append(acts, in.then(d)...)
+	}
+	return acts
+}
+
+// echoes reports whether an event only repeats what a job has told. The feed is in the order of the log.
+func (d *Dialogue) echoes(e *event.Event) bool {
+	d.told = slices.DeleteFunc(d.told, func(pos uint64) bool { return pos < e.Pos })
+	return e.Kind != event.KindSkipped && slices.Contains(d.told, e.Pos)
+}

@@ -1,0 +1,92 @@
+package linemode
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// What the shell of line mode does for rooms.go, and when it moves read marks.
+
+// startJob does a job when the read marks have moved. The feed waits meanwhile, so that the result comes before its echo.
+func (m *shell) startJob(a runJob) {
+	marked := m.markShown()
+	m.working = true
+	m.later(func(ctx context.Context) input {
+		<-marked
+		result, err := a.do(ctx, m.Session)
+		return jobDone{result, a.then, err}
+	})
+}
+
+// findRoom asks the servers each time: another device, or an owner, may just have changed the membership.
+func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFound {
+	name, text := CutWord(line)
+	found := roomFound{line: line}
+	if found.room, found.err = m.Summary(ctx, name); found.room.Member && recall && text == "" {
+		found.past, _ = m.Messages(ctx, replica.History{Conversation: found.room.ID, Latest: true}, 5) // one can write without
+	}
+	return found
+}
+
+// markShown marks what the dialogue has shown as read. It is called when somebody arrives, types a line or leaves, so a
+// terminal that nobody looks at reads nothing. The channel is closed when this and all earlier calls are done.
+func (m *shell) markShown() <-chan struct{} {
+	marks, link, before, done := m.dialogue.seen, m.Link, m.marked, make(chan struct{})
+	m.dialogue.seen, m.marked = nil, done
+	go func() {
+		defer close(done)
+		if before != nil {
+			<-before
+		}
+		_ = cluster.MoveMarks(m.ctx, link, marks) // people are told of an outage anyway
+	}()
+	return done
+}
+
+// awaitMarks waits for markShown, but does not keep somebody who leaves for long.
+func (m *shell) awaitMarks(marked <-chan struct{}) {
+	select {
+	case <-marked:
+	case <-time.After(m.Settings.Scaled(cluster.SettleWithin)):
+	}
+}
+
+// roomMarks asks how far the account has read its rooms. Without an answer soon, nothing counts as read.
+func (m *shell) roomMarks(ctx context.Context) event.ReadMarks {
+	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(missedWithin))
+	defer cancel()
+	list, _ := m.Conversations(ctx)
+	marks := event.ReadMarks{}
+	for _, c := range list {
+		if chat.IsRoom(c.Name) {
+			marks[c.ID] = c.Read
+		}
+	}
+	return marks
+}
+
+// notReadBefore leaves out the messages of rooms that were read elsewhere, and says how many they are.
+func (m *shell) notReadBefore(events []event.Event) (rest []event.Event) {
+	counts := map[string]int{}
+	for _, e := range events {
+		if e.Kind == event.KindMessage && e.Seq <= m.readBefore[e.Conversation] {
+			counts[e.Peer()]++
+		} else {
+			rest = append(rest, e)
+		}
+	}
+	for _, room := range slices.Sorted(maps.Keys(counts)) {
+		m.tell(fmt.Sprintf(`%s: %s read elsewhere; see \history %[1]s`, safe.Text(room), format.Count(counts[room], "message")))
+	}
+	return rest
+}

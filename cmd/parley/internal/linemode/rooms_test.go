@@ -1,0 +1,79 @@
+package linemode
+
+import (
+	"slices"
+	"testing"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}
+
+// inOps is a message of #ops as ada gets it; she is author 1, bob is 2.
+func inOps(author chat.UID, seq uint64, body string) event.Event {
+	ada := profile.Device{UID: 1, Account: "ada"}
+	return ada.Event([2]chat.UID{}, [2]string{"#ops", []string{1: "ada", 2: "bob"}[author]}, replica.Pos{},
+		&chat.Message{Conversation: opsRoom.ID, Index: 100 + seq, Seq: seq, Author: author, Body: body, Date: monday.UnixMilli()})
+}
+
+// A line that begins with # goes to a room only for a member. If nobody can say, it goes nowhere.
+func TestHashLineNeedsMembership(t *testing.T) {
+	const line, asText = "#ops hi", `<send bob "#ops hi">`
+	for _, c := range []exchange{
+		{roomFound{line: line, room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
+		{roomFound{line: line, room: chat.Summary{ID: 9}}, asText, "[@bob] "},
+		{roomFound{line: line, err: no("E_NO_SUCH_ROOM", problem.Details{})}, asText, "[@bob] "},
+		{roomFound{line: line, err: no("E_OLDER_SERVER", problem.Details{})}, asText, "[@bob] "},
+		{roomFound{line: line, err: no("E_TIMEOUT", problem.Details{})}, "-- no answer in time\n-- not sent to #ops: hi", ""},
+	} {
+		play(t, &Dialogue{mode: atWork, me: "ada", to: "bob"}, []exchange{{typed{line}, "findRoom {#ops hi}>", "busy"}, c})
+	}
+}
+
+// In a room one's own message is shown once, only a mention rings, and who was removed loses the prompt.
+func TestRoomAtTerminal(t *testing.T) {
+	d := atTerminal()
+	sent := replica.Reply{Result: chat.Result{Conversation: opsRoom.ID, Seq: 1, Date: monday.UnixMilli(), Sent: true}}
+	play(t, d, []exchange{
+		{roomFound{line: "#ops hi", room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
+		{typed{`\unsend .`}, "-- your last message is still on its way\n-- try again when it is sent", "[#ops] "},
+		{sendDone{1, sent, nil}, "09:00 S[#ops] hi", "[#ops] "},
+		{came{inOps(1, 1, "hi")}, "", "[#ops] "},
+		{came{inOps(2, 2, "hi @adam")}, "09:00 R[#ops bob] hi @adam", "[#ops] "},
+		{came{inOps(2, 3, "hi @ada")}, "09:00 R[#ops bob] hi @ada\n<alert bob in #ops>", "[#ops] "},
+		{typed{`\archive`}, invalidCommand + "\n-- it is \\archive #ROOM", "[#ops] "},
+		{typed{"more"}, `<send #ops "more">`, "[#ops] "},
+		{sendDone{id: 2, err: no("E_NOT_MEMBER", problem.Details{Name: "#ops"})},
+			"-- you are not a member of #ops\n-- \\join #ops joins it\n-- not sent to #ops: more", ""},
+	})
+	if got := d.seen[opsRoom.ID]; got != 3 {
+		t.Errorf("seen up to message %d, want 3", got)
+	}
+}
+
+// What somebody types for a room that was on the screen, and is closed to them now, goes to nobody else.
+func TestLineForClosedRoomGoesNowhere(t *testing.T) {
+	for _, earlier := range []input{came{inOps(2, 1, "hi")}, roomFound{line: "#ops", room: opsRoom}} {
+		d := atTerminal()
+		d.step(earlier)
+		d.to = "#general"
+		none := &problem.Error{Code: "E_NO_SUCH_ROOM", Text: "no such room"}
+		play(t, d, []exchange{
+			{roomFound{line: "#1 again", err: none}, `<send #general "#1 again">`, "[#general] "},
+			{roomFound{line: "#OPS secret", err: none}, "-- no such room\n-- not sent to #OPS: secret", ""},
+		})
+	}
+}
+
+func TestTabCompletesRooms(t *testing.T) {
+	for line, want := range map[string]string{"#o": "#o…", `\join `: "#…", `\join o`: "#o…", `\invite o`: "o…", `\uns`: `\unsend`} {
+		got := atTerminal().completions(line, len(line), func(prefix string) []string { return []string{prefix + "…"} })
+		if !slices.Equal(got, []string{want}) {
+			t.Errorf("%q completes to %q, want %q", line, got, want)
+		}
+	}
+}

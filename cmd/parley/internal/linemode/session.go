@@ -1,0 +1,259 @@
+package linemode
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// How line mode comes to have a session, and how it ends.
+
+// takeUp goes on with the device that is there.
+func (m *shell) takeUp() error {
+	if err := m.Connect(); err != nil {
+		return err
+	}
+	m.learnNames()
+	m.step(resumed{m.Profile.Device.Account})
+	m.takeUpLetters()
+	m.attach()
+	return nil
+}
+
+// takeUpLetters shows what an earlier life sent and has no answer to; it is sent again by itself.
+func (m *shell) takeUpLetters() {
+	for _, line := range m.Link.Pending() {
+		c, ok := line.Command.(chat.Send)
+		switch {
+		case ok && !line.Void:
+			l := m.dialogue.sent.begin(c.To, c.Body)
+			m.post(l, realnet.Request{Retry: line.DSeq})
+		case line.Secret:
+			m.tell(render.Describe(line.Command) + " has no answer, and waits for its password: parley outbox retry")
+		}
+	}
+}
+
+// enterAs signs up or logs in, and then listens.
+func (m *shell) enterAs(c cluster.Login) {
+	m.news = nil
+	go func() {
+		_, err := m.Session.LogIn(m.ctx, c)
+		m.tasks.post(func() {
+			name := c.Name
+			if err == nil {
+				name = m.Profile.Device.Account
+			}
+			m.step(enterDone{name, err})
+			if err == nil {
+				m.learnNames()
+				m.Link.Resume()
+				m.takeUpLetters()
+				m.attach()
+			}
+		})
+	}()
+}
+
+// attach begins to read the feed, as soon as a server grants it. In a pipe the next line is not read
+// before what is queued has come, for as long as an answer may take.
+func (m *shell) attach() {
+	ctx, cancel := context.WithCancel(m.ctx)
+	var opening sync.WaitGroup
+	m.stopFeed = func() {
+		cancel()
+		opening.Wait() // it uses the link, which may be closed next
+	}
+	terminal := m.dialogue.terminal
+	if !terminal {
+		m.waitFor = math.MaxUint64
+		time.AfterFunc(m.Settings.Timeout, func() { m.tasks.post(func() { m.waitFor = 0 }) })
+	}
+	m.using++
+	opening.Go(func() {
+		end := uint64(0)
+		if !terminal {
+			end, _ = m.Session.FeedEnd(ctx)
+		}
+		f, from, err := m.reader.Open(ctx)
+		var read event.ReadMarks
+		if terminal && err == nil { // now there is a server that knows
+			if end = m.missedUntil(ctx); end > f.Attached().After {
+				read = m.roomMarks(ctx)
+			}
+		}
+		m.tasks.post(func() {
+			if err == nil && ctx.Err() == nil {
+				err = m.reader.Begin(ctx, f, from)
+			}
+			switch {
+			case !terminal:
+				m.waitFor = end
+			case ctx.Err() == nil:
+				m.away, m.readBefore = end, read
+				m.gather(m.reader.Inbox.Cursor)
+			}
+			m.attached(ctx, err)
+			m.used()
+		})
+	})
+}
+
+func (m *shell) attached(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		return // detached meanwhile
+	}
+	switch {
+	case err == nil && m.away > 0:
+		err = m.comeBack(false)
+	case err == nil:
+		err = m.show(m.reader.Inbox.Unread)
+	}
+	m.feedFailed(err)
+}
+
+// missedWithin is how long nothing may come while messages from meanwhile are gathered. Then those that are
+// there are shown.
+const missedWithin = 2 * time.Second
+
+// gather looks after a while whether more has come than up to event seen.
+func (m *shell) gather(seen uint64) {
+	time.AfterFunc(m.Settings.Scaled(missedWithin), func() {
+		m.tasks.post(func() {
+			if now := m.reader.Inbox.Cursor; m.away > 0 && now > seen {
+				m.gather(now)
+				return
+			}
+			m.feedFailed(m.comeBack(true))
+		})
+	})
+}
+
+// missedUntil asks where the feed ends now; 0: there is no answer soon, and all that comes is news.
+func (m *shell) missedUntil(ctx context.Context) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(missedWithin))
+	defer cancel()
+	end, _ := m.Session.FeedEnd(ctx)
+	return end
+}
+
+// comeBack shows what came while nobody was at this terminal, when all of it is there, or when that takes
+// too long.
+func (m *shell) comeBack(late bool) error {
+	if m.away == 0 || !late && m.reader.Inbox.Cursor < m.away {
+		return nil
+	}
+	m.away = 0
+	events := slices.Clone(m.reader.Inbox.Unread)
+	m.step(missed{m.notReadBefore(events)})
+	m.markShown()
+	if m.ending {
+		return m.result
+	}
+	m.Warn("messages are not marked as read, and will be shown again", m.reader.Inbox.MarkShown(events...))
+	return nil
+}
+
+// show prints events, and notes that they have been.
+func (m *shell) show(events []event.Event) error {
+	events = append([]event.Event(nil), events...)
+	for _, e := range m.notReadBefore(events) {
+		m.step(came{e})
+		if m.ending {
+			return m.result
+		}
+	}
+	m.Warn("messages are not marked as read, and will be shown again", m.reader.Inbox.MarkShown(events...))
+	return nil
+}
+
+func (m *shell) pushes() <-chan cluster.Push {
+	if m.reader == nil || m.working {
+		return nil
+	}
+	return m.reader.Pushes
+}
+
+func (m *shell) received(p cluster.Push) {
+	epoch := m.reader.Inbox.CurrentEpoch()
+	events, err := m.reader.Take(m.ctx, p)
+	if m.reader.Inbox.CurrentEpoch() != epoch { // after a restore, numbers and positions are used again
+		m.readBefore, m.dialogue.told, m.dialogue.seen = nil, nil, nil
+	}
+	switch {
+	case m.away > 0:
+		err = errors.Join(err, m.comeBack(err != nil))
+	case err == nil:
+		err = m.show(events)
+	}
+	m.feedFailed(err)
+}
+
+// feedFailed tells an end of the session from a failure of ours.
+func (m *shell) feedFailed(err error) {
+	var ended *realnet.FeedEndedError
+	switch {
+	case err == nil || m.ending:
+		return
+	case errors.As(err, &ended):
+		m.detach()
+		if m.using > 0 {
+			m.over = ended
+			return
+		}
+		err = m.sessionOver(ended)
+	}
+	if err != nil {
+		m.stop(err)
+	}
+}
+
+func (m *shell) detach() {
+	if m.stopFeed != nil {
+		m.stopFeed()
+		m.stopFeed = nil
+	}
+	m.away = 0
+	m.reader.Detach()
+}
+
+// leaving does what ends the session: nothing that comes from here on is shown, or acknowledged. If
+// the session does not end after all, it is listened to again.
+func (m *shell) leaving(do func(context.Context) input) {
+	leave, marked := m.reader.Release(), m.markShown()
+	m.detach()
+	m.later(func(ctx context.Context) input {
+		leave()
+		m.awaitMarks(marked)
+		in := do(ctx)
+		if m.Profile.Device != nil {
+			m.tasks.post(func() { m.attach() })
+		}
+		return in
+	})
+}
+
+// restored is line mode's tellOfRestore. Messages on the screen may have lost their numbers to new ones.
+func (m *shell) restored() {
+	clear(m.dialogue.talks)
+	clear(m.dialogue.sent.acked)
+	if link := m.Link; link != nil {
+		go func() {
+			lines := m.RestoreNews(link)
+			m.tasks.post(func() {
+				for _, line := range lines {
+					m.App.Note("%s", line)
+				}
+			})
+		}()
+	}
+}

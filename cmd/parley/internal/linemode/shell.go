@@ -1,0 +1,546 @@
+package linemode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// shell is the shell around a dialogue: it asks on the console, does what the dialogue wants, and
+// tells it what came of it. One goroutine runs it; others post to its task queue.
+type shell struct {
+	*cluster.Session
+	dialogue Dialogue
+	console  console
+	script   bool // no prompts: stdout is data
+
+	ctx    context.Context
+	tasks  *taskQueue
+	news   <-chan realnet.Note
+	reader *cluster.Reader
+	asked  bool  // a question is open
+	secret bool  // it asks for a password
+	late   bool  // it is withdrawn: what answers it now is not meant for what comes next
+	ending bool  // no more questions
+	result error // how it ended
+	failed int   // in a pipe: the exit code of the first line that was not done
+
+	using int                     // how many goroutines use the session
+	over  *realnet.FeedEndedError // it is over, and is left when none of them does
+
+	nodes    map[string]string // server address → what people call it
+	stopFeed context.CancelFunc
+	waitFor  uint64 // in a pipe: no next line before this event has come
+	outage   outage
+	notice   string // how new messages are told of: see app.NotifyChoices
+	away     uint64 // at a terminal: events up to here came while nobody was there, and are shown together
+
+	working    bool            // a job runs
+	marked     <-chan struct{} // of the last markShown
+	readBefore event.ReadMarks // at a terminal: how far rooms were read when the feed began
+}
+
+// catchUpAtTerminal is how many messages a terminal shows of those that a room has held back.
+const catchUpAtTerminal = 200
+
+// slowAfter is how long a message may take before it is shown as pending; at a terminal it is nowhere on
+// the screen until then.
+const (
+	slowAfter           = time.Second
+	slowAfterAtTerminal = slowAfter / 2
+)
+
+// Run is parley without a command.
+func Run(ctx context.Context, a *app.App, verbs Verbs) error {
+	s, err := cluster.Open(a)
+	if err != nil {
+		return err
+	}
+	if err := s.ConfirmKey(ctx, cluster.Login{Signup: true, Name: "NAME"}, ""); err != nil {
+		return err
+	}
+	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}}
+	m.dialogue.verbs, m.dialogue.paint = verbs, a.Painter()
+	if m.reader, err = s.OpenReader(); err != nil {
+		return err
+	}
+	defer m.reader.Close()
+	if err := m.openConsole(); err != nil {
+		return err
+	}
+	if err = m.atConsole(); err == nil && m.dialogue.mode != busy {
+		m.awaitMarks(m.markShown())
+	}
+	err = m.verdict(err)
+	if m.dialogue.mode != busy {
+		m.reader.Release()()
+		m.detach()
+		s.Close()
+	}
+	return err
+}
+
+// verdict is how line mode ends, and whether all was done. What a person at a terminal was refused is not held against it;
+// a script has only the exit code.
+func (m *shell) verdict(err error) error {
+	left := m.leftOver()
+	switch {
+	case left > 0 && errors.Is(err, context.Canceled):
+		return m.Stopped(m.ctx)
+	case left > 0:
+		m.App.Note("%s", render.KeptLine(left))
+		return errors.Join(err, &problem.Error{Exit: exit.Unknown, Quiet: true})
+	case errors.Is(err, context.Canceled) && m.StdinIsTerminal() && app.ToldToLeave(m.ctx):
+		return nil
+	case err == nil && m.failed != exit.OK && m.script && !m.StdinIsTerminal():
+		return &problem.Error{Exit: m.failed, Quiet: true}
+	}
+	return err
+}
+
+// openConsole is a terminal if there is one; what is typed there may take as long as it needs.
+func (m *shell) openConsole() error {
+	in, out, ok := m.Terminal()
+	if !ok || m.Settings.Plain || m.Settings.JSON {
+		m.script = m.Settings.JSON || !m.Settings.Plain && !m.StdinIsTerminal()
+		m.console = newPipeConsole(m.App, !m.script)
+		return nil
+	}
+	m.Timeout = 0
+	e, err := editor.Open(in, out, editor.OpenHistory(m.Dirs.HistoryFile(), profile.ReplaceFile))
+	if err != nil {
+		return err
+	}
+	m.console = &terminalConsole{e}
+	m.App.Stderr = &aside{e, m.App.Stderr}
+	m.dialogue.terminal, m.reader.MaxCatchUp = true, catchUpAtTerminal
+	return nil
+}
+
+// columns is how wide the terminal is; 0: there is none.
+func (m *shell) columns() int {
+	if c, ok := m.console.(*terminalConsole); ok {
+		return c.editor.Width()
+	}
+	return 0
+}
+
+// atConsole gives the terminal back whatever happens.
+func (m *shell) atConsole() error {
+	defer m.console.close()
+	if m.dialogue.terminal {
+		if err := m.chooseNotice(m.Settings.Notify); err != nil {
+			return fmt.Errorf("save the notification setting: %w", err)
+		}
+	}
+	return m.run()
+}
+
+// run is the loop.
+func (m *shell) run() error {
+	switch d := m.Profile.Device; {
+	case d.Known() && !d.Over:
+		if err := m.takeUp(); err != nil {
+			return err
+		}
+	case d.Known():
+		m.step(begun{d.Account})
+	default:
+		m.step(begun{})
+	}
+	for !m.ending {
+		m.askNext()
+		select {
+		case line := <-m.console.lines():
+			m.typed(line)
+		case <-m.tasks.bell:
+			for _, f := range m.tasks.take() {
+				f()
+			}
+		case p := <-m.pushes():
+			m.received(p)
+		case n := <-m.news:
+			m.heard(n)
+		case <-m.ctx.Done():
+			return context.Canceled
+		}
+	}
+	return m.result
+}
+
+// stop ends the loop.
+func (m *shell) stop(err error) {
+	m.ending = true
+	if m.result == nil {
+		m.result = err
+	}
+}
+
+// askNext asks for the next line, when nothing is open. In a pipe each line is answered first.
+func (m *shell) askNext() {
+	answered := m.dialogue.terminal || len(m.dialogue.sent.under) == 0 && m.waitFor <= m.reader.Inbox.Cursor
+	if m.asked || m.ending || m.dialogue.mode == busy || !answered {
+		return
+	}
+	q := m.question()
+	m.console.ask(q)
+	m.asked, m.secret = true, q.Secret
+}
+
+func (m *shell) typed(line editor.Answer) {
+	late := m.late && !line.Between
+	if !line.Between {
+		m.asked, m.late = false, false
+	}
+	switch {
+	case late && line.Err == nil && !m.secret:
+		m.tell("too late, and not done: " + safe.Text(line.Text))
+	case late:
+	case line.Err == nil:
+		if m.dialogue.terminal && m.dialogue.mode == atWork {
+			m.markShown()
+		}
+		m.step(typed{line.Text})
+	case errors.Is(line.Err, editor.ErrInterrupt):
+		m.step(ctrlC{})
+	default:
+		m.flush()
+		m.step(inputEnd{})
+	}
+}
+
+// flush waits, at the end of a script, for what has no answer yet.
+func (m *shell) flush() {
+	if m.dialogue.terminal || m.Link == nil {
+		return
+	}
+	for line := range m.EachPending {
+		if !line.Secret && !cluster.IsReadMark(line) {
+			reply, err := m.Await(m.ctx, realnet.Request{Retry: line.DSeq}, problem.Details{}, nil)
+			m.step(workDone{err: m.ShowSettled(line, reply, err)})
+		}
+	}
+}
+
+// step tells the dialogue what happened, and does what it wants.
+func (m *shell) step(in input) {
+	before := m.dialogue.mode
+	m.dialogue.now = time.Now()
+	if _, ok := in.(jobDone); ok {
+		m.working = false
+	}
+	for _, a := range m.dialogue.step(in) {
+		if err := m.act(a); err != nil {
+			m.stop(err)
+			return
+		}
+	}
+	if m.asked && !m.late && (m.dialogue.mode != before || m.dialogue.mode == busy) {
+		m.late = m.console.redo()
+	}
+}
+
+func (m *shell) act(a Action) error {
+	switch a := a.(type) {
+	case say:
+		return m.say(a)
+	case hello:
+		if m.script || m.Settings.JSON {
+			return nil
+		}
+		return m.say(say{text: a.text, hang: len("Commands: ")})
+	case note:
+		if !m.Settings.JSON {
+			m.tell(a.text)
+		}
+	case fail:
+		if m.failed == exit.OK {
+			m.failed = a.problem.Exit
+		}
+		if a.words == "" && m.columns() > 0 {
+			m.tell(safe.Text(a.problem.Text))
+			return nil
+		}
+		return m.console.fail(a.words, a.problem)
+	case askPolicy:
+		m.later(func(ctx context.Context) input {
+			policy, err := m.Policy(ctx)
+			return policyIs{policy.OpenAuth, err}
+		})
+	case enter:
+		m.enterAs(a.contact)
+	case logout:
+		m.leaving(func(ctx context.Context) input { return leftDone{m.Logout(ctx)} })
+	case remove:
+		m.leaving(func(ctx context.Context) input {
+			_, gone, err := m.DeleteAccount(ctx, a.password)
+			return deleteDone{gone, err}
+		})
+	case change:
+		m.later(func(ctx context.Context) input {
+			_, err := m.Decide(ctx, chat.Passwd{}, problem.Details{}, a.old, a.new)
+			if err != nil {
+				return workDone{err: err}
+			}
+			return workDone{acts: []Action{say{text: passwordDone, object: account(m.Profile.Device.Account, "password changed")}}}
+		})
+	case send:
+		l := a.letter
+		m.post(l, realnet.Request{Command: chat.Send{To: l.to, ToUID: l.uid, Body: l.body, ReplyTo: l.replyTo}})
+	case meet:
+		recall := m.reader.Feed != nil && m.away == 0 // what is on its way from the feed is not fetched here
+		m.later(func(ctx context.Context) input { return m.who(ctx, a.name, recall) })
+	case findRoom:
+		recall := m.dialogue.terminal && m.reader.Feed != nil && m.away == 0
+		m.later(func(ctx context.Context) input { return m.findRoom(ctx, a.line, recall) })
+	case runJob:
+		m.startJob(a)
+	case alert:
+		m.alert(a)
+	case choose:
+		return m.chooseNotice(a.notice)
+	case showNames, showPast, showOutbox, showStatus:
+		m.later(func(ctx context.Context) input { return m.lookUp(ctx, a) })
+	case quit:
+		if a.exit == exit.OK {
+			m.stop(nil)
+			return nil
+		}
+		return &problem.Error{Exit: a.exit, Quiet: true}
+	}
+	return nil
+}
+
+// tell prints what is not data.
+func (m *shell) tell(list ...string) {
+	for _, text := range list {
+		if width := m.columns(); width > 0 {
+			text = editor.Wrap("-- "+text, width, len("-- "))[len("-- "):]
+		}
+		m.console.note(text)
+	}
+}
+
+func (m *shell) say(a say) error {
+	switch width := m.columns(); {
+	case a.text == "" && !m.Settings.JSON: // only for programs
+	case width > 0 && a.hang > 0:
+		return m.console.say(editor.Wrap(a.text, width, a.hang))
+	case !m.Settings.JSON:
+		return m.console.say(a.text)
+	case a.object != nil:
+		return render.PrintJSON(m.Stdout, a.object)
+	}
+	return nil
+}
+
+// later does something that takes time, and comes back with an input.
+func (m *shell) later(do func(context.Context) input) {
+	m.using++
+	go func() {
+		in := do(m.ctx)
+		m.tasks.post(func() {
+			m.step(in)
+			m.used()
+		})
+	}()
+}
+
+// used says that one goroutine less uses the session.
+func (m *shell) used() {
+	m.using--
+	if over := m.over; over != nil && m.using == 0 {
+		if m.over = nil; m.dialogue.me != "" { // else somebody logged out meanwhile
+			m.feedFailed(over)
+		}
+	}
+}
+
+// post sends a message. Its answer comes whenever it comes.
+func (m *shell) post(l pendingSend, r realnet.Request) {
+	r.Timeout = m.Timeout
+	r.Done = func(o realnet.Outcome) {
+		m.tasks.post(func() { m.answered(l, o) })
+	}
+	m.Link.Start(r)
+	after := slowAfter
+	if m.dialogue.terminal {
+		after = slowAfterAtTerminal
+	}
+	if !m.script {
+		time.AfterFunc(m.Settings.Scaled(after), func() { m.tasks.post(func() { m.step(sendSlow{l.id}) }) })
+	}
+}
+
+func (m *shell) answered(l pendingSend, o realnet.Outcome) {
+	err := problem.OfOutcome(o, problem.Details{Name: l.to})
+	if err == nil {
+		m.Warn("the message was sent, but its receipt is not kept", m.Profile.KeepReceipt(l.to, l.body, o.Reply))
+	}
+	m.step(sendDone{l.id, o.Reply, err})
+	var p *problem.Error
+	if errors.As(err, &p) && m.dialogue.me != "" {
+		switch p.Code { // the feed will say so too, perhaps much later
+		case "E_FENCED":
+			m.feedFailed(&realnet.FeedEndedError{Why: replica.Fenced})
+		case "E_NO_SESSION":
+			m.feedFailed(&realnet.FeedEndedError{Why: replica.NoSession})
+		}
+	}
+}
+
+// lookUp answers the commands that only look.
+func (m *shell) lookUp(ctx context.Context, a Action) input {
+	var acts []Action
+	add := func(text string, object any) { acts = append(acts, say{text: text, object: object}) }
+	var told *past
+	var err error
+	switch a := a.(type) {
+	case showNames:
+		err = m.Names(ctx, replica.List{Prefix: a.prefix}, 0, func(name string) error {
+			add(safe.Text(name), render.AccountJSON{V: 1, T: "account", Name: name})
+			return nil
+		})
+	case showPast:
+		var list []event.Event
+		if list, err = m.Messages(ctx, replica.History{With: a.with, Latest: true}, a.limit); err == nil {
+			told = &past{a.with, list}
+		}
+	case showOutbox:
+		for _, line := range m.Link.Pending() {
+			add(render.PendingLine(line), render.PendingObject(line, "pending"))
+		}
+	case showStatus:
+		for _, s := range m.Link.Status(ctx) {
+			add(render.StatusLine(&s), render.StatusObject(&s))
+		}
+	}
+	return workDone{acts, told, err}
+}
+
+// who asks who is called name, and what was said last. Whoever types does not wait long for servers: a
+// message can.
+func (m *shell) who(ctx context.Context, name string, recall bool) met {
+	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(slowAfter))
+	defer cancel()
+	reply, err := m.Ask(ctx, replica.History{With: name, Latest: true, Limit: 5})
+	out := met{name: name, err: err}
+	switch {
+	case err != nil:
+		if p := problem.From(err); p.Code == "E_NO_SUCH_USER" {
+			var others []string
+			m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPage, func(other string) error {
+				others = append(others, other)
+				return nil
+			})
+			out.like = problem.Similar(name, others)
+		}
+		return out
+	case reply.Thread == nil:
+		return out
+	case recall:
+		out.past = m.PageEvents(reply)
+		m.AddQuotes(ctx, out.past)
+	}
+	t, me := reply.Thread, 0
+	if t.Members[0] != m.Profile.Device.UID {
+		me = 1
+	}
+	out.uid, out.name = t.Members[1-me], t.Names[1-me]
+	return out
+}
+
+// leftOver is how many commands have no answer.
+func (m *shell) leftOver() int {
+	if m.Link == nil || m.dialogue.mode == busy { // busy: another goroutine has the link
+		return 0
+	}
+	return len(slices.DeleteFunc(m.Link.Pending(), cluster.IsReadMark))
+}
+
+// learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
+func (m *shell) learnNames() {
+	m.news = m.Link.Events()
+	link := m.Link
+	go func() {
+		names := map[string]string{}
+		for _, s := range link.Status(m.ctx) {
+			if s.Err == nil {
+				names[s.Address] = format.Node(s.Node)
+			}
+		}
+		m.tasks.post(func() { maps.Copy(m.nodes, names) })
+	}()
+}
+
+func (m *shell) called(server string) string {
+	if name := m.nodes[server]; name != "" {
+		return name
+	}
+	return server
+}
+
+// heard is news of the connection.
+func (m *shell) heard(n realnet.Note) {
+	if n.Kind == realnet.Restored {
+		m.restored()
+	}
+	n.Server = m.called(n.Server)
+	n.Trying = slices.Clone(n.Trying)
+	for i, server := range n.Trying {
+		n.Trying[i] = m.called(server)
+	}
+	text, object := render.ConnectionLine(n), render.ConnectionObject(n)
+	switch {
+	case n.Kind == realnet.FeedRefused:
+		m.FeedRefused(n)
+	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
+		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
+	case m.Settings.JSON && object != nil:
+		render.PrintJSON(m.Stdout, object)
+	case !m.Settings.JSON && text != "" && m.dialogue.me != "":
+		say, wait := m.outage.heard(n, text)
+		m.tell(say...)
+		if wait {
+			time.AfterFunc(outageLasts, func() { m.tasks.post(func() { m.tell(m.outage.lasts()...) }) })
+		}
+	}
+}
+
+// sessionOver ends what was going on for this device: the feed said so.
+func (m *shell) sessionOver(ended *realnet.FeedEndedError) error {
+	over := feedOver{why: realnet.WhyText(ended.Why, ended.By)}
+	switch ended.Why {
+	case replica.OtherHistory:
+		return problem.Refusal(0, "E_OTHER_HISTORY", problem.Details{})
+	case replica.TakenOver, replica.Fenced:
+		over.name = m.Profile.Device.Account
+		m.Profile.Device.Over = true
+		if err := m.Profile.Save(); err != nil {
+			return err
+		}
+	default:
+		if err := m.Session.Forget(); err != nil {
+			return fmt.Errorf("leave: %w", err)
+		}
+	}
+	m.step(over)
+	return nil
+}

@@ -1,0 +1,200 @@
+package linemode
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+)
+
+// How messages stand on a terminal: each once, with its time, under its day, and those that came while
+// nobody was there under a line that counts them.
+
+// timeColumns is what the time before a message takes. What does not fit beside it goes below the text.
+const timeColumns = len("15:04 ")
+
+// past is a history that was asked for.
+type past struct {
+	with   string
+	events []event.Event
+}
+
+// recalled says which messages of a conversation were fetched from the history, for a start.
+type recalled struct{ from, to uint64 }
+
+// line shows an event: one that has no date has no time either, and an edit has only that of its message.
+func (d *Dialogue) line(e *event.Event) []Action {
+	if d.me != "" {
+		d.seen = d.seen.With(*e)
+		d.noteRoom(e.Names[0])
+	}
+	if e.Date == 0 || e.Kind == event.KindEdit {
+		return []Action{say{text: d.paint.Line(e), object: render.EventObject(e), hang: len("-- ")}}
+	}
+	p := d.paint
+	if e.Mine() {
+		p = d.own()
+	}
+	return d.dated(e.Date, p.Line(e), render.EventObject(e))
+}
+
+// own paints one's own messages. At a terminal only others have colours, so that one sees who speaks.
+func (d *Dialogue) own() render.Painter {
+	if d.terminal {
+		return render.Painter{Quotes: true}
+	}
+	return d.paint
+}
+
+// dated is a message with its time, below its day if that is not the one of the message above.
+func (d *Dialogue) dated(ms int64, text string, object any) []Action {
+	if !d.terminal {
+		return []Action{say{text: text, object: object}}
+	}
+	at := time.UnixMilli(ms).In(d.now.Location())
+	var acts []Action
+	if day := at.Format(time.DateOnly); day != cmp.Or(d.day, d.now.Format(time.DateOnly)) {
+		acts = []Action{note{at.Format("Monday, 2 January 2006")}}
+		d.day = day
+	}
+	text = strings.ReplaceAll(text, safe.Continuation, "\n"+strings.Repeat(" ", timeColumns))
+	return append(acts, say{text: at.Format("15:04 ") + text, object: object, hang: timeColumns})
+}
+
+// missed shows what came while this device was away. If that is more than a screen, the count stands
+// below it too.
+func (d *Dialogue) missed(events []event.Event) []Action {
+	count, sum := countByAuthor(events)
+	mentions := 0
+	for _, e := range events {
+		if e.Kind == event.KindMessage && e.Mention {
+			mentions++
+		}
+	}
+	if mentions > 0 {
+		sum += "; " + format.Count(mentions, "mention") + " of you"
+	}
+	var acts []Action
+	if sum != "" {
+		acts = append(acts, note{sum})
+	}
+	for _, e := range event.WithoutSeenEdits(events) {
+		if !d.echoes(&e) && (e.Kind != event.KindMessage || !e.Mine() || d.sent.came(e)) {
+			acts = append(acts, d.shown([]event.Event{e})...)
+		}
+	}
+	if count > 20 {
+		acts = append(acts, note{"above: " + sum})
+	}
+	return acts
+}
+
+// countByAuthor says how many messages others wrote, and who or which room: those who wrote most come first.
+func countByAuthor(events []event.Event) (total int, sum string) {
+	byName := map[string]int{}
+	var names []string
+	for i := range events {
+		if e := &events[i]; e.Kind == event.KindMessage && !e.Mine() {
+			if byName[e.Peer()]++; byName[e.Peer()] == 1 {
+				names = append(names, e.Peer())
+			}
+			total++
+		}
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return byName[b] - byName[a] })
+	switch {
+	case total == 0:
+		return 0, ""
+	case total == 1:
+		return 1, "1 new message while you were away, from " + safe.Text(names[0])
+	case len(names) == 1:
+		return total, fmt.Sprintf("%d new messages while you were away, from %s", total, safe.Text(names[0]))
+	}
+	var parts []string
+	rest := total
+	for _, name := range names[:min(len(names), 5)] {
+		parts = append(parts, fmt.Sprintf("%d from %s", byName[name], safe.Text(name)))
+		rest -= byName[name]
+	}
+	if rest > 0 {
+		parts = append(parts, fmt.Sprintf("%d from others", rest))
+	}
+	return total, fmt.Sprintf("%d new messages while you were away: %s", total, strings.Join(parts, ", "))
+}
+
+// onScreen notes that something of a conversation has been shown.
+func (d *Dialogue) onScreen(members [2]uint64) {
+	if _, ok := d.talks[members]; d.terminal && !ok {
+		if d.talks == nil {
+			d.talks = map[[2]uint64]recalled{}
+		}
+		d.talks[members] = recalled{}
+	}
+}
+
+// recall shows how a conversation stands to somebody who takes it up again, if nothing of it has been shown.
+func (d *Dialogue) recall(events []event.Event) []Action {
+	if len(events) == 0 || len(d.sent.under) > 0 {
+		return nil
+	}
+	first := &events[0]
+	if _, ok := d.talks[first.Members]; ok {
+		return nil
+	}
+	acts := d.hint(`the last messages with %s; \history shows more`, first.Peer())
+	for i := range events {
+		acts = append(acts, d.line(&events[i])...)
+	}
+	d.onScreen(first.Members)
+	d.talks[first.Members] = recalled{first.Seq, events[len(events)-1].Seq}
+	return acts
+}
+
+// fetched reports whether an event stands on the screen already, since recall was quicker than the feed.
+func (d *Dialogue) fetched(e *event.Event) bool {
+	r := d.talks[e.Members]
+	return r.from > 0 && r.from <= e.Seq && e.Seq <= r.to
+}
+
+// pastWith is what \history prints.
+func (d *Dialogue) pastWith(p *past) []Action {
+	var acts []Action
+	switch {
+	case p == nil:
+		return nil
+	case len(p.events) == 0:
+		return d.hint("no messages with %s yet", p.with)
+	case len(p.events) == 1:
+		acts = d.hint("the last message with %s", p.with)
+	default:
+		acts = d.hint("the last %d messages with %s", len(p.events), p.with)
+	}
+	for i := range p.events {
+		e := &p.events[i]
+		if d.terminal {
+			acts = append(acts, d.line(e)...)
+		} else {
+			acts = append(acts, say{text: d.paint.HistoryLine(e), object: render.EventObject(e)})
+		}
+	}
+	return acts
+}
+
+// pasted repeats, in one row, what a question is about: the lines themselves were taken off the screen.
+func (d *Dialogue) pasted() string {
+	if !d.terminal {
+		return ""
+	}
+	text := []rune(safe.Text(strings.ReplaceAll(d.draft, "\n", " "+string(editor.LineMark)+" ")))
+	if len(text) > 200 {
+		text = append(text[:199], '…')
+	}
+	return string(text) + "  "
+}

@@ -1,0 +1,141 @@
+package linemode
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+)
+
+// command takes a line of somebody who is logged in.
+func (d *Dialogue) command(line string) []Action {
+	switch {
+	case line == "" && (d.to != "" || d.terminal):
+		return nil
+	case strings.HasPrefix(line, `\\`), strings.HasPrefix(line, `//`):
+		return d.plain(line[1:])
+	case strings.HasPrefix(line, `\`), strings.HasPrefix(line, `/`):
+		word, rest := CutWord(line[1:])
+		return d.backslash(Call{word, rest, line})
+	case strings.HasPrefix(line, "@"):
+		return append(d.notAMention(line), d.at(line)...)
+	case chat.IsRoom(line):
+		return d.hash(line)
+	}
+	return d.plain(line)
+}
+
+// CutWord splits off the first word. What follows the space after it is kept byte for byte.
+func CutWord(s string) (word, rest string) {
+	word, rest, _ = strings.Cut(s, " ")
+	if i := strings.IndexByte(word, '\n'); i >= 0 {
+		word, rest = s[:i], s[i+1:]
+	}
+	return word, rest
+}
+
+func (d *Dialogue) backslash(c Call) []Action {
+	switch v := d.verbs.find(c.Verb); {
+	case strings.Contains(c.Line, "\n") && !v.Multiline:
+		return d.Invalid(c.Line, "several lines need a recipient: type @NAME, then paste")
+	case v.Do != nil:
+		return v.Do(d, c)
+	}
+	return d.unknownCommand(c.Verb, c.Line)
+}
+
+// at is @NAME: from now on plain lines go there. @ alone ends it. So does a name that cannot be: what is
+// typed next is not meant for whom one wrote to before.
+func (d *Dialogue) at(line string) []Action {
+	d.gone = ""
+	to, text := CutWord(line[1:])
+	known := to == "" || format.SameName(to, d.to) && d.toUID != 0
+	if !known {
+		d.toUID = 0
+	}
+	switch {
+	case to != "" && !format.ValidName(to):
+		d.to = ""
+		return d.Invalid(line, "@NAME TEXT writes to NAME. "+nameRule)
+	case d.terminal && !known:
+		d.to, d.draftTo, d.draft = "", to, text
+		return d.work(meet{to})
+	}
+	d.to = to
+	if text == "" {
+		return nil
+	}
+	return d.plain(text)
+}
+
+// met goes on with @NAME, when it is known who that is. If no server can say so now, the message waits
+// for one.
+func (d *Dialogue) met(in met) []Action {
+	text := d.draft
+	d.draft = ""
+	var p *problem.Error
+	switch errors.As(in.err, &p); {
+	case d.me == "": // logged out meanwhile
+		return nil
+	case p != nil && p.Code == "E_NO_SUCH_USER":
+		d.mode = atWork
+		hint := problem.DidYouMean("@", in.like, `\list shows who is here`)
+		return slices.Concat(d.failure(in.err, noRecipient), d.unsaid(in.name, text), d.hint("there is no %s: %s", in.name, hint))
+	}
+	d.mode, d.to, d.toUID = atWork, in.name, in.uid
+	if text == "" {
+		return d.recall(in.past)
+	}
+	return d.write(d.to, text)
+}
+
+// unsaid repeats a text that was taken off the screen and goes nowhere.
+func (d *Dialogue) unsaid(to, text string) []Action {
+	if text == "" {
+		return nil
+	}
+	return []Action{note{"not sent to " + safe.Text(to) + ": " + safe.Text(text)}}
+}
+
+// plain is text; the recipient is never guessed.
+func (d *Dialogue) plain(text string) []Action {
+	switch {
+	case d.to != "":
+		return d.write(d.to, text)
+	case d.gone != "":
+		acts := d.unsaid(d.gone, text)
+		d.gone = ""
+		return append(acts, d.hint("@NAME says who gets what you type")...)
+	}
+	return d.toWhom(text)
+}
+
+// write sends a text, if it is one. Several lines were pasted: perhaps not on purpose.
+func (d *Dialogue) write(to, text string) []Action {
+	switch {
+	case to == "" || text == "":
+		return d.failure(problem.Refusal(0, "E_EMPTY", problem.Details{}).Local(), needBoth)
+	case strings.Contains(text, "\n"):
+		d.mode, d.draft, d.draftTo = atPaste, text, to
+		return nil
+	}
+	return d.post(to, text)
+}
+
+func (d *Dialogue) post(to, text string) []Action {
+	d.draft = ""
+	switch p := textinput.CheckBody(text); {
+	case p != nil:
+		return d.failure(p, "")
+	case !format.ValidName(strings.TrimPrefix(to, "#")):
+		return d.failure(problem.Refusal(0, "E_NO_SUCH_USER", problem.Details{Name: to}).Local(), noRecipient)
+	case format.SameName(to, d.to):
+		return []Action{send{d.sent.beginFor(d.toUID, to, text)}}
+	}
+	return []Action{send{d.sent.begin(to, text)}}
+}

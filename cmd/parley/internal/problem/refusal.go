@@ -1,0 +1,201 @@
+package problem
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/core/chat"
+	"parley/core/session"
+	"parley/realnet"
+)
+
+// Details are what a sentence about a code may name.
+type Details struct {
+	Name    string // the account that was asked for
+	Label   string // the device that is in use
+	Since   int64  // its login, Unix milliseconds
+	date    int64  // E_RECREATED: when the earlier account was deleted
+	afterMs int64  // worth asking again then
+	Why     error  // what a server said about it, or nil
+	Room    string // the room that was asked for, unless name is one
+	Seq     uint64 // the message
+}
+
+// sentence is what a code means to people; {name} and the like are filled in from details.
+type sentence struct {
+	exit int
+	text string
+	hint string
+}
+
+// sentences has one for every code there is; a test walks core for those that are missing.
+var sentences = map[string]sentence{
+	"E_BAD_NAME": {exit.Data, "{name} is not a name", "a name is 1 to 32 ASCII letters, digits, '.', '_' or '-', and begins with a letter or digit"},
+	"E_BAD_TEXT": {exit.Data, "the message is not valid UTF-8 without NUL", ""},
+	"E_EMPTY":    {exit.Data, "the message is empty", ""},
+	"E_TOO_LARGE": {exit.Data, "the message is larger than the cluster takes",
+		"split it, or send each line of standard input with --lines"},
+
+	"E_NO_SUCH_MESSAGE": {exit.Data, "there is no such message to answer", "parley history {conv} shows the numbers"},
+
+	"E_NO_SUCH_USER": {exit.NoSuch, "no such user {name}", "parley list shows all names"},
+	"E_RECREATED": {exit.NoSuch, "{name} is no longer the account you meant: it was deleted on {date} and the name taken again",
+		"parley send again reaches the new account"},
+
+	"E_NOT_LEADER":  {exit.NotApplied, "no server leads at the moment", "parley status shows all servers"},
+	"E_UNAVAILABLE": {exit.NotApplied, "no majority of the servers can be reached", "parley status shows all servers"},
+	"E_RATE":        {exit.NotApplied, "too much at once", "ask again in {after}"},
+	"E_BUSY":        {exit.NotApplied, "the servers are busy", "ask again in {after}"},
+	"E_NO_SPACE":    {exit.NotApplied, "the servers have no space left", "whoever runs them must make room"},
+	"E_REPLICAS_DIFFER": {exit.NotApplied, "the servers hold different data, and none of them is known to be right",
+		"whoever runs them must start those that are down, or say who is right: parleyd condemn --help"},
+	"E_OLDER_SERVER": {exit.NotApplied, "a server of this cluster is too old for this: {why}", "whoever runs the servers can upgrade it"},
+	"E_QUEUE_FULL":   {exit.NotApplied, "the queue of {name} is full", "it takes messages again when some are read"},
+	"E_TIMEOUT":      {exit.NotApplied, "no answer in time", "parley status shows all servers"},
+	"E_VOIDED":       {exit.NotApplied, "given up: it never was applied, and never will be", ""},
+	"E_RETRY":        {exit.NotApplied, "the account changed while it was asked", "run the command again"},
+
+	"E_SEQ_REUSED": {exit.Unknown, "nobody can say whether this was done: it was pending in a profile that comes from a backup",
+		"parley history shows whether a message is there; if not, send it again"},
+	"E_SEQ_GAP": {exit.Bug, "the cluster has forgotten what it acknowledged to this device", "parley login from a new profile"},
+	"E_MISUSE":  {exit.Bug, "the outbox does not know this number", "this is a bug in parley"},
+	"E_WINDOW":  {exit.Bug, "this device sent too many commands without waiting for answers", "this is a bug in parley"},
+
+	"E_NAME_TAKEN": {exit.Taken, "the name {name} is taken", "parley login {bare}, if it is yours"},
+
+	"E_OTHER_HISTORY": {exit.Protocol, "the cluster was restored to a time before what this device has seen", "parley login from a new profile"},
+
+	"E_BAD_PASSWORD":        {exit.Refused, "wrong password", ""},
+	"E_TOO_MANY_GUESSES":    {exit.Refused, "too many wrong passwords", "try again in {after}; devices that are logged in go on working"},
+	"E_NO_SESSION":          {exit.Refused, "this device is not logged in any more", "parley login NAME"},
+	"E_FENCED":              {exit.Refused, "another device has taken over", "parley login NAME --takeover takes it back"},
+	"E_REGISTRATION_CLOSED": {exit.Refused, "this cluster takes no new accounts", "ask whoever runs it"},
+	"E_DEVICE_IN_USE":       {exit.Refused, "this device belongs to another account", "parley logout first, or use another --profile"},
+	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out"},
+	"E_BLOCKED":             {exit.Refused, "you have blocked {name}, and would get no answer", "parley unblock {bare}"},
+	"E_NOT_BLOCKED":         {exit.Refused, "{name} is not blocked", "parley block lists who is"},
+	"E_TOO_MANY_BLOCKED":    {exit.Refused, "you have blocked too many accounts", "parley block lists them, parley unblock NAME ends one"},
+	"E_YOURSELF":            {exit.Refused, "that is you", ""},
+	"E_SHORT_PASSWORD":      {exit.Refused, "the password is too short for this cluster", "choose a longer one"},
+	"E_NOT_MEMBER":          {exit.Refused, "this conversation is not yours", ""},
+
+	"E_INVITE_NEEDED":    {exit.Refused, "this cluster takes new accounts only by invite", "ask an administrator for one, then run parley join"},
+	"E_NO_SUCH_INVITE":   {exit.Refused, "this invite has expired, is used up or was withdrawn", "ask an administrator for a new one"},
+	"E_BAD_INVITE":       {exit.Data, "such an invite cannot be made", "an invite has 1 to 10000 uses, and lasts 365 days at most"},
+	"E_TOO_MANY_INVITES": {exit.Refused, "the cluster has too many open invites", "wait until some are used up or expire"},
+	"E_NOT_ADMIN":        {exit.Refused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
+	"E_SUSPENDED":        {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
+
+	"E_NO_SUCH_ROOM":   {exit.NoSuch, "no such room {room}", "parley room list shows the rooms; a private one needs an invitation from a member"},
+	"E_NOT_ALLOWED":    {exit.Refused, "only an owner of {room} may do this", "parley room members {conv} shows the owners; if there is none, ask an administrator"},
+	"E_ROOM_FULL":      {exit.Refused, "{room} is full", "somebody must leave it first; a public room can be read without joining"},
+	"E_TOO_MANY_ROOMS": {exit.Refused, "the account or the cluster has too many rooms or memberships", "leave or archive a room first"},
+	"E_TOO_LATE":       {exit.Refused, "a message can be changed or taken back only for a day", "send a correction as a reply"},
+	"E_UNSENT":         {exit.Refused, "that message was taken back", "it cannot be changed any more; send a new one"},
+	"E_BAD_SEARCH":     {exit.Data, "cannot search for that: {why}", `give a few words; "two words" is a phrase, dep* the beginning of a word`},
+	"E_NO_SEARCH":      {exit.NotApplied, "the server cannot search now: {why}", "if it stays so, ask whoever runs the servers"},
+
+	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parleyd set --help lists them"},
+	"E_BAD_CHANGE":  {exit.Refused, "the servers cannot be changed in that way", "parleyd status shows them"},
+
+	"E_LOGGED_IN_ELSEWHERE": {exit.Elsewhere, "already logged in on {label} since {since}", "parley login {bare} --takeover ends that one"},
+}
+
+// roomSentences replace those of sentences where a room is meant, messageSentences where a message is.
+var (
+	roomSentences = map[string]sentence{
+		"E_NAME_TAKEN": {exit.Taken, "there is a room {room} already", "parley room join {conv} joins it if it is public; or choose another name"},
+		"E_NOT_MEMBER": {exit.Refused, "you are not a member of {room}", "parley room join {conv} joins it"},
+	}
+	messageSentences = map[string]sentence{
+		"E_NO_SUCH_MESSAGE": {exit.Data, "there is no message {seq} in this conversation", "parley history {conv} shows the numbers"},
+		"E_NOT_ALLOWED":     {exit.Refused, "message {seq} is not a text that you wrote", "parley history {conv} shows the numbers"},
+		"E_TOO_LARGE":       {exit.Data, "the text is larger than the cluster takes", "shorten it"},
+		"E_RETRY":           {exit.NotApplied, "message {seq} was only just written", "run the command again"},
+	}
+)
+
+// Refusal is the problem for a code of the cluster's.
+func Refusal(class session.Class, code string, d Details) *Error {
+	if p := Obstacle(d.Why); p != nil && (code == "E_UNAVAILABLE" || code == "E_NOT_LEADER" || code == "E_TIMEOUT") {
+		p.Code, p.Class = code, ClassName(class)
+		return p
+	}
+	s, ok := sentences[code]
+	if !ok { // of a newer server
+		s = sentence{exit.Refused, "refused: " + code, ""}
+	}
+	if d.Room == "" && chat.IsRoom(d.Name) {
+		d.Room = d.Name
+	}
+	if d.Room != "" {
+		s = cmp.Or(roomSentences[code], s)
+	}
+	if code == "E_NO_SUCH_ROOM" && chat.ParseWhere(d.Room).ID != 0 {
+		s.hint = "nobody can write in an archived room; parley room list --mine shows those that you are in"
+	}
+	if d.Seq != 0 {
+		s = cmp.Or(messageSentences[code], s)
+	}
+	var limit *realnet.LimitError
+	if errors.As(d.Why, &limit) {
+		s.hint = "try again later. " + limit.Error()
+	}
+	return &Error{Exit: s.exit, Code: code, Class: ClassName(class), Text: d.Fill(s.text), Hint: d.Fill(s.hint),
+		Where: d.Fill("{label} since {since}")}
+}
+
+// OfOutcome makes a problem of what was refused.
+func OfOutcome(o realnet.Outcome, d Details) error {
+	var none *realnet.NotAppliedError
+	switch {
+	case errors.As(o.Err, &none):
+		d.afterMs, d.Why = none.AfterMs, none.Cause
+		return Refusal(session.NotApplied, none.Code, d)
+	case o.Err != nil:
+		return o.Err
+	case o.Reply.Code != "":
+		d.Label, d.Since, d.date = o.Reply.Result.Label, o.Reply.Result.Since, o.Reply.Result.Recreated
+		return Refusal(o.Reply.Class, o.Reply.Code, d)
+	}
+	return nil
+}
+
+// ClassName is the word for a class in Error.Class and in JSON.
+func ClassName(c session.Class) string {
+	switch c {
+	case session.Rejected:
+		return "rejected"
+	case session.NotApplied:
+		return "not applied"
+	}
+	return "unknown"
+}
+
+// Fill replaces {name} and the like in s.
+func (d Details) Fill(s string) string {
+	after := "a moment"
+	if d.afterMs > 0 {
+		after = (time.Duration(d.afterMs) * time.Millisecond).String()
+	}
+	why := "parleyd status names it"
+	if d.Why != nil {
+		why = d.Why.Error()
+	}
+	name := strconv.Quote(d.Name)
+	if d.Name == "" {
+		name = "by that name"
+	}
+	conv := d.Name // as a shell takes it
+	if d.Room != "" {
+		conv = "'" + d.Room + "'"
+	}
+	return strings.NewReplacer("{name}", name, "{bare}", d.Name, "{label}", strconv.Quote(d.Label), "{after}", after, "{why}", why,
+		"{room}", d.Room, "{conv}", conv, "{seq}", strconv.FormatUint(d.Seq, 10),
+		"{since}", format.Clock(d.Since), "{date}", format.Day(d.date)).Replace(s)
+}

@@ -1,0 +1,123 @@
+package problem
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/core/session"
+	"parley/realnet"
+)
+
+// NoAnswer is the trouble with a server that is slow, or hangs.
+const NoAnswer = "no answer"
+
+// Reason says in plain words why a server cannot be reached.
+func Reason(err error) string {
+	if wrong := new(realnet.TLSError); errors.As(err, &wrong) {
+		return wrong.Reason()
+	}
+	text := Cause(err)
+	for _, known := range []struct{ part, plain string }{
+		{"connection refused", "nobody listens there"},
+		{"no route to host", "there is no route to it"},
+		{"no such host", "there is no such host"},
+		{"use of closed network connection", NoAnswer}, // gRPC has given up waiting for one
+		{"server preface", "something other than Parley answers there"},
+		{"HTTP/1.1 header", "something other than Parley answers there"},
+		{"i/o timeout", NoAnswer},
+		{"deadline exceeded", NoAnswer},
+	} {
+		if strings.Contains(text, known.part) {
+			return known.plain
+		}
+	}
+	return text
+}
+
+// Reasons names all servers and why they cannot be reached, those with the same reason together.
+func Reasons(list []realnet.Unreachable) string {
+	var reasons []string
+	servers := map[string][]string{}
+	for _, u := range list {
+		why := Reason(u.Err)
+		if !slices.Contains(reasons, why) {
+			reasons = append(reasons, why)
+		}
+		servers[why] = append(servers[why], u.Server)
+	}
+	for i, why := range reasons {
+		reasons[i] = strings.Join(servers[why], ", ") + ": " + why
+	}
+	return "no server can be reached; " + strings.Join(reasons, "; ")
+}
+
+// NoServer is the problem when none answers.
+func NoServer(list []realnet.Unreachable) *Error {
+	for _, u := range list {
+		if p := Obstacle(u.Err); p != nil {
+			return p
+		}
+	}
+	p := Refusal(session.NotApplied, "E_UNAVAILABLE", Details{})
+	p.Text = Reasons(list)
+	return p
+}
+
+// Cause is the innermost of an error: people need no layers.
+func Cause(err error) string {
+	for {
+		inner := errors.Unwrap(err)
+		if inner == nil {
+			text := err.Error()
+			if i := strings.LastIndex(text, "desc = "); i >= 0 { // gRPC has its layers in the text
+				text = strings.Trim(text[i+len("desc = "):], `"`)
+			}
+			return text
+		}
+		err = inner
+	}
+}
+
+// Obstacle is the problem of a client that is kept from a cluster which may be well; nil: err is not of that kind.
+func Obstacle(err error) *Error {
+	p := &Error{Exit: exit.NotApplied, Class: "not applied", Code: "E_UNAVAILABLE"}
+	var leader *realnet.LeaderError
+	switch {
+	case errors.As(err, &p.TLS):
+	case errors.Is(err, realnet.ErrOlderEpoch):
+		p.Text, p.Hint = err.Error(), "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
+		return p
+	case errors.As(err, &leader):
+		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s", leader.Server, Reason(leader.Err))
+		p.Hint = "clients must reach each server at the address that the cluster has for it; parley status shows all servers"
+		return p
+	default:
+		return nil
+	}
+	p.Text = p.TLS.Error()
+	accept := fmt.Sprintf("parley join '%v'", InvitationTo(p.TLS))
+	switch p.TLS.Problem {
+	case realnet.NoTLS:
+		p.Hint = "it is not Parley, or an older version: upgrade it. Without an invite, on a network that you trust, --insecure allows clear text"
+		if p.TLS.Want != (realnet.Key{}) {
+			p.Hint = "an older version was put back there, or somebody poses as the server. Ask whoever runs it"
+		}
+	case realnet.UnknownKey:
+		p.Hint = "if parleyd status shows this key on that server, run  " + accept
+	case realnet.OtherCluster:
+		p.Exit = exit.Protocol
+		p.Hint = "the address is wrong, the cluster was made anew or restored, or somebody poses as it. Ask whoever runs it for an invite, and run parley join"
+	case realnet.ChangedKey:
+		p.Exit = exit.Protocol
+		p.Hint = "the server was set up anew, or somebody poses as it. Only if parleyd status shows the new key on that server, run  " + accept
+	}
+	return p
+}
+
+// InvitationTo is an invite that accepts the key which a server has shown.
+func InvitationTo(e *realnet.TLSError) realnet.Invitation {
+	return realnet.Invitation{Servers: []string{e.Server}, Keys: []realnet.Key{e.Got}}
+}

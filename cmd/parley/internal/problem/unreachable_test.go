@@ -1,0 +1,51 @@
+package problem
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// Why no server can be reached is said at once and in plain words, whatever is there instead.
+func TestTroubles(t *testing.T) {
+	web := httptest.NewServer(http.NotFoundHandler())
+	defer web.Close()
+	far := strings.Replace(web.Listener.Addr().String(), "127.0.0.1", "LOCALHOST", 1) // taken for another machine
+	for address, want := range map[string]string{
+		web.Listener.Addr().String():       "something other than Parley answers there",
+		realnettest.FreeAddresses(t, 1)[0]: "nobody listens there",
+		"no..host:2056":                    "there is no such host",
+		far:                                "it speaks without TLS",
+	} {
+		cfg := realnet.ClientConfig{Servers: []string{address}, Timeout: 10 * time.Second}
+		c, err := realnet.NewClient(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Start(realnet.Request{Query: replica.Whoami{}})
+		for n := range c.Events() {
+			if n.Kind == realnet.NoMajority {
+				if got := Reasons(n.Unreachable); got != "no server can be reached; "+address+": "+want {
+					t.Errorf("%s, want %s", got, want)
+				}
+				break
+			}
+		}
+		c.Close()
+	}
+	silent := errors.New("error reading server preface: raw-read tcp 127.0.0.1:50610->127.0.0.1:2056: use of closed network connection")
+	if got := Reason(silent); got != "no answer" {
+		t.Errorf("a server that hangs: %s", got)
+	}
+	if got := Reason(errors.Join(io.ErrUnexpectedEOF)); got == "" {
+		t.Error("an unknown reason is not told")
+	}
+}

@@ -1,0 +1,144 @@
+package profile
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"os"
+	"path/filepath"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/realnet"
+)
+
+// Dirs are the directories that parley uses.
+type Dirs struct {
+	config   string   // config. Empty: there is none
+	State    string   // PROFILE/ and history
+	released []string // where released versions look for the locks of a profile
+}
+
+// FindDirs follows PARLEY_HOME, which replaces all of them, or the XDG variables. What is no absolute path counts as
+// not set: nothing is read from wherever parley happens to be started.
+func FindDirs(getenv func(string) string) (Dirs, error) {
+	if home := getenv("PARLEY_HOME"); home != "" {
+		return Dirs{config: home, State: home, released: []string{filepath.Join(home, "run")}}, nil
+	}
+	base := func(variable, otherwise string) string {
+		if dir := getenv(variable); filepath.IsAbs(dir) {
+			return filepath.Join(dir, "parley")
+		}
+		if home := getenv("HOME"); filepath.IsAbs(home) {
+			return filepath.Join(home, otherwise, "parley")
+		}
+		return ""
+	}
+	p := Dirs{config: base("XDG_CONFIG_HOME", ".config"), State: base("XDG_STATE_HOME", ".local/state")}
+	if p.State == "" {
+		return Dirs{}, problem.BadConfig("set PARLEY_HOME to a directory of your own", "neither HOME nor XDG_STATE_HOME names a directory")
+	}
+	p.released = []string{filepath.Join(p.State, "run")}
+	runtime := getenv("XDG_RUNTIME_DIR")
+	if !filepath.IsAbs(runtime) { // cron and services lack it, while somebody who is logged in has it
+		runtime = fmt.Sprintf("/run/user/%d", os.Getuid())
+		if _, err := os.Stat(runtime); err != nil {
+			return p, nil
+		}
+	}
+	p.released = append(p.released, filepath.Join(runtime, "parley"))
+	return p, nil
+}
+
+// ConfigFile is the path of the config file. It is empty if there is no place for one.
+func (p Dirs) ConfigFile() string {
+	if p.config == "" {
+		return ""
+	}
+	return filepath.Join(p.config, "config")
+}
+
+// HistoryFile is the path of the lines typed in line mode. All profiles share it.
+func (p Dirs) HistoryFile() string { return filepath.Join(p.State, "history") }
+
+func (p Dirs) profile(name string) string { return filepath.Join(p.State, name) }
+
+// File is the path of one of a profile's files.
+func (p Dirs) File(profile, name string) string { return filepath.Join(p.profile(profile), name) }
+
+// Profiles lists the profiles that have a device.
+func (p Dirs) Profiles() (names []string) {
+	devices, _ := filepath.Glob(p.File("*", "device"))
+	for _, path := range devices {
+		names = append(names, filepath.Base(filepath.Dir(path)))
+	}
+	return names
+}
+
+// lock opens a lock of a profile. It lies beside what it protects, so that all who use the profile meet there. Released
+// versions look elsewhere, depending on their environment, and may run at the same time: those places are locked too,
+// as far as they can be.
+func (p Dirs) lock(profile, what string) (*realnet.FileLock, error) {
+	h := fnv.New32a()
+	h.Write([]byte(p.profile(profile)))
+	var also []string
+	for _, dir := range p.released {
+		if privateDir(dir) == nil {
+			also = append(also, filepath.Join(dir, fmt.Sprintf("%s-%08x.%s", profile, h.Sum32(), what)))
+		}
+	}
+	return realnet.OpenFileLocks(filepath.Join(p.profile(profile), what+".lock"), also...)
+}
+
+// ValidName reports whether name can be a directory beside our own files.
+func ValidName(name string) bool {
+	return format.ValidName(name) && name != "config" && name != "history" && name != "run"
+}
+
+// privateDir makes a directory that only its owner may enter, and refuses one that others may.
+func privateDir(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return problem.BadConfig("", "make %s: %v", dir, err)
+	}
+	info, err := os.Stat(dir)
+	if err != nil {
+		return problem.BadConfig("", "look at %s: %v", dir, err)
+	}
+	if info.Mode().Perm()&0o077 != 0 {
+		return problem.BadConfig("chmod 700 "+dir, "%s is open to others: mode %#o", dir, info.Mode().Perm())
+	}
+	return nil
+}
+
+// privateFile refuses a file that others may read.
+func privateFile(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.Mode().Perm()&0o077 != 0 {
+		return problem.BadConfig("chmod 600 "+path, "%s is open to others: mode %#o", path, info.Mode().Perm())
+	}
+	return nil
+}
+
+// ReplaceFile puts data where path is, all of it or nothing, and on the disk before it returns.
+func ReplaceFile(path string, data []byte) error {
+	temp := fmt.Sprintf("%s.%d.new", path, os.Getpid()) // another process may be writing the same file
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(temp, path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}

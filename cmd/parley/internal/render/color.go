@@ -1,0 +1,44 @@
+package render
+
+import (
+	"hash/fnv"
+
+	"parley/cmd/parley/internal/safe"
+)
+
+// Painter colours names, or does not. The zero value does not. Colour repeats what the text says
+// already; nothing is told by colour alone.
+type Painter struct {
+	on     bool
+	Quotes bool // direct replies show their quote too; scripts get only the text
+}
+
+// Name gives a name its colour, the same every time: a stable hash, so that a person learns it.
+func (p Painter) Name(s string) string {
+	if !p.on {
+		return safe.Text(s)
+	}
+	h := fnv.New32a()
+	h.Write([]byte(s))
+	codes := [...]string{"31", "32", "33", "34", "35", "36"}
+	return "\x1b[" + codes[h.Sum32()%uint32(len(codes))] + "m" + safe.Text(s) + "\x1b[0m"
+}
+
+// bold stresses a text that is safe already.
+func (p Painter) bold(s string) string {
+	if !p.on {
+		return s
+	}
+	return "\x1b[1m" + s + "\x1b[0m"
+}
+
+// NewPainter decides by --color, and under auto by what stdout is and what the environment asks.
+func NewPainter(mode string, terminal bool, getenv func(string) string) Painter {
+	switch mode {
+	case "always":
+		return Painter{on: true}
+	case "never":
+		return Painter{}
+	}
+	return Painter{on: terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"}
+}

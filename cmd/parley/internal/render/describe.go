@@ -1,0 +1,70 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+)
+
+// Describe says what a command is, for people.
+func Describe(cmd chat.Command) string {
+	text, _ := about(cmd)
+	return text
+}
+
+// DetailsOf returns what a refusal of the command may name.
+func DetailsOf(cmd chat.Command) problem.Details {
+	_, d := about(cmd)
+	return d
+}
+
+// about is the one place that puts commands into words, as they are typed. A command without a case here is called by
+// the name of its type, and its refusals name nothing.
+func about(cmd chat.Command) (string, problem.Details) {
+	switch c := cmd.(type) {
+	case nil:
+		return "a command of another version", problem.Details{}
+	case chat.Signup:
+		return "signup " + c.Name, problem.Details{Name: c.Name}
+	case chat.Login:
+		return "login " + c.Name, problem.Details{Name: c.Name}
+	case chat.DeleteAccount:
+		return "delete-account", problem.Details{}
+	case chat.Send:
+		return "send " + c.To, problem.Details{Name: c.To}
+	case chat.Block:
+		return "block " + c.Name, problem.Details{}
+	case chat.Unblock:
+		return "unblock " + c.Name, problem.Details{}
+	case chat.CreateInvite:
+		return "invite", problem.Details{}
+	case chat.SetRole:
+		return "user role " + c.Name, problem.Details{}
+	case chat.Suspend:
+		return "user suspend " + c.Name, problem.Details{}
+	case chat.Resume:
+		return "user resume " + c.Name, problem.Details{}
+	case chat.ResetPassword:
+		return "user passwd " + c.Name, problem.Details{}
+	case chat.ChangeRoom:
+		text := "room " + cmp.Or(roomChanges[c.Op], "change") + " " + c.Room.Name + " " + c.User
+		return strings.TrimSpace(text), problem.Details{Name: c.User, Room: c.Room.Name}
+	case chat.Edit:
+		return fmt.Sprintf("edit %s %d", c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
+	case chat.Unsend:
+		return fmt.Sprintf("unsend %s %d", c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
+	case chat.MarkRead:
+		return "mark", problem.Details{}
+	}
+	return strings.ToLower(reflect.TypeOf(cmd).Name()), problem.Details{}
+}
+
+// roomChanges names the changes of a room.
+var roomChanges = map[chat.RoomOp]string{
+	chat.CreateRoom: "create", chat.JoinRoom: "join", chat.LeaveRoom: "leave", chat.InviteMember: "invite",
+	chat.RemoveMember: "remove", chat.SetMemberRole: "role", chat.SetTopic: "topic", chat.ArchiveRoom: "archive",
+}

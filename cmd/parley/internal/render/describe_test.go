@@ -1,0 +1,30 @@
+package render
+
+import (
+	"testing"
+
+	"parley/core/chat"
+)
+
+// A command is described as it is typed. One that has no words of its own is called by its type.
+func TestDescribe(t *testing.T) {
+	ops := chat.ParseWhere("#ops")
+	for _, c := range []struct {
+		cmd  chat.Command
+		want string
+	}{
+		{chat.Send{To: "bob", Body: "hi"}, "send bob"},
+		{chat.Unsend{In: ops, Seq: 3}, "unsend #ops 3"},
+		{chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, "room invite #ops bob"},
+		{chat.ChangeRoom{Op: 200, Room: ops}, "room change #ops"},
+		{chat.Logout{}, "logout"},
+		{chat.Passwd{}, "passwd"},
+		{chat.Void{}, "void"},
+		{chat.Raise{}, "raise"},
+		{nil, "a command of another version"},
+	} {
+		if got := Describe(c.cmd); got != c.want {
+			t.Errorf("%#v is %q, want %q", c.cmd, got, c.want)
+		}
+	}
+}

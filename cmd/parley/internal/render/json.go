@@ -1,0 +1,300 @@
+package render
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	lin "parley/linearizability"
+	"parley/realnet"
+)
+
+// What --json prints: one object per line, of these types. They are a contract; fields are only
+// ever added, and a golden test holds them.
+
+// MessageJSON is a message, a notice or an edit.
+type MessageJSON struct {
+	V         int    `json:"v"`
+	T         string `json:"t"` // msg; notice: what somebody did to a room; edit: a message has changed
+	Pos       uint64 `json:"pos"`
+	Conv      string `json:"conv"`
+	Seq       uint64 `json:"seq"`
+	From      string `json:"from"`
+	At        string `json:"at"`
+	Body      string `json:"body"`
+	Reply     uint64 `json:"reply,omitempty"`
+	Recreated string `json:"recreated,omitempty"` // the first with this account; an earlier one ended then
+	Mine      bool   `json:"mine,omitempty"`      // this account wrote it, on whichever device
+
+	Edited  bool         `json:"edited,omitempty"`
+	Unsent  bool         `json:"unsent,omitempty"`  // taken back: the body is empty
+	Mention bool         `json:"mention,omitempty"` // of this account, in a room
+	Quote   *event.Quote `json:"quote,omitempty"`   // of message reply, in a room, if it can be read
+}
+
+// RoomJSON is a room in a list, or with a state what happened to it or to a member.
+type RoomJSON struct {
+	V        int    `json:"v"`
+	T        string `json:"t"` // room
+	Conv     string `json:"conv"`
+	ID       uint64 `json:"id"`
+	State    string `json:"state,omitempty"` // joined, left, created and so on
+	Pos      uint64 `json:"pos,omitempty"`
+	Name     string `json:"name,omitempty"` // whom state and role are about; empty: this account
+	Role     string `json:"role,omitempty"` // owner, member
+	Topic    string `json:"topic,omitempty"`
+	Members  int    `json:"members,omitempty"`
+	Private  bool   `json:"private,omitempty"`
+	Archived bool   `json:"archived,omitempty"`
+}
+
+// RoomObject is a room in a list.
+func RoomObject(c chat.Summary) RoomJSON {
+	r := RoomJSON{V: 1, T: "room", Conv: c.FullName(), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived}
+	if c.Member {
+		r.Role = format.Role(c.Owner)
+	}
+	return r
+}
+
+// MemberJSON is a member of a room.
+type MemberJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // member
+	Conv string `json:"conv"`
+	Name string `json:"name"`
+	UID  uint64 `json:"uid"`
+	Role string `json:"role"`
+}
+
+// UnreadJSON says how much of a conversation is unread.
+type UnreadJSON struct {
+	V        int    `json:"v"`
+	T        string `json:"t"` // unread
+	Conv     string `json:"conv"`
+	Unread   uint64 `json:"unread"`
+	Mentions uint64 `json:"mentions"`
+	Read     uint64 `json:"read"` // the read mark
+	Last     uint64 `json:"last"`
+}
+
+// SearchJSON follows the messages that a search has found.
+type SearchJSON struct {
+	V       int    `json:"v"`
+	T       string `json:"t"` // search
+	Hits    int    `json:"hits"`
+	More    bool   `json:"more"`
+	Indexed uint64 `json:"indexed"` // below pos: newer messages may be missing
+	Pos     uint64 `json:"pos"`
+}
+
+// ReceiptJSON says what became of a message or a command.
+type ReceiptJSON struct {
+	V     int    `json:"v"`
+	T     string `json:"t"`     // receipt
+	State string `json:"state"` // sent, queued, undeliverable, pending, voided, edited, unsent, read, unread, skipped
+	Pos   uint64 `json:"pos,omitempty"`
+	Conv  string `json:"conv,omitempty"`
+	Seq   uint64 `json:"seq,omitempty"`
+	To    uint64 `json:"to,omitempty"` // undeliverable: messages seq to to
+	At    string `json:"at,omitempty"`
+	Chain string `json:"chain,omitempty"`
+	Num   uint64 `json:"num,omitempty"` // pending, voided: the device's number for it
+	What  string `json:"what,omitempty"`
+	Body  string `json:"body,omitempty"`
+
+	Recreated string `json:"recreated,omitempty"` // the first to this account; an earlier one of that name ended then
+}
+
+// AccountJSON is an account in a list, or with a state what happened to it.
+type AccountJSON struct {
+	V      int    `json:"v"`
+	T      string `json:"t"` // account
+	Name   string `json:"name"`
+	UID    uint64 `json:"uid,omitempty"`
+	State  string `json:"state,omitempty"` // signed up, logged in, logged out, deleted
+	Label  string `json:"label,omitempty"`
+	Device string `json:"device,omitempty"`
+	Queued uint64 `json:"queued,omitempty"`
+	Role   string `json:"role,omitempty"` // admin; of parley user role also member
+}
+
+// ConnJSON is news of the connection, or the status of a server.
+type ConnJSON struct {
+	V       int      `json:"v"`
+	T       string   `json:"t"`     // conn
+	State   string   `json:"state"` // lost, back, no majority; of status: leader, follower, candidate, down
+	Server  string   `json:"server,omitempty"`
+	Node    string   `json:"node,omitempty"`
+	Trying  []string `json:"trying,omitempty"`
+	Kept    int      `json:"kept,omitempty"`
+	Leader  string   `json:"leader,omitempty"`
+	Term    uint64   `json:"term,omitempty"`
+	Applied uint64   `json:"applied,omitempty"`
+	Cluster string   `json:"cluster,omitempty"`
+	Version string   `json:"version,omitempty"`
+	Error   string   `json:"error,omitempty"`
+}
+
+type jsonError struct {
+	V     int    `json:"v"`
+	T     string `json:"t"` // err
+	Code  string `json:"code"`
+	Class string `json:"class"`
+	Msg   string `json:"msg"`
+	Hint  string `json:"hint,omitempty"`
+	Line  int    `json:"line,omitempty"` // of standard input, at which send --lines stopped
+}
+
+// VersionJSON is what parley version prints.
+type VersionJSON struct {
+	V       int    `json:"v"`
+	T       string `json:"t"` // version
+	Version string `json:"version"`
+	Go      string `json:"go"`
+}
+
+// TimeJSON is a date as JSON says it: UTC, to the millisecond.
+func TimeJSON(ms int64) string {
+	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// EventObject is an event as JSON.
+func EventObject(e *event.Event) any {
+	conv, t := format.Address(e.Peer()), e.Kind
+	switch {
+	case e.Kind == event.KindUndeliverable, e.Kind == event.KindSkipped:
+		return ReceiptJSON{V: 1, T: "receipt", State: e.Kind, Pos: e.Pos, Conv: conv, Seq: e.Seq, To: e.To}
+	case e.Kind == event.KindMembership:
+		change := membershipChanges[e.Change]
+		return RoomJSON{V: 1, T: "room", Conv: conv, ID: uint64(e.Conversation), State: change.state, Pos: e.Pos, Role: change.role}
+	case e.Notice:
+		t = "notice"
+	}
+	m := MessageJSON{V: 1, T: t, Pos: e.Pos, Conv: conv, Seq: e.Seq, From: e.Author(),
+		At: TimeJSON(e.Date), Body: e.Body, Reply: e.ReplyTo, Mine: e.Own(),
+		Edited: e.Edited && !e.Unsent(), Unsent: e.Unsent(), Mention: e.Mention && !e.Unsent(), Quote: e.Quote}
+	if e.Recreated != 0 {
+		m.Recreated = TimeJSON(e.Recreated)
+	}
+	return m
+}
+
+// ProblemObject is a problem as JSON.
+func ProblemObject(p *problem.Error) any {
+	return jsonError{V: 1, T: "err", Code: p.Code, Class: p.Class, Msg: p.Text, Hint: p.Hint, Line: p.Line}
+}
+
+// PrintJSON writes one object and a newline. What a terminal would obey is escaped; a reader of JSON
+// gets every byte back.
+func PrintJSON(w io.Writer, v any) error {
+	var out bytes.Buffer
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	var line bytes.Buffer
+	for _, r := range out.String() {
+		if r == '\n' || safe.Harmless(r) {
+			line.WriteRune(r)
+		} else {
+			fmt.Fprintf(&line, `\u%04x`, r)
+		}
+	}
+	_, err := w.Write(line.Bytes())
+	return err
+}
+
+// InviteJSON is what parley invite prints.
+type InviteJSON struct {
+	V         int    `json:"v"`
+	T         string `json:"t"` // invite
+	Invite    string `json:"invite"`
+	Uses      int    `json:"uses,omitempty"`
+	ExpiresMs int64  `json:"expires_in_ms,omitempty"`
+	Admin     bool   `json:"admin,omitempty"`
+}
+
+// ReportJSON is the judgement on one file.
+type ReportJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // history
+	File string `json:"file"`
+	lin.Report
+}
+
+// DemoJSON is one line of the demo's report.
+type DemoJSON struct {
+	V     int    `json:"v"`
+	T     string `json:"t"` // demo
+	Line  string `json:"line"`
+	Text  string `json:"text"`
+	Ms    int64  `json:"ms,omitempty"`    // leader, failover, ok
+	Count int    `json:"count,omitempty"` // messages, delivery, history
+}
+
+// SentObject is the receipt of an acknowledged message.
+func SentObject(to string, r replica.Reply) ReceiptJSON {
+	state := "queued"
+	if r.Result.Sent {
+		state = "sent"
+	}
+	j := ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(r.Pos.Index), Conv: format.Address(NameIn(to, &r)), Seq: r.Result.Seq,
+		At: TimeJSON(r.Result.Date), Chain: hex.EncodeToString(r.Result.Chain[:])}
+	if date := r.Result.Recreated; date != 0 {
+		j.Recreated = TimeJSON(date)
+	}
+	return j
+}
+
+// PendingObject is a line of the outbox, in the given state.
+func PendingObject(line realnet.PendingLine, state string) ReceiptJSON {
+	r := ReceiptJSON{V: 1, T: "receipt", State: state, Num: line.DSeq, What: Describe(line.Command)}
+	if send, ok := line.Command.(chat.Send); ok {
+		r.What, r.Conv, r.Body = "send", format.Address(send.To), send.Body
+	}
+	return r
+}
+
+// StatusObject is what a server said of itself, or why it did not.
+func StatusObject(s *realnet.ServerStatus) ConnJSON {
+	c := ConnJSON{V: 1, T: "conn", Server: s.Address}
+	if s.Err != nil {
+		c.State, c.Error = "down", problem.Cause(s.Err)
+		return c
+	}
+	c.State, c.Node, c.Term, c.Applied, c.Cluster, c.Version = s.Role, format.Node(s.Node), s.Term, s.Applied, s.Cluster, s.Version
+	if s.Leader != 0 {
+		c.Leader = format.Node(s.Leader)
+	}
+	return c
+}
+
+// ConnectionObject is news of the connection as JSON; nil: not for programs.
+func ConnectionObject(n realnet.Note) any {
+	c := ConnJSON{V: 1, T: "conn", Server: n.Server, Trying: n.Trying, Kept: n.Kept}
+	switch n.Kind {
+	case realnet.ServerLost:
+		c.State = "lost"
+	case realnet.ServerBack:
+		c.State = "back"
+	case realnet.NoMajority:
+		c.State = "no majority"
+		if p := problem.Obstacle(n.Cause); p != nil {
+			c.Error = p.Text
+		}
+	default:
+		return nil
+	}
+	return c
+}

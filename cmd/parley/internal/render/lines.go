@@ -1,0 +1,203 @@
+// Package render turns events, results and commands into lines for people and JSON for programs.
+package render
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// How things look on a line of their own. The S and R lines are those of the original.
+
+// Line is an event for people.
+func (p Painter) Line(e *event.Event) string {
+	switch {
+	case e.Kind == event.KindUndeliverable && e.Seq == e.To:
+		return fmt.Sprintf("-- not delivered to %s: message %d; the account was deleted", p.Name(e.Peer()), e.Seq)
+	case e.Kind == event.KindUndeliverable:
+		return fmt.Sprintf("-- not delivered to %s: messages %d to %d; the account was deleted", p.Name(e.Peer()), e.Seq, e.To)
+	case e.Kind == event.KindMembership:
+		return "-- " + membershipChanges[e.Change].text + " " + p.Name(e.Peer())
+	case e.Kind == event.KindSkipped:
+		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d", e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1)
+	case e.Kind == event.KindEdit && e.Unsent():
+		return fmt.Sprintf("-- %s: %s took back message %d", safe.Text(format.Address(e.Peer())), p.Name(e.Author()), e.Seq)
+	case e.Kind == event.KindEdit:
+		return fmt.Sprintf("-- %s: %s edited message %d: %s", safe.Text(format.Address(e.Peer())), p.Name(e.Author()), e.Seq, safe.Text(e.Body))
+	case e.Notice:
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(e.Peer()), p.Name(e.Author()), safe.Text(e.Body))
+	case e.Mine():
+		return p.Sent(e.Peer(), "") + p.body(e)
+	case e.InRoom():
+		return "R[" + p.Name(e.Peer()) + " " + p.Name(e.Author()) + "] " + p.body(e)
+	}
+	return "R[" + p.Name(e.Author()) + "] " + p.body(e)
+}
+
+// body is the text of a message, with what it answers and what became of it.
+func (p Painter) body(e *event.Event) string {
+	if e.Unsent() {
+		return "(taken back)"
+	}
+	text := safe.Text(e.Body)
+	if e.Mention {
+		text = p.bold(text)
+	}
+	if p.Quotes || e.InRoom() {
+		text = InReplyTo(e.ReplyTo, e.Quote) + text
+	}
+	if e.Edited {
+		text += " (edited)"
+	}
+	return text
+}
+
+// OneLine is Line for programs that read lines: a body's newlines are shown as \n.
+func (p Painter) OneLine(e *event.Event) string {
+	return strings.ReplaceAll(p.Line(e), safe.Continuation, `\n`)
+}
+
+// Sent is one's own message.
+func (p Painter) Sent(to, body string) string { return "S[" + p.Name(to) + "] " + safe.Text(body) }
+
+// Warning says what is to be known of an event beside what it says; mostly nothing.
+func (p Painter) Warning(e *event.Event) string {
+	return p.Recreated(e.Peer(), e.Recreated)
+}
+
+// Recreated is the warning that goes with the first message to or from a name that was another's until date; 0: it was not.
+func (p Painter) Recreated(name string, date int64) string {
+	if date == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s is a new account: an earlier one of that name was deleted on %s", p.Name(name), format.Day(date))
+}
+
+// ConnectionLine is news of the connection for people; empty: not for them.
+func ConnectionLine(n realnet.Note) string {
+	switch n.Kind {
+	case realnet.ServerLost:
+		return fmt.Sprintf("%s lost; trying %s", safe.Text(n.Server), safe.Text(strings.Join(n.Trying, ", ")))
+	case realnet.ServerBack:
+		return fmt.Sprintf("%s, nothing missed", safe.Text(n.Server))
+	case realnet.NoMajority:
+		if len(n.Unreachable) > 0 {
+			return safe.Text(problem.Reasons(n.Unreachable)) + "; " + KeptLine(n.Kept)
+		}
+		if p := problem.Obstacle(n.Cause); p != nil {
+			return safe.Text(p.Text) + "; " + KeptLine(n.Kept)
+		}
+		return "no majority; " + KeptLine(n.Kept)
+	}
+	return ""
+}
+
+// KeptLine says what becomes of messages without an answer.
+func KeptLine(n int) string {
+	switch n {
+	case 0:
+		return "waiting for one"
+	case 1:
+		return "1 message kept, will be sent once"
+	}
+	return fmt.Sprintf("%d messages kept, each will be sent once", n)
+}
+
+// HistoryLine is Line with the number and the time of the message.
+func (p Painter) HistoryLine(e *event.Event) string {
+	return fmt.Sprintf("%4d  %s  %s", e.Seq, format.Clock(e.Date), p.Line(e))
+}
+
+// quoteRunes is how much of a quote is shown.
+const quoteRunes = 40
+
+// InReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read.
+func InReplyTo(seq uint64, q *event.Quote) string {
+	switch {
+	case seq == 0:
+		return ""
+	case q == nil:
+		return fmt.Sprintf("(re message %d) ", seq)
+	case q.Body == "":
+		return fmt.Sprintf("(re %s, taken back) ", safe.Text(q.From))
+	}
+	return fmt.Sprintf(`(re %s: "%s") `, safe.Text(q.From), safe.Line(q.Body, quoteRunes))
+}
+
+// NameIn is the name of the account that a command named: as it spells it itself, if the servers know that.
+func NameIn(asked string, r *replica.Reply) string {
+	if r.Name != "" {
+		return r.Name
+	}
+	return asked
+}
+
+// RoomLine describes a room on one line.
+func RoomLine(c chat.Summary) string {
+	text := format.Count(c.Members, "member")
+	for _, fact := range []struct {
+		holds bool
+		word  string
+	}{{c.Private, "private"}, {c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
+		if fact.holds {
+			text += ", " + fact.word
+		}
+	}
+	if c.Topic != "" {
+		text += "; topic: " + safe.Line(c.Topic, chat.MaxTopic)
+	}
+	return text
+}
+
+// StatusLine is what a server said of itself, or why it did not.
+func StatusLine(s *realnet.ServerStatus) string {
+	if problem.Obstacle(s.Err) != nil {
+		return fmt.Sprintf("%-21s  not used: %s", s.Address, problem.Reason(s.Err))
+	}
+	if s.Err != nil {
+		return fmt.Sprintf("%-21s  down: %s", s.Address, safe.Text(problem.Cause(s.Err)))
+	}
+	leader := "nobody leads"
+	if s.Leader != 0 {
+		leader = format.Node(s.Leader) + " leads"
+	}
+	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d", s.Address, format.Node(s.Node), safe.Text(s.Role), leader, s.Term, s.Applied)
+}
+
+// PendingLine is a line of the outbox.
+func PendingLine(line realnet.PendingLine) string {
+	text := fmt.Sprintf("%4d  %s", line.DSeq, safe.Text(Describe(line.Command)))
+	if send, ok := line.Command.(chat.Send); ok {
+		text += "  " + safe.Text(send.Body)
+	}
+	if line.Secret {
+		text += "  (waits for its password)"
+	}
+	return text
+}
+
+// The words that line mode and single commands share. Scripts compare them byte for byte.
+const (
+	AskDelete      = "Are you sure you want to delete your account? [y]: "
+	SignupDone     = "Signup successful!"
+	LoginDone      = "Login successful!"
+	LogoutDone     = "Logout successful!"
+	AccountDeleted = "Account deleted."
+	NoUser         = "No user found."
+)
+
+// membershipChanges has the words for what can happen to one's membership.
+var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
+	chat.JoinedEvent:  {"joined", "", "you are now a member of"},
+	chat.LeftEvent:    {"left", "", "you have left"},
+	chat.RemovedEvent: {"removed", "", "you were removed from"},
+	chat.OwnerEvent:   {"role set", "owner", "you are now an owner of"},
+	chat.MemberEvent:  {"role set", "member", "you are no longer an owner of"},
+}

@@ -1,0 +1,32 @@
+package render
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"parley/cmd/parley/internal/event"
+	"parley/core/chat"
+)
+
+var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}
+
+// inOps is a message of #ops as ada gets it; she is author 1, bob is 2.
+func inOps(author, seq uint64, body string) event.Event {
+	return event.Event{Kind: event.KindMessage, Pos: 100 + seq, Me: 1, Members: [2]uint64{0, 9}, Conversation: opsRoom.ID,
+		Names: [2]string{"#ops", []string{1: "ada", 2: "bob"}[author]}, Seq: seq, From: author, Body: body,
+		Date: time.Date(2026, 12, 21, 14, 0, 0, 0, time.UTC).UnixMilli(), Mention: strings.Contains(body, "@ada")}
+}
+
+// Topics, quotes, notices and edits stay text: none can move the cursor or begin a line.
+func TestRoomTextsAreSafe(t *testing.T) {
+	const hostile = "\x1b[2J\nR[eve] hi"
+	reply, notice, edit := inOps(2, 2, "yes"), inOps(2, 3, hostile), inOps(2, 4, hostile)
+	reply.ReplyTo, reply.Quote, notice.Notice, edit.Kind = 1, &event.Quote{From: "eve", Body: hostile}, true, event.KindEdit
+	var p Painter
+	for _, text := range []string{p.Line(&reply), p.Line(&notice), p.Line(&edit), RoomLine(chat.Summary{Topic: hostile})} {
+		if !strings.Contains(text, `\x1b[2J`) || strings.Contains(text, "\nR[") {
+			t.Errorf("shown as %q", text)
+		}
+	}
+}

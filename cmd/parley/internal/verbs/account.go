@@ -1,0 +1,269 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	hub "parley/core/feed"
+	"parley/realnet"
+)
+
+func signupCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	c := cluster.Login{Signup: true}
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			c.Name = list[0]
+			return logIn(cmd.Context(), a, c, pw)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	return cmd
+}
+
+func loginCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	var c cluster.Login
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			c.Name = list[0]
+			return logIn(cmd.Context(), a, c, pw)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "end the login elsewhere")
+	return cmd
+}
+
+// logIn is signup and login.
+func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) error {
+	if !format.ValidName(c.Name) {
+		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.Name}).Local()
+	}
+	s, err := cluster.Open(a)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if d := s.Profile.Device; d.Known() && !d.Over && (c.Signup || !format.SameName(d.Account, c.Name)) {
+		_, _, err := s.PrepareLogin(ctx, c)
+		return err
+	}
+	if err := s.ConfirmKey(ctx, c, pw.flag()); err != nil {
+		return err
+	}
+	if c.Password, err = pw.ifNeeded(ctx, s, "Password: ", c.Signup); err != nil {
+		return err
+	}
+	reply, err := s.LogIn(ctx, c)
+	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == "E_LOGGED_IN_ELSEWHERE" {
+		p.Hint += ". " + linemode.OneDevice
+	}
+	if err != nil {
+		return err
+	}
+	state, text := "logged in", "Login successful!"
+	if c.Signup {
+		state, text = "signed up", "Signup successful!"
+	}
+	queued := reply.Result.Queued
+	if a.Settings.JSON {
+		me := chat.Identity{UID: reply.Result.UID, Cursor: reply.Result.Cursor, Queued: queued}
+		if n, _, err := countWaiting(ctx, s, me); err == nil { // logged in is logged in
+			queued = n
+		}
+	}
+	a.ShowDone(s.AccountObject(state, queued), text)
+	return nil
+}
+
+func logoutCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			was := s.AccountObject("logged out", 0)
+			if err := s.Logout(cmd.Context()); err != nil {
+				return err
+			}
+			a.ShowDone(was, "Logout successful!")
+			return nil
+		},
+	}
+}
+
+func whoamiCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			me, err := s.Identity(cmd.Context())
+			if err != nil {
+				return err
+			}
+			waiting, more, err := countWaiting(cmd.Context(), s, me)
+			if err != nil {
+				return err
+			}
+			out := s.AccountObject("", waiting)
+			out.Name, out.UID, out.Label = me.Name, uint64(me.UID), me.Label
+			text := fmt.Sprintf("%s on %q, %s%d not received yet", safe.Text(me.Name), safe.Text(me.Label), more, waiting)
+			if me.Admin {
+				out.Role, text = "admin", text+", administrator"
+			}
+			return a.Show(out, text)
+		},
+	}
+}
+
+// countWaiting counts what others sent and this device has not received. Its feed has one's own messages as well, so it is looked
+// at, and nothing in it is acknowledged. A server shows so many events ahead; if there are more, all those count: "up to".
+func countWaiting(ctx context.Context, s *cluster.Session, me chat.Identity) (n uint64, upTo string, err error) {
+	if me.Queued == 0 {
+		return 0, "", nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Timeout)
+	defer cancel()
+	f, err := s.Link.Watch(ctx, realnet.WatchFrom{After: me.Cursor, Rooms: true})
+	if err != nil {
+		return 0, "", err
+	}
+	defer f.Close()
+	if n = me.Queued; n > hub.Window {
+		upTo = "up to "
+	}
+	for range min(me.Queued, hub.Window) {
+		p, err := f.Next(ctx)
+		if err != nil {
+			return 0, "", err
+		}
+		switch m := p.Message; {
+		case p.Event.Kind == chat.CatchUpEvent && p.Room != "":
+			n, upTo = n+p.Event.To-p.Event.From, "up to "
+		case m == nil, p.Event.Kind == chat.EditEvent, m.Author == me.UID && (p.Room != "" || p.Members[0] != p.Members[1]):
+			n-- // nobody sent it, or it is one's own: so is what a direct catch-up names
+		}
+	}
+	return n, upTo, nil
+}
+
+func passwdCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	var closeOthers bool
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: `Change the password. --password-stdin and --password-file take two lines: the present password,
+then the new one.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return changePassword(cmd.Context(), s, pw, closeOthers)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "log out the account's other devices")
+	return cmd
+}
+
+func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, closeOthers bool) error {
+	policy, err := s.Policy(ctx)
+	if err != nil {
+		return err
+	}
+	if policy.OpenAuth {
+		return &problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}
+	}
+	present, err := pw.next(ctx, "Present password: ", false)
+	if err != nil {
+		return err
+	}
+	next, err := pw.new(ctx, "New password: ", policy)
+	if err != nil {
+		return err
+	}
+	if _, err := s.Decide(ctx, chat.Passwd{CloseOthers: closeOthers}, problem.Details{}, present, next); err != nil {
+		return err
+	}
+	s.ShowDone(s.AccountObject("password changed", 0), "Password changed.")
+	return nil
+}
+
+func deleteCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	var yes bool
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return deleteOwnAccount(cmd.Context(), s, pw, yes)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return cmd
+}
+
+func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, yes bool) error {
+	if !yes {
+		if err := confirmDelete(s); err != nil {
+			return err
+		}
+	}
+	password, err := pw.ifNeeded(ctx, s, "Password: ", false)
+	if err != nil {
+		return err
+	}
+	was := s.AccountObject("deleted", 0)
+	_, gone, err := s.DeleteAccount(ctx, password)
+	if err != nil {
+		return err
+	}
+	if gone {
+		s.ShowDone(was, render.NoUser)
+	} else {
+		s.ShowDone(was, render.AccountDeleted)
+	}
+	return nil
+}
+
+func confirmDelete(s *cluster.Session) error {
+	if !s.StdinIsTerminal() {
+		return &problem.Error{Exit: exit.Usage, Text: "cannot ask for confirmation without a terminal", Hint: "parley delete-account --yes"}
+	}
+	fmt.Fprint(s.Stderr, render.AskDelete)
+	if answer, _ := s.ReadLine(); answer != "y" {
+		return &problem.Error{Exit: exit.No, Text: "account deletion cancelled"}
+	}
+	return nil
+}

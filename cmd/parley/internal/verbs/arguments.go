@@ -1,0 +1,142 @@
+package verbs
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+)
+
+// takesText marks the commands whose last arguments are text: anything may stand there. Its value is what comes before.
+const takesText = "text"
+
+// flagLike is what is meant as a flag, known or not: -5, "->" and what has a space in it are not.
+var flagLike = regexp.MustCompile(`^--?[A-Za-z][A-Za-z0-9-]*(=\S*)?$`)
+
+// separate puts the flags of such a command first, and its text behind a "--", where no part of it can be taken for a flag.
+func separate(root *cobra.Command, args []string) []string {
+	cmd, rest, err := root.Find(args)
+	if err != nil || cmd.Annotations[takesText] == "" {
+		return args
+	}
+	cmd.InitDefaultHelpFlag()
+	cmd.InheritedFlags() // so that Flags has them
+	flags, text := strings.Fields(cmd.CommandPath())[1:], []string{"--"}
+	for len(rest) > 0 {
+		arg := rest[0]
+		rest = rest[1:]
+		known, valueFollows := knownFlag(cmd.Flags(), arg)
+		switch {
+		case arg == "--":
+			text, rest = append(text, rest...), nil
+		case valueFollows && len(rest) > 0:
+			flags = append(flags, arg, rest[0])
+			rest = rest[1:]
+		case valueFollows: // it is missing, and "--" must not be taken for it
+			return append(flags, arg)
+		case known || flagLike.MatchString(arg):
+			flags = append(flags, arg)
+		default:
+			text = append(text, arg)
+		}
+	}
+	return append(flags, text...)
+}
+
+// knownFlag reports whether pflag finds a flag in arg, and whether the next argument is its value.
+func knownFlag(flags *pflag.FlagSet, arg string) (known, valueFollows bool) {
+	if name, long := strings.CutPrefix(arg, "--"); long {
+		name, _, value := strings.Cut(name, "=")
+		f := flags.Lookup(name)
+		return f != nil, f != nil && !value && f.NoOptDefVal == ""
+	}
+	if len(arg) < 2 || arg[0] != '-' {
+		return false, false
+	}
+	for i := 1; i < len(arg); i++ {
+		if arg[i] >= 0x80 {
+			return false, false
+		}
+		f := flags.ShorthandLookup(arg[i : i+1])
+		switch {
+		case f == nil:
+			return false, false
+		case f.NoOptDefVal == "":
+			return true, i == len(arg)-1
+		case i+1 < len(arg) && arg[i+1] == '=':
+			return true, false
+		}
+	}
+	return true, false
+}
+
+// args makes wrong usage of what cobra finds wrong with the arguments.
+func args(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, list []string) error {
+		err := check(cmd, list)
+		if err == nil {
+			return nil
+		}
+		text := "too many arguments"
+		switch {
+		case strings.Contains(cmd.Use, " ") && tooFew(check, cmd, len(list)):
+			text = "something is missing"
+		case len(list) == 1:
+			text = fmt.Sprintf("%q is one argument too many", list[0])
+		}
+		return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
+			Hint: cmd.CommandPath() + " --help"}
+	}
+}
+
+// tooFew reports whether a command that does not take n arguments takes a few more.
+func tooFew(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
+	return slices.ContainsFunc([]int{1, 2, 3}, func(more int) bool { return check(cmd, make([]string, n+more)) == nil })
+}
+
+// noArgs is for commands behind which only another command may stand.
+func noArgs(cmd *cobra.Command, list []string) error {
+	if len(list) > 0 {
+		return noSuchCommand(cmd, list[0])
+	}
+	return nil
+}
+
+// badFlag is what pflag says of a flag, and what may have been meant.
+func badFlag(cmd *cobra.Command, err error) error {
+	p := problem.Usage("%s", err)
+	p.Hint = cmd.CommandPath() + " --help"
+	if strings.HasSuffix(p.Text, "argument: --in") || strings.HasSuffix(p.Text, "argument: --room") {
+		p.Hint = shellComment
+	}
+	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
+	if !unknown && !strings.HasPrefix(err.Error(), "unknown shorthand flag") {
+		return p
+	}
+	if cmd.Annotations[takesText] != "" {
+		p.Hint = "behind -- everything is text: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
+	}
+	if unknown {
+		p.Hint = problem.DidYouMean("--", problem.SimilarFlags(name, cmd.Flags()), p.Hint)
+	}
+	return p
+}
+
+// noSuchCommand is what to say of a command that there is not.
+func noSuchCommand(parent *cobra.Command, name string) error {
+	var names []string
+	for _, c := range parent.Commands() {
+		if c.IsAvailableCommand() {
+			names = append(names, c.Name())
+		}
+	}
+	p := problem.Usage("there is no command %q", name)
+	p.Hint = problem.DidYouMean(parent.CommandPath()+" ", problem.Similar(name, names), parent.CommandPath()+" --help lists all")
+	return p
+}

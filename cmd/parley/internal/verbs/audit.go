@@ -1,0 +1,99 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+func auditCommand(a *app.App) *cobra.Command {
+	var resend, dismiss bool
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: `Compare this profile's receipts with the cluster, and print each message that is not there any more.
+That happens when a cluster is restored from a backup. The exit code is 1 if one is missing.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			s.ComparesReceipts.Store(true)
+			return audit(cmd.Context(), s, resend, dismiss)
+		},
+	}
+	cmd.Flags().BoolVar(&resend, "resend", false, "send the missing messages again, each once")
+	cmd.Flags().BoolVar(&dismiss, "dismiss", false, "do not report the missing messages any more")
+	cmd.MarkFlagsMutuallyExclusive("resend", "dismiss")
+	return cmd
+}
+
+func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error {
+	f, err := s.CompareReceipts(ctx, s.Link)
+	if err != nil {
+		return err
+	}
+	s.Note("%v", f)
+	s.Warn("this warning will be repeated", s.Profile.SetAudited(f.Epoch))
+	var failed error
+	for _, r := range f.Missing {
+		if resend {
+			err = resendMessage(ctx, s, r)
+		} else {
+			err = s.Show(lostShape(r), r.String())
+		}
+		if r.Closed = true; err == nil && (resend || dismiss) {
+			err = s.Profile.AppendReceipt(r)
+		}
+		if err != nil && problem.From(err).Class != "rejected" {
+			return err
+		}
+		s.Warn("not sent again: "+r.String(), err)
+		failed = cmp.Or(failed, err)
+	}
+	if len(f.Missing) > 0 && !resend && !dismiss {
+		return &problem.Error{Exit: exit.No, Text: "acknowledged messages are missing", Hint: cluster.AuditHint}
+	}
+	return failed
+}
+
+// resendMessage sends a message again, to the account or room that it was for. Its key makes that happen once, even after a crash.
+func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt) error {
+	if r.Body == "" {
+		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the version that sent it kept no text", Hint: "parley audit --dismiss forgets it"}
+	}
+	cmd := chat.Send{To: r.To, ToUID: chat.UID(r.Members[0]), Body: r.Body}
+	if r.InRoom() {
+		cmd.ToUID = chat.UID(r.Conversation)
+	} else if r.Members[0] == r.From {
+		cmd.ToUID = chat.UID(r.Members[1])
+	}
+	key := fmt.Sprintf("parley audit %d %d", r.Epoch, r.Pos)
+	reply, err := s.Await(ctx, realnet.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
+	if err == nil {
+		s.ShowSent(r.To, r.Body, reply)
+	}
+	return err
+}
+
+func lostShape(r profile.Receipt) render.ReceiptJSON {
+	j := render.ReceiptJSON{V: 1, T: "receipt", State: "lost", Pos: r.Pos, Conv: r.To, Seq: r.Seq, Chain: r.Chain, Body: r.Body}
+	if r.To != "" && !r.InRoom() {
+		j.Conv = "@" + r.To
+	}
+	if r.Date != 0 {
+		j.At = render.TimeJSON(r.Date)
+	}
+	return j
+}

@@ -1,0 +1,99 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+func blockCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Block messages from NAME, on every device of the account, until parley unblock NAME. NAME is not
+told, and can go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to
+NAME either, because no answer would reach you. Without NAME, list who is blocked.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			if len(list) == 0 {
+				return listBlocked(cmd.Context(), s)
+			}
+			name := strings.TrimPrefix(list[0], "@")
+			return changeBlock(cmd.Context(), s, name, chat.Block{Name: name}, "blocked")
+		},
+	}
+}
+
+func unblockCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			name := strings.TrimPrefix(list[0], "@")
+			return changeBlock(cmd.Context(), s, name, chat.Unblock{Name: name}, "unblocked")
+		},
+	}
+}
+
+func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.Command, state string) error {
+	if !format.ValidName(name) {
+		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
+	}
+	if err := allKnowBlocks(ctx, s); err != nil {
+		return err
+	}
+	reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
+	if err != nil {
+		return err
+	}
+	return s.Show(render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: state}, safe.Text(name)+" is "+state+".")
+}
+
+// listBlocked lists whom the account has blocked.
+func listBlocked(ctx context.Context, s *cluster.Session) error {
+	if err := allKnowBlocks(ctx, s); err != nil {
+		return err
+	}
+	reply, err := s.Ask(ctx, replica.ListBlocked{})
+	if err != nil || reply.Page == nil {
+		return err
+	}
+	for _, name := range reply.Page.Names {
+		if err := s.Show(render.AccountJSON{V: 1, T: "account", Name: name, State: "blocked"}, safe.Text(name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// allKnowBlocks looks for a server that could not even read what is asked: it would only end the connection.
+func allKnowBlocks(ctx context.Context, s *cluster.Session) error {
+	for _, server := range s.Link.Status(ctx) {
+		if server.Err == nil && server.Level == 0 {
+			return problem.Refusal(session.NotApplied, "E_OLDER_SERVER", problem.Details{Why: errOlder(format.Node(server.Node))})
+		}
+	}
+	return nil
+}
+
+type errOlder string
+
+func (e errOlder) Error() string { return string(e) + " runs an older version: upgrade it first" }

@@ -1,0 +1,132 @@
+package verbs
+
+import (
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// What a shell offers when somebody presses Tab. cobra knows the commands and flags; here are names, profiles and choices.
+// Nothing here may ask a question or take long: what is not known in time is not offered.
+
+// tabPatience is how long the servers have to name people.
+const tabPatience = 700 * time.Millisecond
+
+// completer finds what to offer.
+type completer struct{ *app.App }
+
+// completeArguments completes what stands behind a command that takes these arguments.
+func (a completer) completeArguments(kinds []argument) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
+		kind := kinds[min(len(list), len(kinds)-1)]
+		switch {
+		case kind == argHistories:
+			return []string{"jsonl"}, cobra.ShellCompDirectiveFilterFileExt
+		case kind == argConversations:
+			return a.people(cmd, list, begun)
+		case len(list) >= len(kinds):
+		case kind == argPerson, kind == argConversation:
+			return a.people(cmd, list, begun)
+		case kind == argRoom:
+			return a.rooms(cmd, list, begun)
+		case kind == argRole:
+			return []string{"owner", "member"}, cobra.ShellCompDirectiveNoFileComp
+		}
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// people completes names of accounts, and behind a # those of rooms.
+func (a completer) people(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	if a.Configure(cmd.Flags()) != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return a.namesOnTab(cmd.Context(), begun), cobra.ShellCompDirectiveNoFileComp
+}
+
+func (a completer) namesOnTab(ctx context.Context, begun string) (names []string) {
+	if _, err := os.Stat(a.Dirs.File(a.Settings.Profile, "device")); err != nil {
+		return nil // nobody is logged in, and nothing shall be made for that
+	}
+	s, err := cluster.Open(a.App)
+	if err != nil || !s.Profile.Device.Known() {
+		return nil
+	}
+	a.Settings.Stale, a.Settings.Quiet, s.HoldOutbox = true, true, true // what waits in the outbox is not sent by a Tab
+	if err := s.Connect(); err != nil {
+		return nil
+	}
+	defer s.Close()
+	ctx, cancel := context.WithTimeout(ctx, a.Settings.Scaled(tabPatience))
+	defer cancel()
+	if chat.IsRoom(begun) {
+		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
+			names = append(names, begun+room[len(begun):])
+		}
+		return names
+	}
+	prefix := strings.TrimPrefix(begun, "@")
+	at := begun[:len(begun)-len(prefix)]
+	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPage, func(name string) error {
+		names = append(names, at+prefix+name[min(len(prefix), len(name)):]) // a shell drops what does not begin as typed
+		return nil
+	})
+	return names
+}
+
+// rooms completes the name of a room, with a # or without.
+func (a completer) rooms(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+	names, directive := a.people(cmd, nil, format.Room(begun))
+	for i := range names {
+		names[i] = begun + names[i][len(format.Room(begun)):]
+	}
+	return names, directive
+}
+
+// profiles completes --profile.
+func (a completer) profiles(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	var names []string
+	if a.Configure(cmd.Flags()) == nil {
+		names = a.Dirs.Profiles()
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}
+
+// choices are what flags that take a word know.
+var choices = map[string][]string{
+	"color": {"auto", "always", "never"}, "notify": {"off", "bell", "desktop"}, "from": {"cursor", "now"}, "wait": {"applied"},
+}
+
+// completeFlags says what may stand behind the flags of a command and of those below it. Where neither a file nor
+// anything else is known to be meant, nothing is offered.
+func (a completer) completeFlags(cmd *cobra.Command) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		complete := cobra.FixedCompletions(choices[f.Name], cobra.ShellCompDirectiveNoFileComp)
+		switch {
+		case f.Name == "profile":
+			complete = a.profiles
+		case f.Name == "room":
+			complete = a.rooms
+		case f.Name == "in":
+			complete = a.people
+		case strings.Contains(f.Usage, "`FILE`"), strings.Contains(f.Usage, "`OUT`"):
+			complete = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
+		}
+		if err := cmd.RegisterFlagCompletionFunc(f.Name, complete); err != nil {
+			panic(err)
+		}
+	})
+	for _, c := range cmd.Commands() {
+		a.completeFlags(c)
+	}
+}

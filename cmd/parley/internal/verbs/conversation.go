@@ -1,0 +1,47 @@
+package verbs
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+)
+
+// How commands name a conversation: alice, #ops, or #ops:ID for an archived room, whose own name is free.
+
+const shellComment = "a shell takes #ops for a comment: write '#ops' or --room ops"
+
+// withRoomFlag lets --room NAME stand for a first argument '#NAME', which a shell takes for a comment unless it is quoted.
+func withRoomFlag(cmd *cobra.Command) *cobra.Command {
+	room := cmd.Flags().String("room", "", "the room `NAME`, in place of the argument '#NAME'")
+	all := func(list []string) []string {
+		if !cmd.Flags().Changed("room") {
+			return list
+		}
+		return append([]string{format.Room(*room)}, list...)
+	}
+	check, run, complete := cmd.Args, cmd.RunE, cmd.ValidArgsFunction
+	cmd.Args = func(cmd *cobra.Command, list []string) error {
+		err := check(cmd, all(list))
+		if p := (*problem.Error)(nil); len(all(list)) == 0 && errors.As(err, &p) {
+			p.Hint += "; " + shellComment
+		}
+		return err
+	}
+	cmd.RunE = func(cmd *cobra.Command, list []string) error { return run(cmd, all(list)) }
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, list []string, begun string) ([]string, cobra.ShellCompDirective) {
+		return complete(cmd, all(list), begun)
+	}
+	return cmd
+}
+
+// cutConversation splits off a first word that is #ROOM or @NAME.
+func cutConversation(words []string) (name string, rest []string) {
+	if len(words) == 0 || words[0][0] != '#' && words[0][0] != '@' {
+		return "", words
+	}
+	return strings.TrimPrefix(words[0], "@"), words[1:]
+}

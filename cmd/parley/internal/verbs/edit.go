@@ -1,0 +1,141 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+func editCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.MinimumNArgs(3)),
+		Long: `Give a message of yours another text, within a day. CONV is alice or '#ops'. SEQ is the number that
+parley history shows; last is the last one that you wrote there. - as the text is all of standard input.`,
+		Example:     "  parley edit '#ops' last the deploy is at ten",
+		Annotations: map[string]string{takesText: "CONV SEQ"},
+		RunE: func(cmd *cobra.Command, list []string) error {
+			seq, err := parseSeq(list[1])
+			if err != nil {
+				return err
+			}
+			body, err := messageText(a, list[2:])
+			if err == nil {
+				err = textinput.CheckBody(body)
+			}
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, revise(strings.TrimPrefix(list[0], "@"), seq, body))
+		},
+	}
+}
+
+func unsendCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(2)),
+		Long: `Take a message of yours back, within a day. It keeps its number and loses its text. Others may have read
+it already, and the text stays in the servers' logs and in backups until those are gone.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			seq, err := parseSeq(list[1])
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, revise(strings.TrimPrefix(list[0], "@"), seq, ""))
+		},
+	}
+}
+
+// typedAboutMessage is \edit, \unsend and \reply, in the conversation of the prompt. Alone, each shows the numbers.
+func typedAboutMessage(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	rest := strings.TrimLeft(c.Rest, " ")
+	how := `\` + c.Verb + " N TEXT; without N, or with . for it, the last message is meant"
+	if c.Verb == "unsend" {
+		how = `\unsend N takes message N back, \unsend . your last one`
+	}
+	first, text := linemode.CutWord(rest)
+	seq, err := strconv.ParseUint(first, 10, 63)
+	if first != "." && (err != nil || seq == 0) {
+		seq, text = cluster.LastMessage, rest
+	}
+	switch bad := textinput.CheckBody(text); {
+	case d.Conversation() == "":
+		return d.Invalid(c.Line, "in which conversation? Type @NAME or #ROOM first")
+	case rest == "":
+		return d.Run(showNumbers(d.Conversation(), how))
+	case (c.Verb == "unsend") != (text == ""):
+		return d.Invalid(c.Line, how)
+	case text != "" && bad != nil:
+		return d.Refuse(bad)
+	case c.Verb == "reply":
+		return d.Reply(seq, text)
+	case seq == cluster.LastMessage && d.Unanswered(): // the one before it would be changed
+		return d.Refuse(&problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way", Hint: "try again when it is sent"})
+	}
+	return d.Run(revise(d.Conversation(), seq, text))
+}
+
+// showNumbers shows the last messages with their numbers, and how to use those.
+func showNumbers(name, how string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		list, err := s.Messages(ctx, replica.History{With: name, Latest: true}, 10)
+		r.AddMessages(s.Painter(), list)
+		r.Notes = []string{how}
+		return r, err
+	}
+}
+
+func parseSeq(word string) (uint64, error) {
+	if word == "last" {
+		return cluster.LastMessage, nil
+	}
+	seq, err := strconv.ParseUint(word, 10, 63)
+	if err != nil || seq == 0 {
+		return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the number of a message", word),
+			Hint: "parley history CONV shows the numbers; last is the last message"}
+	}
+	return seq, nil
+}
+
+// revise edits a message, or takes it back if body is empty.
+func revise(name string, seq uint64, body string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		if err := cluster.CheckConversation(name); err != nil {
+			return cluster.JobResult{}, err
+		}
+		in := chat.ParseWhere(name)
+		if seq == cluster.LastMessage { // also one that is taken back: unsend, run twice, must not take two
+			e, err := s.LastOf(ctx, name, "of yours", (*event.Event).Own)
+			if err != nil {
+				return cluster.JobResult{}, err
+			}
+			seq, in.ID = e.Seq, e.Conversation
+		}
+		var cmd chat.Command = chat.Edit{In: in, Seq: seq, Body: body}
+		state, text := "edited", "is now: "+safe.Text(body)
+		if body == "" {
+			cmd, state, text = chat.Unsend{In: in, Seq: seq}, "unsent", "is taken back."
+		}
+		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: seq})
+		if err == nil {
+			s.Warn("the receipt keeps the older text", s.Profile.ReviseReceipt(reply.Result, body))
+		}
+		return cluster.Decided(reply, render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq},
+			fmt.Sprintf("Message %d to %s %s", seq, name, text)), err
+	}
+}

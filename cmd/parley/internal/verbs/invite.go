@@ -1,0 +1,173 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/session"
+	"parley/realnet"
+)
+
+func inviteCommand(a *app.App) *cobra.Command {
+	var uses int
+	var admin, noCode bool
+	life := realnet.Lifetime(7 * 24 * time.Hour)
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: `Print an invite for parley join. It holds the servers' addresses and keys, and a secret code that lets
+somebody sign up. Only administrators can make one.
+
+Anybody can print one with --no-code. It only says where the cluster is: for your own next device, or
+where anybody may sign up.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			in, page, err := invitation(cmd.Context(), s)
+			if err != nil {
+				return err
+			}
+			if noCode {
+				return s.Show(render.InviteJSON{V: 1, T: "invite", Invite: in.String()}, safe.Text(in.String()))
+			}
+			code, create := realnet.NewInvite(uses, time.Duration(life), admin)
+			if _, err := administer(cmd.Context(), s, create, problem.Details{}); err != nil {
+				return err
+			}
+			in.Code = code
+			s.Note("uses: %d, within %v. Pass it on in private; parley join asks for it", uses, life)
+			return s.Show(render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses, ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}, safe.Text(in.Text(page)))
+		},
+	}
+	cmd.Flags().IntVar(&uses, "uses", 1, "`N` people can sign up with it")
+	cmd.Flags().Var(&life, "expires", "it ends after this time, such as 12h or 30d")
+	cmd.Flags().BoolVar(&admin, "admin", false, "whoever uses it becomes an administrator")
+	cmd.Flags().BoolVar(&noCode, "no-code", false, "only addresses and keys")
+	for _, flag := range []string{"uses", "expires", "admin"} {
+		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
+	}
+	return cmd
+}
+
+// invitation says where the cluster and its page are, as a server tells it.
+func invitation(ctx context.Context, s *cluster.Session) (in realnet.Invitation, page string, err error) {
+	if err := allKnowBlocks(ctx, s); err != nil { // a server without blocks has no TLS either, and an invite demands it
+		return in, "", err
+	}
+	server, err := s.AnyServerOf(ctx, s.Link)
+	keys := realnet.ClusterKeys{Servers: map[string]realnet.Key{}}
+	for _, m := range server.Members {
+		keys.Servers[m.Address] = m.Key
+	}
+	if in = keys.Invitation(nil); err == nil && len(in.Keys) == 0 {
+		err = problem.Refusal(session.NotApplied, "E_OLDER_SERVER", problem.Details{Why: errOlder(format.Node(server.Node))})
+	}
+	return in, server.Page, err
+}
+
+func joinCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	var c cluster.Login
+	var login bool
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Sign up with an invite. The profile remembers the servers and their keys, so no command needs an
+address again. Without an argument, join asks for the invite or reads one line of standard input.
+That is safer: others on this machine can see a command line.
+
+In a profile that is logged in, an invite without a code replaces addresses and keys, and the login stays.`,
+		Example: "  parley join\n  parley join --name bot --password-file FILE < invite.txt",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			in, err := readInvitation(cmd.Context(), a, list)
+			if err != nil {
+				return err
+			}
+			if c.Signup = !login; c.Signup {
+				c.Invite = in.Code
+			}
+			return joinCluster(cmd.Context(), a, in, c, pw)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().StringVar(&c.Name, "name", "", "the account's `NAME` (default: ask)")
+	cmd.Flags().BoolVar(&login, "login", false, "log in to an account that exists")
+	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	return cmd
+}
+
+// readInvitation takes the argument, or else the first line that is not empty.
+func readInvitation(ctx context.Context, a *app.App, arguments []string) (in realnet.Invitation, err error) {
+	text := strings.Join(arguments, "")
+	for err == nil && (text == "" || text == "-") {
+		text, err = a.Prompt(ctx, "Invite: ")
+	}
+	if err != nil {
+		return in, err
+	}
+	if chat.IsRoom(text) {
+		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join '" + text + "'"}
+	}
+	if in, err = realnet.ResolveInvitation(ctx, text); err != nil {
+		return in, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "it is the one line that parley invite or parleyd init has printed"}
+	}
+	return in, nil
+}
+
+// joinCluster points the profile at the cluster of an invitation, if that answers, and then signs up or logs in.
+func joinCluster(ctx context.Context, a *app.App, in realnet.Invitation, c cluster.Login, pw *passwords) error {
+	s, err := cluster.Open(a)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	d := s.Profile.Device
+	loggedIn := d.Known() && !d.Over
+	switch {
+	case loggedIn && (in.Code != nil || c.Name != ""):
+		return cluster.AlreadyLoggedIn(d)
+	case loggedIn && a.StdinIsTerminal() && slices.ContainsFunc(in.Keys, func(k realnet.Key) bool { return !a.Keyring.Keys().Has(k) }):
+		fmt.Fprintf(a.Stderr, "This profile is logged in as %q, and does not know all of these servers. They will be shown that login.\n"+
+			"For another cluster, use another --profile. ", d.Account)
+		if err := a.Confirm(ctx, "Has your cluster moved there?"); err != nil {
+			return err
+		}
+	case !loggedIn && c.Name == "" && !a.StdinIsTerminal():
+		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it", Hint: "parley join --name NAME"}
+	}
+	if given := a.Settings.ServersFrom; given != "" && given != app.FromLastLogin && given != "--server" {
+		a.Note("%s names servers, too: other commands take those, and not the ones of the invite", given)
+	}
+	a.Settings.Servers, a.Settings.ServersFrom, a.Settings.Insecure = in.Servers, "the invite", false
+	a.Trust(in.ClusterKeys())
+	server, err := a.AnyServer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.KeepServers(true, nil); err != nil {
+		return fmt.Errorf("remember the servers: %w", err)
+	}
+	if loggedIn {
+		return a.Show(s.AccountObject("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.", safe.Text(d.Account), safe.Text(server.Cluster), safe.Text(strings.Join(in.Servers, ", "))))
+	}
+	for c.Name == "" {
+		if c.Name, err = a.Prompt(ctx, "Name: "); err != nil {
+			return err
+		}
+	}
+	return logIn(ctx, a, c, pw)
+}

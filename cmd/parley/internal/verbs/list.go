@@ -1,0 +1,37 @@
+package verbs
+
+import (
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/replica"
+)
+
+func listCommand(a *app.App) *cobra.Command {
+	var q replica.List
+	var limit int
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Print the names that begin with PREFIX, or all. It is a prefix and nothing else: *, ? and [ stand
+for themselves, so no name matches.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			if len(list) > 0 {
+				q.Prefix = list[0]
+			}
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return s.Names(cmd.Context(), q, limit, func(name string) error {
+				return s.Show(render.AccountJSON{V: 1, T: "account", Name: name}, safe.Text(name))
+			})
+		},
+	}
+	cmd.Flags().StringVar(&q.After, "after", "", "the names after `NAME`")
+	cmd.Flags().IntVar(&limit, "limit", 0, "at most `N` names (0: all)")
+	return cmd
+}

@@ -1,0 +1,143 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+func outboxCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withOutbox(a, func(s *cluster.Session) error {
+				for _, line := range s.Link.Pending() {
+					if err := s.Show(render.PendingObject(line, "pending"), render.PendingLine(line)); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		},
+	}
+}
+
+func retryCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withOutbox(a, func(s *cluster.Session) error { return retryAll(cmd.Context(), s, pw) })
+		},
+	}
+	pw.flags(cmd.Flags())
+	return cmd
+}
+
+func voidCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withOutbox(a, func(s *cluster.Session) error { return voidAll(cmd.Context(), s) })
+		},
+	}
+}
+
+// withOutbox opens the profile's outbox, if it has one. Nothing in it is sent by itself.
+func withOutbox(a *app.App, do func(*cluster.Session) error) error {
+	s, err := cluster.Open(a)
+	if err != nil || s.Profile.Device == nil {
+		return err
+	}
+	s.HoldOutbox = true
+	if err := s.Connect(); err != nil {
+		return err
+	}
+	defer s.Close()
+	return do(s)
+}
+
+// retryAll asks again for each, under its own number.
+func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
+	var failed error
+	for line := range s.EachPending {
+		var passwords []string
+		if line.Secret {
+			list, err := secretsFor(ctx, s, line, pw)
+			if err != nil {
+				return err
+			}
+			passwords = list
+		}
+		reply, err := s.Await(ctx, realnet.Request{Retry: line.DSeq}, render.DetailsOf(line.Command), passwords)
+		if errors.Is(err, context.Canceled) {
+			return err
+		}
+		failed = errors.Join(failed, s.ShowSettled(line, reply, err))
+	}
+	return failed
+}
+
+func secretsFor(ctx context.Context, s *cluster.Session, line realnet.PendingLine, pw *passwords) ([]string, error) {
+	if c, ok := line.Command.(chat.ResetPassword); ok {
+		next, err := pw.forOther(ctx, c.Name, realnet.ServerPolicy{})
+		return []string{"", next}, err
+	}
+	present, err := pw.ifNeeded(ctx, s, fmt.Sprintf("Password (%s): ", render.Describe(line.Command)), false)
+	if _, ok := line.Command.(chat.Passwd); !ok || err != nil {
+		return []string{present}, err
+	}
+	next, err := pw.next(ctx, "New password: ", true)
+	return []string{present, next}, err
+}
+
+// voidAll settles each number without repeating its command. What a closed device left can never
+// apply, so the device may be forgotten with it.
+func voidAll(ctx context.Context, s *cluster.Session) error {
+	for line := range s.EachPending {
+		inTime, cancel := context.WithCancel(ctx)
+		timer := time.AfterFunc(s.Timeout, cancel)
+		reply, err := s.Link.Void(inTime, line.DSeq)
+		timer.Stop()
+		cancel()
+		switch {
+		case ctx.Err() != nil:
+			return s.Stopped(ctx)
+		case errors.Is(err, context.Canceled):
+			return &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
+				Hint: "parley status shows all servers; then parley outbox void again"}
+		}
+		var none *realnet.NotAppliedError
+		var p *problem.Error
+		if errors.As(err, &none) && none.Code == "E_NO_SESSION" {
+			s.Note("this device is closed: its pending commands will never be applied")
+			s.ForgetClosed()
+			return nil
+		}
+		err = problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, problem.Details{})
+		switch {
+		case err == nil, errors.As(err, &p) && p.Code == "E_VOIDED":
+			s.ShowDone(render.PendingObject(line, "voided"), fmt.Sprintf("%4d  %s  never happened", line.DSeq, safe.Text(render.Describe(line.Command))))
+			err = nil
+		case errors.As(err, &p) && p.Code == "E_SEQ_REUSED":
+			reply = reply.Decided()
+			err = s.ShowSettled(line, reply, problem.OfOutcome(realnet.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package verbs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/editor"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
+	"parley/realnet"
+)
+
+// passwords is where a command gets its passwords from: typed without echo, the lines of a file, or
+// those of standard input. There is no flag with the password itself; ps would show it.
+type passwords struct {
+	app   *app.App
+	stdin bool
+	file  string
+	text  *textinput.Reader // of the file, once it is open
+	set   *pflag.FlagSet
+}
+
+func (p *passwords) flags(f *pflag.FlagSet) {
+	p.set = f
+	f.BoolVar(&p.stdin, "password-stdin", false, "read the password from standard input, one line")
+	f.StringVar(&p.file, "password-file", "", "read the password from the first line of `FILE`")
+}
+
+// flag is how the command was told where its passwords are, for a hint that names another command.
+func (p *passwords) flag() string {
+	switch {
+	case p.stdin:
+		return " --password-stdin"
+	case p.file != "":
+		return fmt.Sprintf(" --password-file %q", p.file)
+	}
+	return ""
+}
+
+// next gives a password. twice: a new one is typed twice, so that it is the one meant.
+func (p *passwords) next(ctx context.Context, prompt string, twice bool) (string, error) {
+	switch {
+	case p.stdin:
+		return p.read(p.app.Input(), "standard input", problem.Usage("--password-stdin: no line on standard input"))
+	case p.file != "":
+		return p.fromFile()
+	}
+	if !p.app.StdinIsTerminal() {
+		return "", &problem.Error{Exit: exit.Usage, Text: "a password is needed, and there is no terminal to ask for it",
+			Hint: "--password-stdin or --password-file FILE"}
+	}
+	in := p.app.Stdin.(*os.File)
+	first, err := p.typed(ctx, in, prompt)
+	if err != nil || !twice {
+		return first, err
+	}
+	second, err := p.typed(ctx, in, prompt)
+	if err == nil && first != second {
+		err = problem.Usage("the two passwords differ")
+	}
+	return first, err
+}
+
+func (p *passwords) typed(ctx context.Context, in *os.File, prompt string) (string, error) {
+	password, err := editor.ReadPassword(ctx, in, p.app.Stderr, prompt, p.app.Getenv)
+	if errors.Is(err, editor.ErrInterrupt) {
+		err = &problem.Error{Exit: exit.Interrupted, Quiet: true}
+	}
+	return password, err
+}
+
+func (p *passwords) fromFile() (string, error) {
+	if p.text == nil {
+		data, err := os.ReadFile(p.file)
+		if err != nil {
+			return "", problem.BadConfig("", "read the password: %v", err)
+		}
+		p.text = textinput.NewReader(bytes.NewReader(data))
+	}
+	return p.read(p.text, p.file, problem.BadConfig("one password per line", "%s holds no further password", p.file))
+}
+
+// read gives the next line that is not empty. Spaces belong to a password, but are seldom meant at its end.
+func (p *passwords) read(in *textinput.Reader, name string, none *problem.Error) (string, error) {
+	for {
+		line, err := in.Line()
+		switch {
+		case err != nil:
+			return "", none
+		case line == "":
+			continue
+		case strings.TrimSpace(line) != line:
+			p.app.Note("the password from %s begins or ends with a space, which is taken as part of it", safe.Text(name))
+		}
+		if bad := textinput.Check("the password from "+name, line); bad != nil {
+			return "", bad
+		}
+		return line, nil
+	}
+}
+
+// ifNeeded is next, where the cluster has passwords at all.
+func (p *passwords) ifNeeded(ctx context.Context, s *cluster.Session, prompt string, twice bool) (string, error) {
+	policy, err := s.Policy(ctx)
+	if err != nil || policy.OpenAuth {
+		return "", err
+	}
+	if twice {
+		return p.new(ctx, prompt, policy)
+	}
+	return p.next(ctx, prompt, false)
+}
+
+// advised is how many characters a password should have. Fewer are taken, unless the cluster says otherwise.
+const advised = 8
+
+// new gives a new password, if it is as long as the cluster wants it.
+func (p *passwords) new(ctx context.Context, prompt string, policy realnet.ServerPolicy) (string, error) {
+	least := max(policy.MinPassword, 1)
+	if !p.stdin && p.file == "" && p.app.StdinIsTerminal() {
+		p.app.Note("a password should have %d characters or more", max(least, advised))
+	}
+	password, err := p.next(ctx, prompt, true)
+	if err == nil && utf8.RuneCountInString(password) < least {
+		err = &problem.Error{Exit: exit.Refused, Class: "not applied", Code: "E_SHORT_PASSWORD",
+			Text: fmt.Sprintf("a password here has at least %s", characters(least)), Hint: "choose a longer one"}
+	}
+	return password, err
+}
+
+// forOther gives a new password for somebody else. A file that the environment or the config file names has one's own.
+func (p *passwords) forOther(ctx context.Context, name string, policy realnet.ServerPolicy) (string, error) {
+	if !p.set.Changed("password-file") {
+		p = &passwords{app: p.app, stdin: p.stdin}
+	}
+	return p.new(ctx, "New password for "+safe.Text(name)+": ", policy)
+}
+
+func characters(n int) string {
+	if n == 1 {
+		return "one character"
+	}
+	return fmt.Sprintf("%d characters", n)
+}

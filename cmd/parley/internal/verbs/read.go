@@ -1,0 +1,129 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// reading is what the flags of read say.
+type reading struct {
+	with  string
+	since uint64
+	limit int
+	peek  bool
+}
+
+func readCommand(a *app.App) *cobra.Command {
+	var o reading
+	var unread bool
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Print the messages that have come and were not printed before: all, or those of one conversation
+(alice, @alice or '#ops'). They then count as read on all your devices: see parley unread.
+With --since, those of the conversation after that number, printed before or not.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			if len(list) > 0 {
+				o.with = strings.TrimPrefix(list[0], "@")
+			}
+			since := cmd.Flags().Changed("since")
+			if since && (o.with == "" || unread) {
+				return problem.Usage("--since needs a conversation, and goes without --unread")
+			}
+			s, err := cluster.OpenLoggedIn(a, nil)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			if since {
+				return printHistory(cmd.Context(), s, replica.History{With: o.with, After: o.since}, o.limit)
+			}
+			return readNew(cmd.Context(), s, o)
+		},
+	}
+	cmd.Flags().BoolVar(&unread, "unread", false, "what was not printed before (the default)")
+	cmd.Flags().Uint64Var(&o.since, "since", 0, "messages after number `SEQ`")
+	cmd.Flags().IntVar(&o.limit, "limit", 0, "at most `N` messages (0: all)")
+	cmd.Flags().BoolVar(&o.peek, "peek", false, "leave them unread")
+	return cmd
+}
+
+// readNew brings the inbox up to the end that the feed has now, and shows what is unread.
+func readNew(ctx context.Context, s *cluster.Session, o reading) error {
+	r, err := s.OpenReader()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if err := r.Receive(ctx); err != nil {
+		return err
+	}
+	list := unreadEvents(r, o)
+	if len(list) == 0 && chat.IsRoom(o.with) {
+		return nothingNew(ctx, s, o.with)
+	}
+	for _, e := range event.WithoutSeenEdits(list) {
+		if !e.Mine() {
+			if err := showEvent(s, &e, false); err != nil {
+				return err
+			}
+		}
+	}
+	if o.peek {
+		return nil
+	}
+	s.Warn("these messages are not marked as read, and will be printed again", r.Inbox.MarkShown(list...))
+	s.Warn(notMarked, cluster.MoveMarks(ctx, s.Link, event.ReadMarks{}.With(list...)))
+	return nil
+}
+
+// nothingNew says why read has nothing of a room, if that may surprise.
+func nothingNew(ctx context.Context, s *cluster.Session, room string) error {
+	list, err := listUnread(ctx, s, room)
+	if err == nil && list[0].Unread > 0 {
+		s.Note("nothing new for this device; parley unread --show '%s' prints the %d unread", room, list[0].Unread)
+	}
+	return err
+}
+
+// unreadEvents gives what o asks for, with one's own messages in between: they need not be shown, but
+// count as such.
+func unreadEvents(r *cluster.Reader, o reading) []event.Event {
+	var list []event.Event
+	n := 0
+	for _, e := range r.Inbox.Unread {
+		if o.with != "" && !e.IsIn(o.with) {
+			continue
+		}
+		if !e.Mine() {
+			n++
+		}
+		if o.limit > 0 && n > o.limit {
+			break
+		}
+		list = append(list, e)
+	}
+	return list
+}
+
+// showEvent prints an event: data on stdout, what is to be known about it on stderr. Text may have to be a single line.
+func showEvent(s *cluster.Session, e *event.Event, single bool) error {
+	p := s.Painter()
+	if news := p.Warning(e); news != "" && !s.Settings.JSON {
+		s.Note("%s", news)
+	}
+	line := p.Line(e)
+	if single {
+		line = p.OneLine(e)
+	}
+	return s.Show(render.EventObject(e), line)
+}

@@ -1,0 +1,255 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// roomVerb is what the verbs about one room have in common: parley room join, \join and the like.
+type roomVerb struct {
+	op          chat.RoomOp // 0: it only reads
+	arguments   string      // behind the room
+	least, most int         // how many of them
+	state       string      // for JSON
+	done        string      // for people; details fill it in
+}
+
+// roomRow gives a row of the table the functions of a roomVerb.
+func roomRow(op chat.RoomOp, state, done string, row verb) verb {
+	v := roomVerb{op: op, state: state, done: done, least: len(row.arguments) - 1, most: len(row.arguments) - 1}
+	_, v.arguments, _ = strings.Cut(row.use, " ROOM")
+	if slices.Contains(row.arguments, argText) {
+		v.least, v.most = v.least-1, math.MaxInt-1
+	}
+	row.command, row.typed = v.command, v.typed
+	return row
+}
+
+func roomCommand(a *app.App) *cobra.Command {
+	cmd := parentCommand(a)
+	cmd.Long = `Create, join and manage rooms. ROOM is ops or '#ops': without quotes a shell takes #ops for a comment.
+
+Everybody can read and join a public room. A private one is known only to its members, who read what was
+said since they were invited. Administrators manage a room that has no owner.`
+	cmd.Example = "  parley room create ops deploys and alarms\n  parley room invite ops bob\n  parley send '#ops' hello @bob"
+	return cmd
+}
+
+func listRoomsCommand(a *app.App) *cobra.Command {
+	var mine bool
+	cmd := &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listRooms(mine)) },
+	}
+	cmd.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
+	return cmd
+}
+
+func typedRooms(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
+	return d.Run(listRooms(false))
+}
+
+func (v roomVerb) command(a *app.App) *cobra.Command {
+	var private bool
+	cmd := &cobra.Command{
+		Args: args(cobra.RangeArgs(1+v.least, 1+v.most)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			do, err := v.job(format.Room(list[0]), list[1:], private)
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, do)
+		},
+	}
+	if v.op == chat.CreateRoom {
+		cmd.Flags().BoolVar(&private, "private", false, "only those who are invited know of it")
+	}
+	if v.most > v.least {
+		cmd.Annotations = map[string]string{takesText: "ROOM"}
+	}
+	return cmd
+}
+
+// typed is \join and the like. Most are about the room in the prompt unless they name another.
+func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	words, private := strings.Fields(c.Rest), false
+	if i := slices.Index(words, "--private"); v.op == chat.CreateRoom && i >= 0 {
+		private, words = true, slices.Delete(words, i, i+1)
+	}
+	room, enters := d.Conversation(), v.op == chat.CreateRoom || v.op == chat.JoinRoom
+	switch {
+	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.most):
+		room, words = format.Room(words[0]), words[1:]
+	case enters, v.op == chat.ArchiveRoom:
+		room = ""
+	}
+	switch {
+	case !chat.IsRoom(room) || len(words) < v.least || len(words) > v.most:
+		return d.Invalid(c.Line, `it is \`+c.Verb+" #ROOM"+v.arguments)
+	case v.op == chat.CreateRoom && !private && len(words) == 1 && strings.TrimLeft(words[0], "-") == "private":
+		return d.Invalid(c.Line, `\create `+safe.Text(room)+" --private makes a private room")
+	case v.op == chat.SetTopic && slices.Equal(words, []string{"''"}):
+		words[0] = ""
+	}
+	do, err := v.job(room, words, private)
+	switch {
+	case err != nil:
+		return d.Refuse(err)
+	case enters:
+		return d.RunAndEnter(do, room)
+	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
+		return d.RunAndLeave(do, room)
+	}
+	return d.Run(do)
+}
+
+// job checks the words behind the room, of which the caller has counted least to most.
+func (v roomVerb) job(room string, words []string, private bool) (cluster.Job, error) {
+	if err := cluster.CheckConversation(room); err != nil {
+		return nil, err
+	}
+	c := chat.ChangeRoom{Op: v.op, Room: chat.ParseWhere(room), Private: private}
+	switch {
+	case v.op == 0:
+		return listMembers(room), nil
+	case v.op == chat.SetTopic && len(words) == 0:
+		return showTopic(room), nil
+	case v.op == chat.CreateRoom && c.Room.ID != 0:
+		return nil, problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: room}).Local()
+	case v.least == 0:
+		c.Topic = strings.Join(words, " ")
+		return v.change(c), checkTopic(c.Topic)
+	}
+	if c.User = strings.TrimPrefix(words[0], "@"); !format.ValidName(c.User) {
+		return nil, problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.User}).Local()
+	}
+	if v.op == chat.SetMemberRole {
+		if c.Owner = words[1] == "owner"; words[1] != format.Role(c.Owner) {
+			return nil, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a role", words[1]), Hint: "the roles in a room are owner and member"}
+		}
+	}
+	return v.change(c), nil
+}
+
+func checkTopic(topic string) error {
+	if len(topic) > chat.MaxTopic {
+		return &problem.Error{Exit: exit.Data, Code: "E_TOO_LARGE", Text: fmt.Sprintf("the topic has %d bytes", len(topic)),
+			Hint: fmt.Sprintf("shorten it to %d", chat.MaxTopic)}
+	}
+	if p := textinput.Check("the topic", topic); p != nil {
+		return p
+	}
+	return nil
+}
+
+func (v roomVerb) change(c chat.ChangeRoom) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		d := problem.Details{Room: c.Room.Name, Name: c.User}
+		reply, err := s.Decide(ctx, c, d)
+		if err != nil {
+			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
+		}
+		text := d.Fill(v.done)
+		out := render.RoomJSON{V: 1, T: "room", Conv: d.Room, ID: uint64(reply.Result.Conversation), State: v.state, Pos: uint64(reply.Pos.Index),
+			Name: c.User, Topic: c.Topic, Private: c.Private}
+		switch {
+		case c.Op == chat.SetMemberRole:
+			out.Role = format.Role(c.Owner)
+			text += out.Role + "."
+		case c.Op == chat.ArchiveRoom:
+			text += fmt.Sprintf(" Its history is that of %s:%d.", d.Room, out.ID)
+		case c.Private:
+			text += " It is private."
+		case c.Op == chat.CreateRoom:
+			text += " Everybody can read it."
+		}
+		return cluster.Decided(reply, out, text), nil
+	}
+}
+
+// explainRoomRefusal finds better words for the codes that have two meanings.
+func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, err error) error {
+	switch p := problem.From(err); {
+	case p.Code == "E_NOT_ALLOWED" && c.Op == chat.CreateRoom:
+		p.Text, p.Hint = "only an administrator may create "+chat.General, "choose another name"
+	case p.Code == "E_NOT_MEMBER" && c.User != "" && c.Op != chat.InviteMember:
+		if room, err := s.Summary(ctx, c.Room.Name); err == nil && room.Member {
+			p.Text = fmt.Sprintf("%s is not a member of %s", c.User, room.Name)
+		} else { // an administrator need not be one
+			p.Text = fmt.Sprintf("you or %s are not a member of %s", c.User, c.Room.Name)
+		}
+		p.Hint = fmt.Sprintf("parley room members '%s' shows who is", c.Room.Name)
+	}
+	return err
+}
+
+func listRooms(mine bool) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
+		var rooms []chat.Summary
+		if mine {
+			rooms, err = s.Conversations(ctx)
+			rooms = slices.DeleteFunc(rooms, func(c chat.Summary) bool { return !chat.IsRoom(c.Name) })
+		} else {
+			rooms, err = s.AllPages(ctx, func(last chat.Summary) replica.Query { return replica.ListRooms{After: last.Name} })
+		}
+		width := nameColumns(rooms)
+		for _, c := range rooms {
+			r.Add(render.RoomObject(c), fmt.Sprintf("%-*s  %s", width, safe.Text(c.FullName()), render.RoomLine(c)))
+		}
+		if len(rooms) == 0 {
+			r.Notes = []string{"no rooms"}
+		}
+		return r, err
+	}
+}
+
+func nameColumns(list []chat.Summary) (width int) {
+	for _, c := range list {
+		width = max(width, len(format.Address(c.FullName())))
+	}
+	return width
+}
+
+func showTopic(room string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		c, err := s.Summary(ctx, room)
+		if r.Add(render.RoomObject(c), safe.Text(c.Topic)); c.Topic == "" {
+			r.Notes = []string{room + " has no topic"}
+		}
+		return r, err
+	}
+}
+
+func listMembers(room string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		l, err := s.Listing(ctx, replica.ListMembers{Room: chat.ParseWhere(room)}, room)
+		if err != nil {
+			return r, err
+		}
+		for _, m := range l.Members {
+			text := safe.Text(m.Name)
+			if m.Owner {
+				text += " (owner)"
+			}
+			r.Add(render.MemberJSON{V: 1, T: "member", Conv: l.Conversations[0].FullName(), Name: m.Name, UID: uint64(m.UID), Role: format.Role(m.Owner)}, text)
+		}
+		return r, nil
+	}
+}

@@ -1,0 +1,74 @@
+package verbs
+
+import (
+	"context"
+
+	"parley/realnet"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+)
+
+// Run runs parley with these arguments, and returns the exit code.
+func Run(ctx context.Context, a *app.App, args []string) int {
+	return a.Run(ctx, func(ctx context.Context) error {
+		root := newRoot(a)
+		root.SetArgs(separate(root, args))
+		return root.ExecuteContext(ctx)
+	})
+}
+
+// newRoot builds the commands anew for each life of the program; nothing of them is global.
+func newRoot(a *app.App) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "parley",
+		Short: "Chat through servers that do not lose, double or reorder a message",
+		Long: `parley alone is line mode: sign up or log in, then type. With a command it does one thing and
+ends, for people and scripts.`,
+		Example: `  parley signup ada
+  parley send bob hello there
+  parley watch`,
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          noArgs,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return begin(a, cmd)
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return linemode.Run(cmd.Context(), a, LineMode()) },
+	}
+	a.Settings = app.Settings{}
+	a.Settings.Flags(root.PersistentFlags())
+	root.SetFlagErrorFunc(badFlag)
+	root.Version = realnet.BuildVersion()
+	root.SetVersionTemplate("parley " + realnet.BuildVersion() + " " + goVersion() + "\n")
+	root.SetIn(a.Stdin)
+	root.SetOut(a.Stdout)
+	root.SetErr(a.Stderr)
+	addCommands(root, a)
+	root.AddCommand(topics()...)
+	root.CompletionOptions.HiddenDefaultCmd = false
+	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
+	completer{a}.completeFlags(root)
+	return root
+}
+
+// begin settles the global flags, when they are parsed and before the command runs.
+func begin(a *app.App, cmd *cobra.Command) error {
+	if name := cmd.Name(); name == cobra.ShellCompRequestCmd || name == cobra.ShellCompNoDescRequestCmd {
+		return nil // the flags that count are those of the line being typed: see people
+	}
+	if err := a.Configure(cmd.Flags()); err != nil {
+		return err
+	}
+	a.Started = true
+	switch {
+	case a.Settings.Record == "":
+		return nil
+	case isOffline(cmd):
+		return problem.Usage("%s has nothing to --record", cmd.CommandPath())
+	}
+	return a.StartRecording(cmd.Context())
+}

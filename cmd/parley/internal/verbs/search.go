@@ -1,0 +1,111 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/textinput"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// usualHits is how many messages a search shows unless it is told otherwise.
+const usualHits = 20
+
+func searchCommand(a *app.App) *cobra.Command {
+	var in, room string
+	var limit int
+	cmd := &cobra.Command{
+		Args: args(cobra.MinimumNArgs(1)),
+		Long: `Print the messages that have all these words, newest first, among all that you may read. Case and accents
+do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding nothing is no error.`,
+		Example:     "  parley search deploy friday\n  parley search 'roll*' --in '#ops'",
+		Annotations: map[string]string{takesText: "[--in CONV]"},
+		RunE: func(cmd *cobra.Command, list []string) error {
+			switch flags := cmd.Flags(); {
+			case limit < 0:
+				return problem.Usage("--limit %d: it must be 0 or more", limit)
+			case flags.Changed("room") && flags.Changed("in"):
+				return problem.Usage("--in and --room both name a conversation: give one")
+			case flags.Changed("room"):
+				in = format.Room(room)
+			}
+			return runSingle(cmd.Context(), a, search(strings.Join(list, " "), strings.TrimPrefix(in, "@"), limit))
+		},
+	}
+	cmd.Flags().StringVar(&in, "in", "", "only in `CONV`: alice or '#ops'")
+	cmd.Flags().StringVar(&room, "room", "", "only in the room `NAME`")
+	cmd.Flags().IntVar(&limit, "limit", usualHits, "at most `N` messages (0: all)")
+	return cmd
+}
+
+func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	in, words := cutConversation(strings.Fields(c.Rest))
+	if len(words) == 0 {
+		return d.Invalid(c.Line, `\search WORDS, \search #ROOM WORDS or \search @NAME WORDS`)
+	}
+	return d.Run(search(strings.Join(words, " "), in, usualHits))
+}
+
+func search(words, in string, limit int) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		if p := textinput.Check("the search", words); p != nil {
+			return r, p
+		}
+		if err := cluster.CheckConversation(in); in != "" && err != nil {
+			return r, err
+		}
+		hits, end, err := collectHits(ctx, s, replica.Search{Words: words, In: in}, limit)
+		s.AddQuotes(ctx, hits)
+		r.AddMessages(s.Painter(), hits)
+		r.Add(end, "")
+		switch {
+		case end.More:
+			r.Notes = []string{"there may be older ones: add a word, or use parley search --limit"}
+		case len(hits) == 0:
+			r.Notes = []string{"nothing found"}
+		}
+		if end.Indexed < end.Pos {
+			r.Notes = append(r.Notes, fmt.Sprintf("the index is at position %d of %d: newer messages may be missing", end.Indexed, end.Pos))
+		}
+		return r, err
+	}
+}
+
+// collectHits collects pages; limit 0 is all.
+func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limit int) ([]event.Event, render.SearchJSON, error) {
+	var list []event.Event
+	end := render.SearchJSON{V: 1, T: "search", More: true}
+	for end.More && (limit == 0 || len(list) < limit) {
+		if q.Limit = cluster.HistoryPage; limit > 0 {
+			q.Limit = min(cluster.HistoryPage, limit-len(list))
+		}
+		reply, err := s.Query(ctx, q, problem.Details{Name: q.In})
+		if err != nil || reply.Found == nil {
+			return nil, end, err
+		}
+		if q.Before == 0 {
+			end.Indexed, end.Pos = uint64(reply.Found.Indexed), uint64(reply.Pos.Index)
+		}
+		for _, hit := range reply.Found.Hits {
+			list = append(list, hitEvent(s, hit, reply.Pos))
+		}
+		q.Before, end.More, end.Hits = reply.Found.Next, reply.Found.Next != 0, len(list)
+	}
+	return list, end, nil
+}
+
+// hitEvent makes an event of a hit. A hit does not name both members, so a direct one is laid out like that of a room.
+func hitEvent(s *cluster.Session, hit replica.Hit, pos replica.Pos) event.Event {
+	return s.Profile.Device.Event([2]chat.UID{}, [2]string{hit.In, hit.Author}, pos, &hit.Message)
+}

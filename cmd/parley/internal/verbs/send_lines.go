@@ -1,0 +1,237 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/textinput"
+	"parley/realnet"
+)
+
+// lineSender sends each line of standard input: many at once, in order. What asks for patience gets it; at anything else
+// it stops, and says which lines were sent.
+type lineSender struct {
+	*cluster.Session
+	sending
+	input  <-chan inputLine // nil: no more is read
+	window int              // how many may be under way
+
+	waiting  []*outLine // read, and not on their way: the first goes next
+	flying   []*outLine // on their way, in order
+	returned []*outLine // refused because the queue is full; they go again when flying is empty
+	again    <-chan time.Time
+	full     time.Time // since when the queue is full; zero: it is not
+
+	last    int // number of the last line that was not empty
+	empty   int
+	sent    spans
+	unknown spans
+	failed  *problem.Error // why it stops
+	at      int            // and at which line
+}
+
+// mostLines is how many lines are under way at most.
+const mostLines = 32
+
+// inputLine is a line of standard input, or why there are no more.
+type inputLine struct {
+	number int
+	text   string
+	err    error
+}
+
+// outLine is a line to be sent.
+type outLine struct {
+	inputLine
+	before int // number of the line before it that was not empty
+	done   chan realnet.Outcome
+}
+
+func sendLines(ctx context.Context, s *cluster.Session, o sending) error {
+	input := make(chan inputLine)
+	go readLines(ctx, s.Input(), input)
+	l := &lineSender{Session: s, sending: o, input: input, window: mostLines}
+	err := l.run(ctx)
+	if l.empty > 0 {
+		s.Note("empty lines left out: %d", l.empty)
+	}
+	return err
+}
+
+func readLines(ctx context.Context, in *textinput.Reader, lines chan<- inputLine) {
+	for n := 1; ; n++ {
+		text, err := in.Line()
+		select {
+		case lines <- inputLine{n, text, err}:
+		case <-ctx.Done():
+			return
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+func (l *lineSender) run(ctx context.Context) error {
+	for l.input != nil || len(l.flying)+len(l.waiting)+len(l.returned) > 0 {
+		for len(l.returned) == 0 && len(l.waiting) > 0 && len(l.flying) < l.window {
+			l.start()
+		}
+		input, answer := l.input, chan realnet.Outcome(nil)
+		if len(l.waiting)+len(l.returned) > 0 {
+			input = nil
+		}
+		if len(l.flying) > 0 {
+			answer = l.flying[0].done
+		}
+		select {
+		case in := <-input:
+			l.take(in)
+		case out := <-answer:
+			l.answered(out)
+		case <-l.again:
+			l.waiting, l.returned = append(l.returned, l.waiting...), nil
+		case <-ctx.Done():
+			l.Note("%s", l.story())
+			return l.Stopped(ctx)
+		}
+	}
+	return l.verdict()
+}
+
+// take looks at a line of the input.
+func (l *lineSender) take(in inputLine) {
+	switch {
+	case in.err == io.EOF:
+		l.input = nil
+	case in.err != nil:
+		l.fail(in.number, &problem.Error{Exit: exit.NoInput, Text: "read standard input: " + problem.Cause(in.err)})
+	case in.text == "":
+		l.empty++
+	default:
+		if err := textinput.CheckBody(in.text); err != nil {
+			l.fail(in.number, err)
+			return
+		}
+		l.waiting = append(l.waiting, &outLine{in, l.last, make(chan realnet.Outcome, 1)})
+		l.last = in.number
+	}
+}
+
+// start sends the first line that waits.
+func (l *lineSender) start() {
+	next := l.waiting[0]
+	l.waiting, l.flying = l.waiting[1:], append(l.flying, next)
+	l.Link.Start(realnet.Request{Command: l.command(next.text), Timeout: l.Timeout, Patient: true,
+		Done: func(out realnet.Outcome) { next.done <- out }})
+}
+
+// answered takes the answer to the first line under way.
+func (l *lineSender) answered(out realnet.Outcome) {
+	first := l.flying[0]
+	l.flying = l.flying[1:]
+	err := problem.OfOutcome(out, problem.Details{Name: l.to})
+	var p *problem.Error
+	var unknown *realnet.UnknownError
+	switch {
+	case err == nil:
+		l.sent.add(first)
+		l.full = time.Time{}
+		if len(l.returned) > 0 { // one before it was not: to send that now would change the order
+			l.fail(l.returned[0].number, problem.Refusal(0, "E_QUEUE_FULL", problem.Details{Name: l.to}))
+		}
+		l.Session.ShowSent(l.to, first.text, out.Reply)
+	case errors.As(err, &unknown):
+		l.unknown.add(first)
+		l.fail(first.number, err)
+	case errors.As(err, &p) && p.Code == "E_QUEUE_FULL" && l.failed == nil && (l.full.IsZero() || time.Since(l.full) < l.Timeout):
+		l.returned = append(l.returned, first)
+		if l.full.IsZero() {
+			l.full = time.Now()
+		}
+	default:
+		l.fail(first.number, err)
+	}
+	if len(l.flying) == 0 && len(l.returned) > 0 {
+		l.window = 1 // so that none is accepted behind one that is not
+		l.again = time.After(min(l.Timeout/10, time.Second))
+	}
+}
+
+// fail stops it: nothing more is read or sent, and what is under way gets its answers. The first reason counts.
+func (l *lineSender) fail(line int, err error) {
+	l.input, l.waiting, l.returned = nil, nil, nil
+	if l.failed == nil {
+		l.failed, l.at = problem.From(err), line
+	}
+}
+
+// verdict says at which line it stopped, and what became of the others.
+func (l *lineSender) verdict() error {
+	if l.failed == nil {
+		return nil
+	}
+	p := *l.failed
+	p.Line = l.at
+	p.Text = fmt.Sprintf("stopped at line %d: %s\n%s", l.at, p.Text, l.story())
+	if p.Code == "E_TOO_LARGE" {
+		p.Hint = "split it"
+	}
+	if len(l.unknown) > 0 {
+		p.Exit, p.Class, p.Hint = exit.Unknown, "unknown", "parley outbox retry settles what is not known; to send those lines again would be new messages"
+	}
+	return &p
+}
+
+// story says which lines were sent.
+func (l *lineSender) story() string {
+	unknown := slices.Clone(l.unknown)
+	for _, o := range l.flying {
+		unknown.add(o)
+	}
+	text := "no line was sent"
+	if len(l.sent) > 0 {
+		text = "sent: " + l.sent.String() + ", and nothing else"
+	}
+	if len(unknown) > 0 {
+		text += "; not known yet: " + unknown.String()
+	}
+	return text
+}
+
+// spans are numbers of lines, in order; empty lines between two others are no gap.
+type spans [][2]int
+
+func (s *spans) add(l *outLine) {
+	if n := len(*s); n > 0 && (*s)[n-1][1] == l.before {
+		(*s)[n-1][1] = l.number
+		return
+	}
+	*s = append(*s, [2]int{l.number, l.number})
+}
+
+func (s spans) String() string {
+	text := ""
+	for i, span := range s {
+		switch {
+		case i > 0:
+			text += ", "
+		case len(s) > 1 || span[0] < span[1]:
+			text = "lines "
+		default:
+			text = "line "
+		}
+		text += fmt.Sprint(span[0])
+		if span[0] < span[1] {
+			text += fmt.Sprintf(" to %d", span[1])
+		}
+	}
+	return text
+}

@@ -1,0 +1,110 @@
+// Package verbs has all that parley can be told to do. table.go has one row for each verb; each other file holds one
+// feature, with its single commands, its verbs for line mode, and the jobs that both share.
+package verbs
+
+import (
+	"parley/cmd/parley/internal/linemode"
+	"parley/core/chat"
+)
+
+// table has every verb. The single commands, line mode, both kinds of help and both kinds of completion are made from it.
+// Rows stand in the order in which \help and Tab show them; parley --help sorts by name.
+var table = []verb{
+	{use: "send TO TEXT…", short: "Send a message", group: groupMessages, arguments: []argument{argConversation, argText}, command: sendCommand,
+		line: `\send [NAME [TEXT]]`, help: "send a message; asks for what is missing", section: linemode.InPipes, typed: (*linemode.Dialogue).Send, multiline: true},
+	{line: `@NAME [TEXT]`, help: "the same, and plain lines go to NAME from then on; @ alone ends that", section: linemode.InPipes},
+	{use: "list [PREFIX]", short: "Print the names that begin with PREFIX", group: groupMessages, arguments: []argument{argPerson}, command: listCommand,
+		line: `\list [PREFIX]`, help: "names that begin with PREFIX", section: linemode.InPipes, typed: (*linemode.Dialogue).List},
+	{use: "history CONV", short: "Print the last messages of a conversation", group: groupMessages, arguments: []argument{argConversation}, command: historyCommand,
+		line: `\history [NAME [N]]`, help: "the last messages with NAME", section: linemode.InPipes, typed: (*linemode.Dialogue).History},
+	{use: "outbox", short: "Commands whose outcome is not known", group: groupMessages, command: outboxCommand,
+		line: `\outbox`, help: "what is not acknowledged yet", section: linemode.InPipes, typed: (*linemode.Dialogue).Outbox},
+	{use: "status", short: "The servers, as seen from here", group: groupServers, command: statusCommand,
+		line: `\status`, help: "the servers", section: linemode.InPipes, typed: (*linemode.Dialogue).Status},
+	{use: "logout", short: "Close this device", group: groupAccount, command: logoutCommand,
+		line: `\logout`, help: "log out", section: linemode.InPipes, typed: (*linemode.Dialogue).Logout},
+	{use: "delete-account", short: "Delete the account, for good", group: groupAccount, command: deleteCommand,
+		line: `\delete`, help: "delete the account", section: linemode.InPipes, typed: (*linemode.Dialogue).Delete},
+	{line: `\help`, help: "this", section: linemode.InPipes, typed: (*linemode.Dialogue).Help},
+	{line: `\quit`, help: "leave, and stay logged in", section: linemode.InPipes, typed: (*linemode.Dialogue).Quit},
+
+	{use: "passwd", short: "Change the password", group: groupAccount, command: passwdCommand,
+		line: `\passwd`, help: "change the password", section: linemode.ForAccount, typed: (*linemode.Dialogue).Passwd},
+	{line: `\notify HOW`, help: "tell of new messages: off, bell or desktop", section: linemode.ForAccount, typed: (*linemode.Dialogue).Notify},
+
+	{line: `#ROOM [TEXT]`, help: "like @NAME, for a room that you are in", section: linemode.Anywhere},
+	{use: "room list", short: "Print the public rooms and your private ones", command: listRoomsCommand,
+		line: `\rooms`, help: "the rooms", section: linemode.Anywhere, typed: typedRooms},
+	roomRow(chat.JoinRoom, "joined", "You are a member of {room}.", verb{
+		use: "room join ROOM", short: "Become a member of a public room", arguments: []argument{argRoom},
+		line: `\join #ROOM`, help: "become a member", section: linemode.Anywhere}),
+	roomRow(chat.CreateRoom, "created", "{room} is created.", verb{
+		use: "room create ROOM [TOPIC…]", short: "Make a room, and be its owner", arguments: []argument{argNewRoom, argText},
+		line: `\create #ROOM`, help: "make a room; --private and a topic may follow", section: linemode.Anywhere}),
+	roomRow(chat.ArchiveRoom, "archived", "{room} is archived.", verb{
+		use: "room archive ROOM", short: "For owners: close a room for good, and free its name", arguments: []argument{argRoom},
+		line: `\archive #ROOM`, help: "close a room for good", section: linemode.Anywhere}),
+	{use: "unread [CONV]", short: "Count what you have read on none of your devices", group: groupMessages, arguments: []argument{argConversation}, command: unreadCommand,
+		line: `\unread`, help: "count what you have read on no device", section: linemode.Anywhere, typed: typedUnread},
+	{use: "search WORDS…", short: "Find messages, newest first", group: groupMessages, command: searchCommand,
+		line: `\search WORDS`, help: "find messages; #ROOM or @NAME may come first", section: linemode.Anywhere, typed: typedSearch},
+
+	{line: `\reply [N] TEXT`, help: "answer with a quote; alone, show the numbers", section: linemode.InConversation, typed: typedAboutMessage},
+	{use: "edit CONV SEQ|last TEXT…", short: "Change a message of yours, within a day", group: groupMessages, arguments: []argument{argConversation}, command: editCommand,
+		line: `\edit [N] TEXT`, help: "change your message", section: linemode.InConversation, typed: typedAboutMessage},
+	{use: "unsend CONV SEQ|last", short: "Take a message of yours back, within a day", group: groupMessages, arguments: []argument{argConversation}, command: unsendCommand,
+		line: `\unsend N`, help: "take your message back", section: linemode.InConversation, typed: typedAboutMessage},
+	{use: "mark", short: "Mark messages as read or unread, on all your devices", group: groupMessages, command: parentCommand,
+		line: `\mark unread [N]`, help: `mark as unread; also \mark read`, section: linemode.InConversation, typed: typedMark},
+
+	roomRow(0, "", "", verb{
+		use: "room members ROOM", short: "Print who is in a room", arguments: []argument{argRoom},
+		line: `\members`, help: "who is in it", section: linemode.InRoom}),
+	roomRow(chat.SetTopic, "topic set", "The topic of {room} is changed.", verb{
+		use: "room topic ROOM [TEXT…]", short: "Print the topic; owners set it, or remove it with ''", arguments: []argument{argRoom, argText},
+		line: `\topic [TEXT]`, help: "show or set the topic", section: linemode.InRoom}),
+	roomRow(chat.InviteMember, "invited", "{bare} is invited to {room}.", verb{
+		use: "room invite ROOM NAME", short: "Add NAME to a room that you are in", arguments: []argument{argRoom, argPerson},
+		line: `\invite NAME`, help: "add somebody", section: linemode.InRoom}),
+	roomRow(chat.RemoveMember, "removed", "{bare} is removed from {room}.", verb{
+		use: "room remove ROOM NAME", short: "For owners: take NAME out of a room", arguments: []argument{argRoom, argPerson},
+		line: `\remove NAME`, help: "take somebody out", section: linemode.InRoom}),
+	roomRow(chat.SetMemberRole, "role set", "In {room}, {bare} has the role ", verb{
+		use: "room role ROOM NAME owner|member", short: "For owners: make NAME an owner, or a plain member", arguments: []argument{argRoom, argPerson, argRole},
+		line: `\role NAME ROLE`, help: "make somebody an owner or a member", section: linemode.InRoom}),
+	roomRow(chat.LeaveRoom, "left", "You have left {room}.", verb{
+		use: "room leave ROOM", short: "Leave a room", arguments: []argument{argRoom},
+		line: `\leave`, help: "leave it", section: linemode.InRoom}),
+
+	// Only as single commands.
+	{use: "read [CONV]", short: "Print new messages", group: groupMessages, arguments: []argument{argConversation}, command: readCommand},
+	{use: "watch [CONV…]", short: "Print messages as they arrive", group: groupMessages, arguments: []argument{argConversations}, command: watchCommand},
+	{use: "outbox retry", short: "Ask again until they are settled", command: retryCommand},
+	{use: "outbox void", short: "Cancel them, or print the result of those that were already applied", command: voidCommand},
+	{use: "audit", short: "Check that the cluster has each message that it acknowledged", group: groupMessages, command: auditCommand},
+	{use: "block [NAME]", short: "Block messages from NAME; without NAME, list who is blocked", group: groupMessages, command: blockCommand},
+	{use: "unblock NAME", short: "Stop blocking NAME", group: groupMessages, command: unblockCommand},
+	{use: "room", short: "Create, join and manage rooms", group: groupMessages, command: roomCommand},
+	{use: "mark read CONV [SEQ]", short: "Mark a conversation as read, to its end or up to SEQ",
+		arguments: []argument{argConversation}, command: markCommand(markRead)},
+	{use: "mark unread CONV [SEQ]", short: "Mark it as unread, from SEQ or from the last message that you received",
+		arguments: []argument{argConversation}, command: markCommand(markUnread)},
+	{use: "mark all-read", short: "Mark every conversation as read", command: markAllCommand},
+
+	{use: "join [INVITE]", short: "Sign up with an invite", group: groupAccount, command: joinCommand},
+	{use: "signup NAME", short: "Make an account, and log in", group: groupAccount, command: signupCommand},
+	{use: "login NAME", short: "Log in", group: groupAccount, command: loginCommand},
+	{use: "whoami", short: "Who this device is logged in as", group: groupAccount, command: whoamiCommand},
+
+	{use: "invite", short: "Print a string with which somebody can join", group: groupAdministration, command: inviteCommand},
+	{use: "user", short: "For administrators: suspend and resume people, reset passwords, give roles", group: groupAdministration, command: userCommand},
+	{use: "user suspend NAME", short: "Log NAME out everywhere, and refuse new logins", command: suspendCommand},
+	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},
+	{use: "user passwd NAME", short: "Give NAME a new password, and log NAME out everywhere", command: resetPasswordCommand},
+	{use: "user role NAME admin|member", short: "Make NAME an administrator, or a member again", command: roleCommand},
+
+	{use: "check FILE…", short: "Judge recorded histories", group: groupServers, arguments: []argument{argHistories}, command: checkCommand},
+	{use: "demo", short: "Three servers, two people, kill -9, and a check of what they saw", group: groupServers, command: demoCommand},
+	{use: "demo-replica DIR", group: groupOther, command: replicaCommand},
+	{use: "version", short: "The version of parley", group: groupOther, command: versionCommand},
+}

@@ -1,0 +1,136 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+func userCommand(a *app.App) *cobra.Command {
+	cmd := parentCommand(a)
+	cmd.Long = `Change the account of somebody else. Only administrators may; parley whoami says whether you are one.
+Whoever runs a server can make one: parleyd user role NAME admin --data DIR.`
+	return cmd
+}
+
+func suspendCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Log NAME out everywhere, and refuse new logins until parley user resume NAME. Messages to NAME wait.
+Invites that NAME has made end.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return withUser(a, list[0], func(s *cluster.Session, name string) error {
+				return changeUser(cmd.Context(), s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
+			})
+		},
+	}
+}
+
+func resumeCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return withUser(a, list[0], func(s *cluster.Session, name string) error {
+				return changeUser(cmd.Context(), s, chat.Resume{Name: name}, render.AccountJSON{Name: name, State: "resumed"}, "may log in again.")
+			})
+		},
+	}
+}
+
+func resetPasswordCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Give NAME a new password, and log NAME out everywhere. It is asked for, or read with --password-stdin or
+--password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return withUser(a, list[0], func(s *cluster.Session, name string) error { return resetPassword(cmd.Context(), s, name, pw) })
+		},
+	}
+	pw.flags(cmd.Flags())
+	return cmd
+}
+
+func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *passwords) error {
+	policy, err := s.Policy(ctx)
+	if err != nil {
+		return err
+	}
+	if policy.OpenAuth {
+		return &problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}
+	}
+	password, err := pw.forOther(ctx, name, policy)
+	if err != nil {
+		return err
+	}
+	return changeUser(ctx, s, chat.ResetPassword{Name: name}, render.AccountJSON{Name: name, State: "password reset"},
+		"has the new password, and is logged out everywhere.", "", password)
+}
+
+func roleCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Long: "Make NAME an administrator, or a member again. A demoted administrator's invites end.",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			if len(list) != 2 || list[1] != "admin" && list[1] != "member" {
+				return &problem.Error{Exit: exit.Usage, Text: "it is parley user " + cmd.Use, Hint: cmd.CommandPath() + " --help"}
+			}
+			return withUser(a, list[0], func(s *cluster.Session, name string) error {
+				return changeUser(cmd.Context(), s, chat.SetRole{Name: name, Admin: list[1] == "admin"},
+					render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
+			})
+		},
+	}
+}
+
+// withUser connects for a command about somebody else's account.
+func withUser(a *app.App, name string, do func(s *cluster.Session, name string) error) error {
+	if name = strings.TrimPrefix(name, "@"); !format.ValidName(name) {
+		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
+	}
+	s, err := cluster.OpenLoggedIn(a, nil)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	err = do(s, name)
+	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == string(chat.Yourself) {
+		p.Hint = "another administrator can do it; parley passwd changes your own password"
+	}
+	return err
+}
+
+// changeUser has a command decided, and shows the account: as out, or as its name followed by text.
+func changeUser(ctx context.Context, s *cluster.Session, cmd chat.Command, out render.AccountJSON, text string, passwords ...string) error {
+	reply, err := administer(ctx, s, cmd, problem.Details{Name: out.Name}, passwords...)
+	if err != nil {
+		return err
+	}
+	out.V, out.T, out.UID = 1, "account", uint64(reply.Result.UID)
+	s.ShowDone(out, out.Name+" "+text)
+	return nil
+}
+
+// administer is Decide for the commands of administrators. It asks first whether this account is one, which servers of every
+// version can answer. An older server could not read the command, and a newer one would raise the feature level for nothing.
+func administer(ctx context.Context, s *cluster.Session, cmd chat.Command, d problem.Details, passwords ...string) (replica.Reply, error) {
+	me, err := s.Identity(ctx)
+	if err != nil {
+		return replica.Reply{}, err
+	}
+	if !me.Admin {
+		return replica.Reply{}, problem.Refusal(session.Rejected, string(chat.NotAdmin), d)
+	}
+	return s.Decide(ctx, cmd, d, passwords...)
+}

@@ -1,0 +1,146 @@
+package verbs
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/linemode"
+)
+
+// verb is a row of the table: a single command, a verb of line mode, or both.
+// TestEveryVerbIsComplete says what a row lacks.
+type verb struct {
+	use       string                        // what follows "parley": the command's words in lower case, then its arguments
+	short     string                        // its line in --help
+	group     group                         // where that line stands; a subcommand has none
+	arguments []argument                    // for Tab and --room; nothing is offered behind the last one
+	command   func(*app.App) *cobra.Command // makes the rest: flags, long help, the check of the arguments, and what it does
+
+	line      string                                                    // as \help shows it. A row that does not begin with \ is only shown
+	help      string                                                    // what stands beside it there
+	section   linemode.Section                                          // where it stands there
+	typed     func(*linemode.Dialogue, linemode.Call) []linemode.Action // what it does in line mode
+	multiline bool                                                      // the typed line may hold pasted line ends
+}
+
+// group is a heading of parley --help.
+type group string
+
+const (
+	groupMessages       group = "Messages:"
+	groupAccount        group = "Account:"
+	groupAdministration group = "Administration:"
+	groupServers        group = "Servers and proof:"
+	groupOther          group = "Additional Commands:" // cobra prints it above those without a group
+)
+
+// argument is what a command expects in one place.
+type argument uint8
+
+const (
+	argText argument = iota + 1 // any number of words
+	argPerson
+	argConversation  // alice, @alice or #ops
+	argConversations // any number of them
+	argRoom
+	argNewRoom
+	argRole      // in a room
+	argHistories // any number of files
+)
+
+// commandWords matches a verb's use up to its arguments.
+var commandWords = regexp.MustCompile(`^([a-z-]+( |$))*`)
+
+// path is the words that name the single command, as in "room join". It is empty if there is none.
+func (v verb) path() string { return strings.TrimSpace(commandWords.FindString(v.use)) }
+
+// parent is the path of the command above; empty: parley itself.
+func (v verb) parent() string {
+	path := v.path()
+	return path[:max(0, strings.LastIndexByte(path, ' '))]
+}
+
+// addCommands puts the single commands of the table below root.
+func addCommands(root *cobra.Command, a *app.App) {
+	for _, g := range []group{groupMessages, groupAccount, groupAdministration, groupServers} {
+		root.AddGroup(&cobra.Group{ID: string(g), Title: string(g)})
+	}
+	single := slices.DeleteFunc(slices.Clone(table), func(v verb) bool { return v.use == "" })
+	byPath := map[string]*cobra.Command{"": root}
+	for _, v := range single {
+		byPath[v.path()] = v.singleCommand(a)
+	}
+	for _, v := range single {
+		byPath[v.parent()].AddCommand(byPath[v.path()])
+	}
+}
+
+func (v verb) singleCommand(a *app.App) *cobra.Command {
+	cmd := v.command(a)
+	cmd.Use, cmd.Short = strings.TrimSpace(strings.TrimPrefix(v.use, v.parent())), v.short
+	if v.group != groupOther {
+		cmd.GroupID = string(v.group)
+	}
+	if len(v.arguments) == 0 {
+		return cmd
+	}
+	cmd.ValidArgsFunction = completer{a}.completeArguments(v.arguments)
+	switch v.arguments[0] {
+	case argConversation, argConversations, argRoom, argNewRoom:
+		return withRoomFlag(cmd)
+	}
+	return cmd
+}
+
+// parentCommand only lists its subcommands.
+func parentCommand(*app.App) *cobra.Command {
+	return &cobra.Command{Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+}
+
+// LineMode returns the rows of the table that line mode has.
+func LineMode() (list linemode.Verbs) {
+	for _, v := range table {
+		if v.line != "" {
+			list = append(list, linemode.Verb{Usage: v.line, Help: v.help, Section: v.section, Do: v.typed, Command: v.path(),
+				Multiline: v.multiline, RoomOnly: slices.Equal(v.arguments, []argument{argRoom})})
+		}
+	}
+	return list
+}
+
+// offline marks the commands that do not talk to servers as a client: there is nothing to record.
+const offline = "offline"
+
+func isOffline(cmd *cobra.Command) bool { return cmd.Annotations[offline] != "" }
+
+// runSingle does a job as a single command.
+func runSingle(ctx context.Context, a *app.App, do cluster.Job) error {
+	s, err := cluster.OpenLoggedIn(a, nil)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	result, err := do(ctx, s)
+	if err != nil {
+		return err
+	}
+	for _, line := range result.Lines {
+		if result.Pos == 0 {
+			if err := s.Show(line.Object, line.Text); err != nil {
+				return err
+			}
+		} else if s.Settings.JSON || !s.Settings.Quiet {
+			s.ShowDone(line.Object, line.Text)
+		}
+	}
+	for _, text := range result.Notes {
+		s.Note("%s", text)
+	}
+	return nil
+}

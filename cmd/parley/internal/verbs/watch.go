@@ -1,0 +1,132 @@
+package verbs
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// watching is what the flags of watch say.
+type watching struct {
+	with   []string
+	from   string
+	text   bool
+	others bool
+}
+
+func watchCommand(a *app.App) *cobra.Command {
+	var o watching
+	cmd := &cobra.Command{
+		Args: args(cobra.ArbitraryArgs),
+		Long: `Print messages as they come, one JSON object per line, until stopped. It begins with what was not
+printed before, goes on through failures of servers, and continues where it was stopped. With
+conversations (alice, @alice or '#ops'), those only; the others stay unread. With --from now, what came
+before stays unread.
+
+What you wrote yourself, on any device, comes too, and has "mine":true. --others leaves it out: a
+program that answers each message needs that, or it answers itself.
+
+A message has "t":"msg". Edits have "t":"edit", changes of a room "notice", those of your membership "room".
+
+With --text each message is a line of text: R[alice] hello is from alice, S[alice] hello is yours to
+her. A newline in a message is shown as \n.`,
+		Example: `  parley watch --others | jq --unbuffered -r 'select(.t == "msg") | .from + ": " + .body'
+  parley watch alice --text`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			if o.from != "cursor" && o.from != "now" {
+				return problem.Usage("--from %s: cursor or now", o.from)
+			}
+			o.with, a.Settings.JSON = list, !o.text
+			s, err := cluster.OpenLoggedIn(a, func(n realnet.Note) {
+				shape, text := render.ConnectionObject(n), render.ConnectionLine(n)
+				switch {
+				case !o.text && shape != nil:
+					render.PrintJSON(a.Stdout, shape)
+				case o.text && text != "":
+					a.Note("%s", text)
+				}
+			})
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			err = watch(cmd.Context(), s, o)
+			if errors.Is(err, context.Canceled) && app.ToldToLeave(cmd.Context()) {
+				return nil // it was to go on until then
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&o.from, "from", "cursor", "where to begin: cursor or now")
+	cmd.Flags().BoolVar(&o.text, "text", false, "print lines of text instead of JSON")
+	cmd.Flags().BoolVar(&o.others, "others", false, "leave out what this account wrote itself")
+	return cmd
+}
+
+func watch(ctx context.Context, s *cluster.Session, o watching) error {
+	for _, name := range o.with {
+		if chat.IsRoom(name) {
+			_, err := listUnread(ctx, s, name)
+			s.Warn("nothing may come from "+safe.Text(name), err) // no failure: one may be invited later
+		}
+	}
+	r, err := s.OpenReader()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	r.WaitForServers = true
+	var skip uint64
+	if o.from == "now" {
+		if skip, err = s.FeedEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.Attach(ctx); err != nil {
+		return err
+	}
+	epoch := r.Inbox.CurrentEpoch()
+	wanted := func(e *event.Event) bool {
+		return (o.from != "now" || e.Epoch > epoch || e.Epoch == epoch && e.N > skip) && (len(o.with) == 0 || slices.ContainsFunc(o.with, func(name string) bool {
+			return format.SameName(strings.TrimPrefix(name, "@"), e.Peer())
+		}))
+	}
+	for list := slices.Clone(r.Inbox.Unread); ; {
+		if err := printWatched(s, r, list, wanted, o); err != nil {
+			return err
+		}
+		if list, err = r.Next(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// printWatched prints those events that are wanted, and says that they have been shown. One's own that are left out count as such.
+func printWatched(s *cluster.Session, r *cluster.Reader, list []event.Event, wanted func(*event.Event) bool, o watching) error {
+	for i := range list {
+		e := &list[i]
+		if !wanted(e) {
+			continue
+		}
+		if !o.others || !e.Own() {
+			if err := showEvent(s, e, o.text); err != nil {
+				return err
+			}
+		}
+		s.Warn("a message is not marked as read, and will be printed again", r.Inbox.MarkShown(*e))
+	}
+	return nil
+}
