@@ -20,7 +20,7 @@ type knownServers struct {
 	Insecure bool     `json:"insecure,omitempty"` // --insecure was given with them
 }
 
-// FromLastLogin is settings.given of servers that the profile remembers.
+// FromLastLogin is Settings.ServersFrom for servers that the profile remembers.
 const FromLastLogin = "the last login"
 
 func (a *App) serversPath() string {

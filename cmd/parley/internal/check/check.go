@@ -24,9 +24,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// A checker is `parley check`: it needs no server, no profile and no other part of Parley than the
-// package that judges.
-type checker struct {
+// Checker is one run of parley check.
+type Checker struct {
 	*app.App
 	options lin.Options
 	html    output
@@ -38,12 +37,12 @@ type checker struct {
 }
 
 // New returns a checker with the default of each flag.
-func New(a *app.App) *checker {
-	return &checker{App: a, html: output{flag: "html", suffix: ".html"}, core: output{flag: "core", suffix: ".core.jsonl"}}
+func New(a *app.App) *Checker {
+	return &Checker{App: a, html: output{flag: "html", suffix: ".html"}, core: output{flag: "core", suffix: ".core.jsonl"}}
 }
 
 // Flags defines the flags that set the checker's options.
-func (c *checker) Flags(f *pflag.FlagSet) {
+func (c *Checker) Flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.options.Certificate, "certificate", false, "verify the order that the positions claim")
 	f.BoolVar(&c.options.Search, "search", false, "search for any order, without looking at positions")
 	f.StringVar(&c.core.path, "core", "", "write the few operations that fail alone, as a history: the file `OUT`, or one for each file in the directory OUT")
@@ -56,7 +55,7 @@ func (c *checker) Flags(f *pflag.FlagSet) {
 }
 
 // Run judges the files. Its error has the exit code of the worst.
-func (c *checker) Run(ctx context.Context, files []string) error {
+func (c *Checker) Run(ctx context.Context, files []string) error {
 	switch {
 	case c.options.Budget < 0:
 		return problem.Usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
@@ -76,7 +75,7 @@ func (c *checker) Run(ctx context.Context, files []string) error {
 }
 
 // judgeAll goes on after a file that is none, and ends with the exit code of the worst.
-func (c *checker) judgeAll(files []string) error {
+func (c *Checker) judgeAll(files []string) error {
 	for _, o := range []*output{&c.html, &c.core} {
 		if err := o.prepare(files); err != nil {
 			return err
@@ -118,14 +117,14 @@ func severity(exitCode int) int {
 }
 
 // complain is what App.Run would do, of one file among several.
-func (c *checker) complain(p *problem.Error) {
+func (c *Checker) complain(p *problem.Error) {
 	if c.Settings.JSON {
 		render.PrintJSON(c.Stdout, render.ProblemObject(p))
 	}
 	problem.Report(c.Stderr, p)
 }
 
-func (c *checker) check(file string) (lin.Report, error) {
+func (c *Checker) check(file string) (lin.Report, error) {
 	h, size, err := c.load(file)
 	if err != nil {
 		return lin.Report{}, err
@@ -145,7 +144,7 @@ func (c *checker) check(file string) (lin.Report, error) {
 	)
 }
 
-func (c *checker) load(file string) (*lin.History, int64, error) {
+func (c *Checker) load(file string) (*lin.History, int64, error) {
 	in, size, err := c.open(file)
 	if err != nil {
 		return nil, 0, &problem.Error{Exit: exit.NoInput, Text: err.Error()}
@@ -160,7 +159,7 @@ func (c *checker) load(file string) (*lin.History, int64, error) {
 }
 
 // writeCore writes the core of what fails, which may have none, or no history of its own.
-func (c *checker) writeCore(file string, r lin.Report) error {
+func (c *Checker) writeCore(file string, r lin.Report) error {
 	switch {
 	case r.Core != nil && r.Core.History != nil:
 		return c.core.write(file, r.Core.History.Write)
@@ -170,7 +169,7 @@ func (c *checker) writeCore(file string, r lin.Report) error {
 	return nil
 }
 
-func (c *checker) read(name string, in io.Reader, size int64) (*lin.History, error) {
+func (c *Checker) read(name string, in io.Reader, size int64) (*lin.History, error) {
 	if name == "-" {
 		name = "standard input"
 	}
@@ -208,7 +207,7 @@ func spare(size int64) (end func()) {
 }
 
 // open finds the file, and its size if it has one.
-func (c *checker) open(name string) (io.ReadCloser, int64, error) {
+func (c *Checker) open(name string) (io.ReadCloser, int64, error) {
 	if name == "-" {
 		return io.NopCloser(c.Stdin), 0, nil
 	}
@@ -222,7 +221,7 @@ func (c *checker) open(name string) (io.ReadCloser, int64, error) {
 	return f, 0, nil
 }
 
-func (c *checker) progress() *progress.Line {
+func (c *Checker) progress() *progress.Line {
 	if c.Settings.Quiet {
 		return nil
 	}
@@ -230,7 +229,7 @@ func (c *checker) progress() *progress.Line {
 }
 
 // tell prints the judgement; of several files, each under its name.
-func (c *checker) tell(file string, several bool, r lin.Report) error {
+func (c *Checker) tell(file string, several bool, r lin.Report) error {
 	if r.Findings == nil {
 		r.Findings = []lin.Finding{}
 	}

@@ -12,7 +12,7 @@ import (
 
 // judgeJoined makes one history of what several recorded, and judges that. It is written first, so that the
 // lines which an explanation names can be looked at.
-func (c *checker) judgeJoined(files []string) error {
+func (c *Checker) judgeJoined(files []string) error {
 	var parts []*lin.History
 	for _, file := range files {
 		h, _, err := c.load(file)
@@ -37,7 +37,7 @@ func (c *checker) judgeJoined(files []string) error {
 
 // doubtClocks tells a server that breaks real time from clocks that were further apart than declared, as far
 // as that is possible: it says with which skew all would be explained.
-func (c *checker) doubtClocks(h *lin.History) {
+func (c *Checker) doubtClocks(h *lin.History) {
 	wanted := h.SkewWanted()
 	if h.Meta.Skew == 0 || wanted <= h.Meta.Skew {
 		return

@@ -23,7 +23,7 @@ const apart = "PARLEY_CHECKS_APART"
 // judgeApart judges large histories in a process of its own. One that needs more memory than there is gets killed, or ends
 // in a stack trace of the runtime; the process that waits for it can say in a sentence what happened. It returns false if
 // that is not needed.
-func (c *checker) judgeApart(ctx context.Context, files []string) (bool, error) {
+func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) {
 	real, ok := c.Stderr.(*os.File)
 	if !ok || runtime.GOOS == "windows" || c.Getenv(apart) != "" || !isLarge(files) {
 		return false, nil

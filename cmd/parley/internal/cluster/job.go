@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// Job is what a command of the shell and its short form in line mode have in common.
+// Job is what a single command and its verb in line mode have in common.
 type Job func(context.Context, *Session) (JobResult, error)
 
 // JobResult is what a job has to tell.

@@ -136,7 +136,7 @@ func keepUnless(drop bool, err error) error {
 	return err
 }
 
-// Forget forgets the device: it is closed, or was never opened.
+// Forget removes the device from the profile: it is closed, or was never opened.
 func (s *Session) Forget() error {
 	s.Close()
 	return s.Profile.Forget()

@@ -56,7 +56,7 @@ func (s *Session) ShowSettled(line realnet.PendingLine, reply replica.Reply, err
 	return nil
 }
 
-// ShowSent keeps the receipt and tells.
+// ShowSent keeps the receipt of an acknowledged message, and prints it.
 func (s *Session) ShowSent(to, body string, r replica.Reply) {
 	s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(to, body, r))
 	if news := s.Painter().Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {

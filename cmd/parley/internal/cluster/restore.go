@@ -20,7 +20,7 @@ import (
 // AuditHint says what can be done about lost messages.
 const AuditHint = "parley audit --resend sends them again, parley audit --dismiss forgets them"
 
-// Audit are what a comparison of receipts with the cluster shows.
+// Audit is what a comparison of receipts with the cluster shows.
 type Audit struct {
 	Epoch     uint64
 	standing  int

@@ -44,7 +44,7 @@ type Session struct {
 	heard   chan struct{}         // closed when it has
 }
 
-// Open opens the profile.
+// Open opens the profile. It does not connect yet.
 func Open(a *app.App) (*Session, error) {
 	p, err := profile.Open(a.Dirs, a.Settings.Profile)
 	if err != nil {
@@ -220,7 +220,7 @@ func (s *Session) Await(ctx context.Context, r realnet.Request, d problem.Detail
 	}
 }
 
-// Ask reads.
+// Ask has a server answer a query. A refusal is a problem.
 func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
 	var d problem.Details

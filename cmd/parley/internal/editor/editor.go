@@ -289,7 +289,7 @@ func (e *Editor) draw() {
 	e.display.draw(line, at)
 }
 
-// Ask asks a question. If the one before was answered just when it was withdrawn, that is not meant for this one.
+// Ask opens a question. If the one before was answered just when it was withdrawn, that is not meant for this one.
 func (e *Editor) Ask(q Question) {
 	select {
 	case <-e.withdraw:
@@ -301,7 +301,7 @@ func (e *Editor) Ask(q Question) {
 // Answers has one answer for each question, and Ctrl+C between two.
 func (e *Editor) Answers() <-chan Answer { return e.lines }
 
-// Withdraw withdraws the question that is open. There must be one.
+// Withdraw takes back the question that is open. There must be one.
 func (e *Editor) Withdraw() { e.withdraw <- struct{}{} }
 
 // Say prints one or more whole lines above the one being typed.

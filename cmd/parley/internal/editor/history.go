@@ -18,7 +18,7 @@ const LineMark = '\u2424'
 // historyLines is how many lines are remembered.
 const historyLines = 500
 
-// OpenHistory reads the lines of earlier runs. If they are too many, it has replace put a shorter file in their place.
+// OpenHistory reads the lines of earlier runs. If they are too many, replace writes a shorter file.
 func OpenHistory(path string, replace func(path string, data []byte) error) *History {
 	h := &History{path: path}
 	data, err := os.ReadFile(path)

@@ -21,7 +21,7 @@ import (
 )
 
 // Dialogue is line mode without its terminal: a machine that is told what was typed and what came
-// of it, and says what to print and what to do. Prompt says what to ask for next; while busy, nothing
+// of it, and says what to print and what to do. prompt says what to ask for next; while busy, nothing
 // is asked.
 type Dialogue struct {
 	mode   mode

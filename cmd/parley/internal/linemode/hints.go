@@ -49,6 +49,7 @@ Ctrl+C    leave
 	// nextSteps is for those who come back.
 	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands`
 
+	// OneDevice explains why a second login is refused.
 	OneDevice = "This cluster allows one device at a time. Whoever runs it can allow several: parleyd set login-policy multi"
 )
 

@@ -14,7 +14,7 @@ type Verb struct {
 	Usage     string                         // as the help shows it: `\list [PREFIX]`
 	Help      string                         // what stands beside it
 	Section   Section                        // where it stands
-	Do        func(*Dialogue, Call) []Action // nil if usage does not begin with \
+	Do        func(*Dialogue, Call) []Action // nil if Usage does not begin with \
 	Command   string                         // the single command that does the same, as in "room join"; may be empty
 	Multiline bool                           // the line may hold pasted line ends
 	RoomOnly  bool                           // only a room can follow, so Tab offers rooms

@@ -22,7 +22,7 @@ type Details struct {
 	date    int64  // E_RECREATED: when the earlier account was deleted
 	afterMs int64  // worth asking again then
 	Why     error  // what a server said about it, or nil
-	Room    string // the room that was asked for, unless name is one
+	Room    string // the room that was asked for, unless Name is one
 	Seq     uint64 // the message
 }
 

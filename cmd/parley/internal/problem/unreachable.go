@@ -11,7 +11,7 @@ import (
 	"parley/realnet"
 )
 
-// NoAnswer is the trouble with a server that is slow, or hangs.
+// NoAnswer is the Reason for a server that is slow, or hangs.
 const NoAnswer = "no answer"
 
 // Reason says in plain words why a server cannot be reached.
