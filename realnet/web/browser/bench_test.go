@@ -27,7 +27,7 @@ func BenchmarkFirstVisit(b *testing.B) {
 
 // timeOpening gives the time from a click on a room to the frame after the one that shows a text.
 const timeOpening = `await (async () => {
-	const begin = performance.now();
+	const scroller = all('.scroller')[0], begin = performance.now();
 	all('#rooms a').find((a) => a.ariaLabel.startsWith($[0])).click();
 	do await new Promise(requestAnimationFrame); while (!scroller.textContent.includes($[1]));
 	await new Promise(requestAnimationFrame);
@@ -36,7 +36,7 @@ const timeOpening = `await (async () => {
 
 // timeScrolling scrolls back by 60 pixels a frame. It gives the times between frames; as a negative one if nothing was left to show.
 const timeScrolling = `await (async () => {
-	const times = [];
+	const scroller = all('.scroller')[0], times = [];
 	for (let last = await new Promise(requestAnimationFrame); times.length < 600;) {
 		scroller.scrollTop -= 60;
 		const now = await new Promise(requestAnimationFrame);

@@ -59,7 +59,7 @@ func TestLooks(t *testing.T) {
 	ada.submit("name", "ada lovelace", "password", password)
 	ada.sees(".error", "name")
 	ada.look("signup-error")
-	ada.signUp("ada").sees("#beginning", "Say hello")
+	ada.signUp("ada").sees(".beginning", "Say hello")
 	ada.look("empty")
 
 	c.makeAdmin("ada")
@@ -101,7 +101,7 @@ func TestLooks(t *testing.T) {
 	ada.sees("#banner", "connection is lost")
 	ada.look("lost")
 
-	ada.until("Object.assign(document.body.appendChild(new Option('?')).style, {color: '#888', width: '2000px'}), send.textContent = '?'")
+	ada.until("Object.assign(document.body.appendChild(new Option('?')).style, {color: '#888', width: '2000px'}), all('.composer .primary')[0].textContent = '?'")
 	if found := value[[]string](ada, flaws); len(found) != 3 {
 		t.Errorf("of three planted flaws, found %q", found)
 	}

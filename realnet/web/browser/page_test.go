@@ -48,13 +48,13 @@ func TestReloadAndSecondTab(t *testing.T) {
 	second.say("two")
 	second.say("never")
 	second.until("all('#pending button')[2].click(), true")
-	ada.write("#text", "a draft")
+	ada.write("textarea", "a draft")
 	ada.do(chromedp.Reload())
 	ada.until("texts('#pending p').join() === 'one,two'")
 	ada.sees("#banner", "Reconnecting")
 	c.restart(2)
 	ada.shows("one", "two")
-	ada.until("all('#text')[0].value === 'a draft'")
+	ada.until("all('textarea')[0].value === 'a draft'")
 	second.say("three")
 	second.shows("one", "two", "three")
 }
@@ -132,7 +132,7 @@ func TestMarkupStaysText(t *testing.T) {
 	ada.say(markup)
 	asText(".body")
 	ada.act(markup, "Reply")
-	asText("#context")
+	asText(".context")
 	ada.say("> " + markup + "\n`" + markup + "`\n```go\n" + markup + "\n```\n**so** [a](javascript:alert(3)) (https://a.example/?b=c). " + strings.Repeat("{", 500))
 	for _, css := range []string{"a.quote", "blockquote", "code", "pre"} {
 		asText(css)
@@ -220,12 +220,12 @@ func TestRoomsAndEdits(t *testing.T) {
 	bob.shows("hi")
 	ada.click("Details")
 	ada.click("Remove")
-	bob.sees("#readonly", "no longer")
+	bob.sees(".readonly", "no longer")
 	bob.shows()
 	ada.sees("h3", "1 member")
 	ada.click("Archive")
 	ada.click("Archive")
-	ada.sees("#readonly", "archived")
+	ada.sees(".readonly", "archived")
 
 	c.person(chat.Signup{Name: "carl"}).do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#lunch"}})
 	bob.click("Find or create a room")
@@ -247,16 +247,16 @@ func TestLongRoom(t *testing.T) {
 	ada.do(chromedp.Navigate(c.url))
 	ada.until("texts('.new + article .body')[0] === 'message 1'")
 	const window = "texts('.body').length === 300 && texts('.body').every((t, i) => t === 'message ' + ($[0] + i))"
-	ada.until("scroller.scrollTop = 1e9, "+window, 401)
-	ada.until("scroller.scrollTop = 1e9, document.title.startsWith('#')")
-	ada.until("scroller.scrollTop = 0, "+window, 1)
+	ada.until("all('.scroller')[0].scrollTop = 1e9, "+window, 401)
+	ada.until("all('.scroller')[0].scrollTop = 1e9, document.title.startsWith('#')")
+	ada.until("all('.scroller')[0].scrollTop = 0, "+window, 1)
 	ada.search("350", "message 350")
 	ada.click("message 350")
-	ada.until("document.activeElement.id === 'm350'")
+	ada.until("texts('article:focus .body')[0] === 'message 350'")
 	ada.click("Jump to latest")
 	ada.sees(".body", "message 700")
 	bob.fill("#general", 400) // more than a feed takes of a room
-	ada.until("scroller.scrollTop = 1e9, "+window, 101)
+	ada.until("all('.scroller')[0].scrollTop = 1e9, "+window, 101)
 }
 
 // Signing up, finding somebody, writing, replying and editing need no mouse.
@@ -265,26 +265,26 @@ func TestKeyboardAlone(t *testing.T) {
 	c := startCluster(t, 1)
 	c.person(chat.Signup{Name: "bob"})
 	ada := open(t, c.url)
-	backTo := func(id string) {
-		for n := 0; n < 20 && value[string](ada, "document.activeElement.id") != id; n++ {
+	backTo := func(css string) {
+		for n := 0; n < 20 && !value[bool](ada, "document.activeElement.matches($[0])", css); n++ {
 			ada.do(chromedp.KeyEvent("\t", chromedp.KeyModifiers(kb.ModifierShift)))
 		}
 	}
 	ada.sees("h1", "Create your account")
 	ada.keys("ada\tsecret\r")
 	ada.sees("#title", "#general")
-	backTo("add-person")
+	backTo("#add-person")
 	ada.keys("\rb")
 	ada.until("all('dialog li').length === 1")
 	ada.keys("\r")
 	ada.sees("#title", "bob")
 	ada.keys("one\r")
 	ada.shows("one")
-	backTo("scroller")
+	backTo(".scroller")
 	ada.keys(kb.ArrowUp + "\t\rtwo\r")
 	ada.sees("a.quote", "one")
 	ada.keys(kb.ArrowUp + " @b\t")
-	ada.until("all('#text')[0].value === 'two @bob '")
+	ada.until("all('textarea')[0].value === 'two @bob '")
 	ada.keys("\r")
 	ada.shows("one", "two @bob")
 	ada.do(chromedp.KeyEvent(kb.ArrowUp, chromedp.KeyModifiers(kb.ModifierAlt)))

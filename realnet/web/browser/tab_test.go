@@ -205,7 +205,7 @@ func (p *tab) submit(fields ...string) {
 
 func (p *tab) say(text string) {
 	p.t.Helper()
-	p.write("#text", text)
+	p.write("textarea", text)
 	p.keys("\r")
 }
 

@@ -45,7 +45,7 @@ func TestPageSkipsUnknownEvents(t *testing.T) {
 	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
 	devtools(ada, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, laterServer)
 	ada.do(chromedp.Reload())
-	ada.sees("#beginning", "#general")
+	ada.sees(".beginning", "#general")
 	for i, text := range []string{`as "EVENT_KIND_POLL"`, `as 99`} {
 		bob.say("#general", text)
 		ada.until("later.acknowledged >= later.events[$[0]]", i)

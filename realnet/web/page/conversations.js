@@ -7,26 +7,37 @@ import { count, day, mentions } from './text.js';
 
 const summaries = new Map(); // by id; each has the index at which it was true
 
+// NO_CONVERSATION is what a timeline or a composer has until it is shown one.
+export const NO_CONVERSATION = {
+  id: 0, name: '', partner: 0, first: 0, last: 0, lastIndex: 0, member: false, owner: false, read: 0, unread: 0, mentions: 0,
+  topic: '', members: 0, private: false, archived: false, index: 0, gone: false,
+};
+
+// isNewsOf says whether c is a later summary of shown. A conversation with a person gets its id with the first message.
+export const isNewsOf = (c, shown) => (shown.id ? c.id === shown.id : shown.partner > 0 && c.partner === shown.partner);
+
+export const isWritable = (c) => (isRoom(c) ? c.member && !c.archived : !c.name.endsWith(' (deleted)'));
+
 export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
 export const joined = () => [...summaries.values()].filter((c) => c.member);
 
-// messageOf is the message of a push, or the i-th of a thread, with its author's name. One that was taken back has no body.
-export function messageOf(from, i) {
-  const m = from.message ?? from.messages[i];
+// messageOf gives a message its author's name. One that was taken back has no body.
+function messageOf(m, from, nameInRoom) {
   const direct = m.author === from.memberA ? from.nameA : from.nameB;
-  const name = from.room ? from.author ?? from.authors[i] : direct;
-  return { ...m, name, body: m.unsent ? '' : m.body, day: new Date(m.date).toDateString() };
+  return { ...m, name: from.room ? nameInRoom : direct, body: m.unsent ? '' : m.body, day: new Date(m.date).toDateString() };
 }
+
+export const pushedMessage = (push) => push.message && messageOf(push.message, push, push.author);
+
+export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
 function take(summary, index) {
   if (summaries.get(summary.id)?.index > index) return;
   const c = { ...summary, index, name: summary.name || summaries.get(summary.id)?.name || '#', gone: !summary.name };
   summaries.set(c.id, c);
-  if (state.open && (state.open.id === c.id || (!state.open.id && state.open.partner === c.partner))) {
-    state.open = c;
-    emit('changed');
-  }
+  if (state.open && isNewsOf(c, state.open)) state.open = c;
+  emit('changed', c);
 }
 
 export async function loadConversations() {
@@ -39,7 +50,7 @@ export async function loadConversations() {
       take(c, reply.index);
     }
   } while (reply.listing.more);
-  for (const c of [...missing].map((id) => summaries.get(id))) take(c.private ? { id: c.id } : { ...c, member: false }, reply.index);
+  for (const c of [...missing].map((id) => summaries.get(id))) take(c.private ? { ...NO_CONVERSATION, id: c.id } : { ...c, member: false }, reply.index);
   renderList();
 }
 
@@ -56,7 +67,7 @@ export async function findPerson(name) {
   const { thread: t } = await ask({ history: { with: name, latest: true, limit: 1 } });
   if (t.conversation) return findConversation(t.conversation);
   const [partner, spelled] = t.memberA === state.me.uid ? [t.memberB, t.nameB] : [t.memberA, t.nameA];
-  return { id: 0, name: spelled, partner, member: true, first: 1, last: 0, read: 0, unread: 0 };
+  return { ...NO_CONVERSATION, name: spelled, partner, member: true, first: 1 };
 }
 
 // alertsOf is '' for all messages, 'mentions' or 'mute'.
@@ -106,7 +117,8 @@ function renderItem(c) {
 export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';
 
 function notify(push) {
-  const m = messageOf(push);
+  const m = pushedMessage(push);
+  if (!m) return;
   const alerts = alertsOf(m.conversation);
   if (!notifies() || m.author === state.me.uid || !m.body || (document.hasFocus() && state.open?.id === m.conversation)) return;
   if (alerts === 'mute' || (alerts === 'mentions' && !mentions(m.body, state.me.name))) return;

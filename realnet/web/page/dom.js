@@ -22,7 +22,7 @@ export function reconcile(parent, items, keyOf, render) {
   const keys = items.map(keyOf);
   const wanted = new Set(keys);
   const kept = new Map();
-  const focused = parent.contains(document.activeElement) && document.activeElement.closest('[id]').id;
+  const focused = parent.contains(document.activeElement) && document.activeElement.closest('[id]')?.id;
   for (const node of [...parent.children]) {
     if (wanted.has(node.key)) kept.set(node.key, node);
     else node.remove();

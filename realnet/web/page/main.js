@@ -2,18 +2,21 @@
 
 import { showAccount } from './account.js';
 import { allowSeveralDevices, showCluster, showInvite } from './admin.js';
-import { compose } from './composer.js';
+import { Composer } from './composer.js';
 import { check, connect, isSignedOut, request } from './connection.js';
 import { findConversation, findPerson, joined, linkTo, loadConversations, renderList } from './conversations.js';
 import { $, avatar, closeDialog, el, fill, showError } from './dom.js';
+import { renderPending } from './pending.js';
 import { explain } from './refusals.js';
 import { browseRooms, choosePerson, showDetails } from './rooms.js';
 import { showSearch } from './search.js';
 import { startSender, unsentTexts } from './sender.js';
 import { signIn } from './signin.js';
 import { emit, on, sleep, state, store, stored } from './state.js';
-import { refreshTimeline, showTimeline } from './timeline.js';
+import { Timeline } from './timeline.js';
 
+const timeline = new Timeline();
+const composer = new Composer(timeline);
 let bannerTimer = 0;
 
 function banner(text = '') {
@@ -51,15 +54,21 @@ async function route() {
   }
   if (location.hash !== hash) return;
   c ??= joined().find((o) => `${o.id}` === stored('open')) ?? joined()[0];
-  if (!c) return fill($('beginning'), el('h2', 'Welcome to Parley'), el('p', 'Find a room, or write to somebody.'));
+  if (!c) return timeline.showHeading('Welcome to Parley', 'Find a room, or write to somebody.');
   if (c.id) history.replaceState(null, '', linkTo(c.id));
   store('open', `${c.id}`);
   $('app').classList.remove('menu');
   state.open = c;
-  emit('changed');
-  compose();
+  renderTitle(c);
+  composer.show(c);
   renderList();
-  await showTimeline(Number(seq) || undefined);
+  await timeline.show(c, Number(seq) || undefined);
+}
+
+function renderTitle(c) {
+  fill($('title'), c.name);
+  fill($('topic'), c.topic);
+  $('details').hidden = c.gone;
 }
 
 function renderAccount() {
@@ -101,11 +110,8 @@ function listen() {
   for (const event of ['visibilitychange', 'resume']) document.addEventListener(event, check);
 }
 
-on('changed', () => {
-  fill($('title'), state.open.name);
-  fill($('topic'), state.open.topic);
-  $('details').hidden = Boolean(state.open.gone);
-});
+on('changed', (c) => c === state.open && renderTitle(c));
+on('outbox', renderPending);
 
 // catchUp runs on every connect. A cluster below the feature level of rooms refuses, and says what to do.
 async function catchUp() {
@@ -117,7 +123,8 @@ async function catchUp() {
     return setTimeout(catchUp, 5000);
   }
   banner();
-  await (state.open ? refreshTimeline() : route());
+  if (state.open) emit('reconnected');
+  else await route();
 }
 
 on('online', catchUp);
@@ -135,6 +142,9 @@ on('ended', async (code, by) => {
 });
 
 addEventListener('unhandledrejection', (event) => showError(event.reason));
+
+$('writing').before(timeline.element);
+$('writing').append(composer.element);
 
 const session = await awaitSession();
 Object.assign(state, { me: session.identity, device: session.device, url: session.url || location.origin });

@@ -16,9 +16,9 @@ const listeners = {
   ended: [], // (code, by): the device is signed out
   push: [], // (push, live): an event of the feed; live: it did not happen while the page was away
   summary: [], // (summary, index): a server tells how a conversation stands
-  changed: [], // (): state.open is another conversation, or has changed
+  changed: [], // (conversation): the page has taken a new summary of it
+  reconnected: [], // (): the summaries are fresh again after a time offline
   outbox: [], // (box)
-  compose: [], // ('reply' or 'edit', message)
 };
 
 export const on = (event, listener) => listeners[event].push(listener);

@@ -1,0 +1,31 @@
+// The texts that are not sent yet. The page has one such list, as it has one outbox.
+
+import { $, button, el, reconcile, speak } from './dom.js';
+import { explain } from './refusals.js';
+import { cancel, discard, resend, textsIn } from './sender.js';
+import { state } from './state.js';
+
+const QUIET_MS = 400; // most texts are sent by then, and are never shown as pending
+
+let pendingTimer = 0;
+
+export function renderPending(box) {
+  const texts = textsIn(box);
+  const shown = texts.filter((line) => line.code || !state.online || Math.abs(Date.now() - line.added) >= QUIET_MS);
+  const why = state.online && box.waiting ? explain(box.waiting) : '';
+  reconcile($('pending'), shown, (line) => [line.id, line.code || why, line.givenUp].join(), (line) => renderLine(line, why));
+  clearTimeout(pendingTimer);
+  if (shown.length < texts.length) pendingTimer = setTimeout(renderPending, QUIET_MS, box);
+}
+
+function renderLine(line, why) {
+  const text = el('p', { dir: 'auto' }, line.text);
+  if (!line.code) {
+    const status = line.givenUp ? 'Cancelling…' : `Pending: will be sent to ${line.to} once. ${why}`;
+    return el('li', el('div', text, el('small', status)), !line.givenUp && button('Cancel', () => cancel(line.id), '.quiet'));
+  }
+  const status = `${line.code === 'E_UNKNOWN' ? 'No answer for' : 'Not sent to'} ${line.to}. ${explain(line.code)}`;
+  speak(status);
+  return el('li.failed', el('div', text, el('small', status)),
+    button('Send again', () => resend(line.id)), button('Discard', () => discard(line.id), '.quiet'));
+}

@@ -1,0 +1,77 @@
+// One message in a timeline. describeRow decides all that a row shows, and renderRow draws it from that description alone.
+// So a row needs to be drawn again exactly when its description changes.
+
+/** @import { Conversation, Message } from './conversations.js' */
+import { isWritable, linkTo } from './conversations.js';
+import { avatar, button, el, fill } from './dom.js';
+import { isRoom, state } from './state.js';
+import { clock, dateAndTime, day, mentions, renderText } from './text.js';
+
+const GROUP_MS = 5 * 60 * 1000;
+const EDIT_MS = 24 * 3600 * 1000;
+const LABELS = { reply: 'Reply', edit: 'Edit', unsend: 'Take back', markUnread: 'Mark unread' };
+
+/** @typedef {keyof typeof LABELS} Action */
+/** @typedef {ReturnType<typeof describeRow>} Row */
+
+/** @param {Message} m */
+export const isMine = (m) => m.author === state.me.uid;
+
+/** @param {Message} m */
+export const isEditable = (m) => isMine(m) && m.body !== '' && !m.notice && Date.now() - m.date < EDIT_MS;
+
+/**
+ * @param {Conversation} c @param {Message} m
+ * @param {{previous?: Message, quoted?: Message, isNew: boolean}} around isNew: the line "New messages" stands above m
+ */
+export function describeRow(c, m, { previous, quoted, isNew }) {
+  const { seq, name, date, body, notice } = m;
+  const newDay = !previous || previous.day !== m.day;
+  return {
+    seq, name, date, body, notice, newDay, isNew,
+    follows: !newDay && !isNew && !m.replyTo && !previous.notice && previous.author === m.author && date - previous.date < GROUP_MS,
+    edited: m.edited > 0,
+    mentionable: !isMine(m) && isRoom(c) ? state.me.name : '', // the row is marked if its body mentions this name
+    isReply: m.replyTo > 0,
+    quote: quoted && { href: linkTo(quoted.conversation, quoted.seq), name: quoted.name, body: quoted.body.slice(0, 200) },
+    actions: actionsFor(c, m),
+  };
+}
+
+/** @param {Conversation} c @param {Message} m */
+function actionsFor(c, m) {
+  /** @type {Action[]} */
+  const actions = [];
+  if (isWritable(c) && m.body) actions.push('reply');
+  if (isWritable(c) && isEditable(m)) actions.push('edit');
+  if (c.member && isEditable(m)) actions.push('unsend');
+  if (c.member && !isMine(m)) actions.push('markUnread');
+  return actions;
+}
+
+/** @param {Row} row @param {string} id of the message's element @param {(action: Action) => unknown} act */
+export function renderRow(row, id, act) {
+  const { name, date, body, follows } = row;
+  const time = el('time', { title: dateAndTime(date) }, clock(date));
+  const message = el('article', { id, tabIndex: -1 });
+  message.dataset.seq = `${row.seq}`;
+  if (row.notice) {
+    fill(message, el('p.notice', el('b', name), ' ', el('bdi', body), ' ', time));
+  } else {
+    message.classList.toggle('follows', follows);
+    message.classList.toggle('mentioned', row.mentionable !== '' && mentions(body, row.mentionable));
+    fill(message, !follows && avatar(name), el('header', el(follows ? 'b.unseen' : 'b', name), ' ', time),
+      row.isReply && body && renderQuote(row.quote),
+      body ? el('div.body', renderText(body)) : el('p.notice', 'This message was taken back.'),
+      row.edited && body && el('small', 'edited'),
+      el('div.actions', row.actions.map((action) => button(LABELS[action], () => act(action), '.quiet'))));
+  }
+  return el('li', row.newDay && el('h3.line', day(date)), row.isNew && el('h3.line.new', 'New messages'), message);
+}
+
+/** @param {Row['quote']} quote */
+function renderQuote(quote) {
+  if (!quote) return el('p.quote', 'In reply to an earlier message');
+  return el('a.quote', { href: quote.href }, el('span.unseen', 'In reply to '), el('b', quote.name), ' ',
+    el('bdi', quote.body || 'This message was taken back.'));
+}
