@@ -3,7 +3,7 @@
 import { allowSeveralDevices } from './admin.js';
 import { ask, request } from './connection.js';
 import { notifies } from './conversations.js';
-import { button, checkbox, confirm, dialog, el, field, formDialog, toast } from './dom.js';
+import { button, checkbox, confirm, dialog, el, field, formDialog, inputOf, toast } from './dom.js';
 import { personLink } from './rooms.js';
 import { forgetOutbox, run, unsentTexts } from './sender.js';
 import { forgetDrafts, on, sleep, state, store } from './state.js';
@@ -28,7 +28,9 @@ function offerSeveralDevices() {
     'Allow several devices', allowSeveralDevices);
 }
 
-async function setNotifications({ target: box }) {
+/** @param {Event} event */
+async function setNotifications(event) {
+  const box = inputOf(event);
   store('notify', box.checked ? '' : 'off');
   if (box.checked && await Notification.requestPermission() !== 'granted') {
     box.checked = false;
@@ -63,7 +65,10 @@ async function signOut() {
   return length ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go) : go();
 }
 
-// leave removes the account's secret and texts from the browser. The feed may end before the command is answered.
+/**
+ * leave removes the account's secret and texts from the browser. The feed may end before the command is answered.
+ * @param {Promise<unknown>} command
+ */
 async function leave(command) {
   await Promise.race([command, ended]);
   await request('DELETE', '/api/session');

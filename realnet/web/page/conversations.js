@@ -5,36 +5,56 @@ import { $, avatar, button, el, reconcile, toast } from './dom.js';
 import { emit, isRoom, on, state, store, stored } from './state.js';
 import { count, day, mentions } from './text.js';
 
-const summaries = new Map(); // by id; each has the index at which it was true
+/** @typedef {Received.Summary & {index: number, gone: boolean}} Conversation index: when the summary was true; gone: the account may not see it */
+/** @typedef {Received.Message & {name: string, day: string}} Message */
+/** @typedef {ReturnType<typeof counted>} Item */
 
-// NO_CONVERSATION is what a timeline or a composer has until it is shown one.
+/** @type {Map<number, Conversation>} by id */
+const summaries = new Map();
+
+/**
+ * NO_CONVERSATION is what a timeline or a composer has until it is shown one.
+ * @type {Conversation}
+ */
 export const NO_CONVERSATION = {
   id: 0, name: '', partner: 0, first: 0, last: 0, lastIndex: 0, member: false, owner: false, read: 0, unread: 0, mentions: 0,
   topic: '', members: 0, private: false, archived: false, index: 0, gone: false,
 };
 
-// isNewsOf says whether c is a later summary of shown. A conversation with a person gets its id with the first message.
+/**
+ * isNewsOf says whether c is a later summary of shown. A conversation with a person gets its id with the first message.
+ * @param {Conversation} c @param {Conversation} shown
+ */
 export const isNewsOf = (c, shown) => (shown.id ? c.id === shown.id : shown.partner > 0 && c.partner === shown.partner);
 
+/** @param {Conversation} c */
 export const isWritable = (c) => (isRoom(c) ? c.member && !c.archived : !c.name.endsWith(' (deleted)'));
 
+/** @param {number} id @param {number} [seq] */
 export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
 export const joined = () => [...summaries.values()].filter((c) => c.member);
 
-// messageOf gives a message its author's name. One that was taken back has no body.
+/**
+ * messageOf gives a message its author's name. One that was taken back has no body.
+ * @param {Received.Message} m @param {Received.Push | Received.Thread} from @param {string} nameInRoom @returns {Message}
+ */
 function messageOf(m, from, nameInRoom) {
   const direct = m.author === from.memberA ? from.nameA : from.nameB;
   return { ...m, name: from.room ? nameInRoom : direct, body: m.unsent ? '' : m.body, day: new Date(m.date).toDateString() };
 }
 
+/** @param {Received.Push} push */
 export const pushedMessage = (push) => push.message && messageOf(push.message, push, push.author);
 
+/** @param {Received.Thread} thread */
 export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
+/** @param {Received.Summary} summary @param {number} index */
 function take(summary, index) {
-  if (summaries.get(summary.id)?.index > index) return;
-  const c = { ...summary, index, name: summary.name || summaries.get(summary.id)?.name || '#', gone: !summary.name };
+  const known = summaries.get(summary.id);
+  if (known && known.index > index) return;
+  const c = { ...summary, index, name: summary.name || known?.name || '#', gone: !summary.name };
   summaries.set(c.id, c);
   if (state.open && isNewsOf(c, state.open)) state.open = c;
   emit('changed', c);
@@ -42,18 +62,23 @@ function take(summary, index) {
 
 export async function loadConversations() {
   const missing = new Set(joined().map((c) => c.id));
+  /** @type {import('./connection.js').AnswerTo<'listConversations'> | undefined} */
   let reply;
   do {
-    reply = await ask({ listConversations: { after: reply?.listing.conversations.at(-1).id } });
+    reply = await ask({ listConversations: { after: reply?.listing.conversations.at(-1)?.id } });
     for (const c of reply.listing.conversations) {
       missing.delete(c.id);
       take(c, reply.index);
     }
   } while (reply.listing.more);
-  for (const c of [...missing].map((id) => summaries.get(id))) take(c.private ? { ...NO_CONVERSATION, id: c.id } : { ...c, member: false }, reply.index);
+  for (const id of missing) {
+    const c = summaries.get(id);
+    take(c && !c.private ? { ...c, member: false } : { ...NO_CONVERSATION, id }, reply.index);
+  }
   renderList();
 }
 
+/** @param {number} id */
 export async function findConversation(id) {
   if (!summaries.get(id)?.member) {
     const reply = await ask({ listConversations: { only: { id } } });
@@ -62,7 +87,10 @@ export async function findConversation(id) {
   return summaries.get(id);
 }
 
-// findPerson gives the conversation with an account, even if nothing was said in it yet.
+/**
+ * findPerson gives the conversation with an account, even if nothing was said in it yet.
+ * @param {string} name
+ */
 export async function findPerson(name) {
   const { thread: t } = await ask({ history: { with: name, latest: true, limit: 1 } });
   if (t.conversation) return findConversation(t.conversation);
@@ -70,14 +98,19 @@ export async function findPerson(name) {
   return { ...NO_CONVERSATION, name: spelled, partner, member: true, first: 1 };
 }
 
-// alertsOf is '' for all messages, 'mentions' or 'mute'.
+/**
+ * alertsOf is '' for all messages, 'mentions' or 'mute'.
+ * @param {number} id
+ */
 export const alertsOf = (id) => stored(`alerts ${id}`);
 
+/** @param {number} id @param {string} value */
 export function setAlerts(id, value) {
   store(`alerts ${id}`, value);
   renderList();
 }
 
+/** @param {Conversation} c */
 function counted(c) {
   const alerts = alertsOf(c.id);
   return { ...c, alerts, unread: alerts ? 0 : c.unread, mentions: alerts === 'mute' ? 0 : c.mentions, open: c.id === state.open?.id };
@@ -85,7 +118,7 @@ function counted(c) {
 
 export function renderList() {
   const all = joined().map(counted);
-  const rooms = all.filter(isRoom).sort((a, b) => a.archived - b.archived || a.name.localeCompare(b.name));
+  const rooms = all.filter(isRoom).sort((a, b) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name));
   const people = all.filter((c) => !isRoom(c)).sort((a, b) => b.lastIndex - a.lastIndex);
   renderSection('rooms', rooms, 'Find a room', 'add-room');
   renderSection('people', people, 'Write to somebody', 'add-person');
@@ -97,11 +130,13 @@ export function renderList() {
   $('open-menu').classList.toggle('dot', all.some((c) => !c.open && c.unread + c.mentions > 0));
 }
 
+/** @param {string} id @param {Item[]} list @param {string} hint @param {string} adder */
 function renderSection(id, list, hint, adder) {
   if (list.length > 0) reconcile($(id), list, (c) => [c.id, c.name, c.unread, c.mentions, c.alerts, c.open, c.archived].join(), renderItem);
   else reconcile($(id), [hint], String, () => el('li', button(hint, () => $(adder).click(), '.quiet')));
 }
 
+/** @param {Item} c */
 function renderItem(c) {
   const note = (c.archived && 'archived') || (c.alerts === 'mute' && 'muted') || (c.private && 'private');
   const spoken = [c.name, note, c.unread && `${c.unread} unread`, c.mentions && count(c.mentions, 'mention')].filter(Boolean).join(', ');
@@ -116,6 +151,7 @@ function renderItem(c) {
 
 export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';
 
+/** @param {Received.Push} push */
 function notify(push) {
   const m = pushedMessage(push);
   if (!m) return;

@@ -1,92 +1,147 @@
 // Elements, forms and dialogs. Strings become text nodes, never markup.
 
-export const $ = (id) => document.getElementById(id);
+/** @typedef {Node | string | false | 0 | null | undefined | Child[]} Child */
+/** @typedef {keyof HTMLElementTagNameMap} Tag */
+/** @typedef {'' | `.${string}`} Classes */
+/** @template K @typedef {HTMLElementTagNameMap[(K extends `${infer T}.${string}` ? T : K) & Tag]} ElementOf */
+/** @typedef {Record<string, string>} Values the fields of a form, by name */
 
-// el('p.hint', {title}, ...children) makes an element. The properties may be left out.
-export function el(kind, ...children) {
+/** $ is an element of index.html. @param {string} id */
+export const $ = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+export const theDialog = () => /** @type {HTMLDialogElement} */ ($('dialog'));
+
+/**
+ * el('p.hint', {title}, ...children) makes an element. The properties may be left out.
+ * @template {`${Tag}${Classes}`} K
+ * @param {K} kind @param {Child | Partial<ElementOf<K>>} [first] @param {Child[]} children
+ */
+export function el(kind, first, ...children) {
   const [tag, ...classes] = kind.split('.');
-  const node = document.createElement(tag);
+  const node = /** @type {ElementOf<K>} */ (document.createElement(tag));
   node.classList.add(...classes);
-  if (children[0]?.constructor === Object) Object.assign(node, children.shift());
+  if (first?.constructor === Object) Object.assign(node, first);
+  else children.unshift(/** @type {Child} */ (first));
   return fill(node, children);
 }
 
-// fill replaces an element's children. It skips those that are false or empty.
+/**
+ * fill replaces an element's children. It skips those that are false or empty.
+ * @template {Element} E @param {E} node @param {Child[]} children
+ */
 export function fill(node, ...children) {
-  node.replaceChildren(...children.flat(Infinity).filter(Boolean));
+  node.replaceChildren(...children.flatMap(nodesOf));
   return node;
 }
 
-// reconcile shows items as the children of parent. A child whose key is unchanged stays, and with it focus and selection.
+/** @type {(child: Child) => (Node | string)[]} */
+const nodesOf = (child) => (Array.isArray(child) ? child.flatMap(nodesOf) : child ? [child] : []);
+
+/** @type {WeakMap<Element, string>} */
+const keyOfNode = new WeakMap();
+
+/**
+ * reconcile shows items as the children of parent. A child whose key is unchanged stays, and with it focus and selection.
+ * @template T @param {Element} parent @param {T[]} items @param {(item: T) => string} keyOf @param {(item: T) => Element} render
+ */
 export function reconcile(parent, items, keyOf, render) {
   const keys = items.map(keyOf);
   const wanted = new Set(keys);
+  /** @type {Map<string, Element>} */
   const kept = new Map();
-  const focused = parent.contains(document.activeElement) && document.activeElement.closest('[id]')?.id;
+  const focused = parent.contains(document.activeElement) && document.activeElement?.closest('[id]')?.id;
   for (const node of [...parent.children]) {
-    if (wanted.has(node.key)) kept.set(node.key, node);
+    const key = keyOfNode.get(node);
+    if (key !== undefined && wanted.has(key)) kept.set(key, node);
     else node.remove();
   }
   let next = parent.firstChild;
   keys.forEach((key, i) => {
-    const node = kept.get(key) ?? Object.assign(render(items[i]), { key });
+    const node = kept.get(key) ?? render(items[i]);
+    keyOfNode.set(node, key);
     if (node === next) next = node.nextSibling;
     else parent.insertBefore(node, next);
   });
-  if (focused && !parent.contains(document.activeElement)) $(focused)?.focus({ preventScroll: true });
+  if (focused && !parent.contains(document.activeElement)) document.getElementById(focused)?.focus({ preventScroll: true });
 }
 
-// once runs the action of a control, unless that is still busy with the last one.
+/**
+ * once runs the action of a control, unless that is still busy with the last one.
+ * @param {HTMLButtonElement} control @param {() => unknown} action
+ */
 async function once(control, action) {
   if (control.ariaBusy) return;
   control.ariaBusy = 'true';
   for (const line of document.querySelectorAll('.error')) fill(line);
   try {
     await action();
-  } catch (error) {
+  } catch (thrown) {
+    const error = /** @type {Error & {field?: string}} */ (thrown);
     showError(error);
-    control.form?.elements[error.field]?.select();
+    const input = error.field && control.form?.elements.namedItem(error.field);
+    if (input instanceof HTMLInputElement) input.select();
   } finally {
     control.ariaBusy = null;
   }
 }
 
+/** @param {Child} label @param {() => unknown} action @param {Classes} style */
 export function button(label, action, style = '') {
-  return el(`button${style}`, { type: 'button', onclick: (event) => once(event.currentTarget, action) }, label);
+  const node = el(`button${style}`, { type: 'button' }, label);
+  node.onclick = () => once(node, action);
+  return node;
 }
 
+/** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} properties @param {Child} hint */
 export function field(label, name, properties = {}, hint = '') {
   const input = el('input', { name, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: false, ...properties });
   return el('label.field', label, input, hint && el('small', hint));
 }
 
+/** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} properties */
 export function checkbox(label, name, properties = {}) {
   return el('label.check', el('input', { type: 'checkbox', name, ...properties }), label);
 }
 
-// form calls submit with the values of its fields, by name.
+/** inputOf is the field in which an event happened. @param {Event} event */
+export const inputOf = (event) => /** @type {HTMLInputElement} */ (event.target);
+
+/**
+ * form calls submit with the values of its fields, by name.
+ * @param {Child} fields @param {string} label @param {(values: Values) => unknown} submit @param {Classes} style
+ */
 export function form(fields, label, submit, style = '.primary') {
   const go = el(`button${style}`, label);
-  const onsubmit = (event) => {
+  const node = el('form', fields, go);
+  node.onsubmit = (event) => {
     event.preventDefault();
-    once(go, () => submit(Object.fromEntries(new FormData(event.target))));
+    once(go, () => submit(/** @type {Values} */ (Object.fromEntries(new FormData(node)))));
   };
-  return el('form', { onsubmit }, fields, go);
+  return node;
 }
 
 export const errorLine = () => el('p.error', { role: 'alert' });
 
-// dialog shows the page's one dialog, with new content.
+/**
+ * dialog shows the page's one dialog, with new content.
+ * @param {string} title @param {Child[]} content
+ */
 export function dialog(title, ...content) {
   const close = Object.assign(button('×', closeDialog, '.icon'), { ariaLabel: 'Close' });
   fill($('dialog'), el('header', el('h2', { id: 'dialog-title', tabIndex: -1 }, title), close), errorLine(), content);
-  if (!$('dialog').open) $('dialog').showModal();
-  ($('dialog').querySelector('.field input') ?? $('dialog-title')).focus();
+  if (!theDialog().open) theDialog().showModal();
+  (textFields($('dialog')).at(0) ?? $('dialog-title')).focus();
 }
 
-export const closeDialog = () => $('dialog').close();
+export const closeDialog = () => theDialog().close();
 
-// formDialog is a dialog that closes when its form has succeeded.
+/** @param {Element} parent */
+export const textFields = (parent) => [...parent.querySelectorAll('input')].filter((input) => input.closest('.field'));
+
+/**
+ * formDialog is a dialog that closes when its form has succeeded.
+ * @param {string} title @param {Child} fields @param {string} label @param {(values: Values) => unknown} submit @param {Classes} [style]
+ */
 export function formDialog(title, fields, label, submit, style) {
   const node = form(fields, label, async (values) => {
     await submit(values);
@@ -95,29 +150,38 @@ export function formDialog(title, fields, label, submit, style) {
   dialog(title, node);
 }
 
+/** @type {(title: string, text: string, label: string, action: () => unknown) => void} */
 export const confirm = (title, text, label, action) => formDialog(title, el('p', text), label, action, '.danger');
 
-// showError puts an error where the user is looking.
+/**
+ * showError puts an error where the user is looking.
+ * @param {Error} error
+ */
 export function showError(error) {
   const line = document.querySelector('dialog[open] .error, #signin .error');
   if (line) fill(line, error.message).scrollIntoView({ block: 'nearest' });
   else toast(error.message);
 }
 
+/** @param {string} text */
 export function toast(text) {
   const node = el('p', text);
   fill($('toast'), node);
   setTimeout(() => node.remove(), 8000);
 }
 
-// speak tells a screen reader.
+/**
+ * speak tells a screen reader.
+ * @param {string} text
+ */
 export function speak(text) {
   $('spoken').append(el('p', text));
-  if ($('spoken').childElementCount > 10) $('spoken').firstChild.remove();
+  if ($('spoken').childElementCount > 10) $('spoken').firstChild?.remove();
 }
 
+/** @param {string} name */
 export function avatar(name) {
   const node = el('span.avatar', { ariaHidden: 'true' }, name.slice(0, 1).toUpperCase());
-  node.style.setProperty('--hue', [...name].reduce((hue, c) => (hue * 31 + c.charCodeAt(0) * 7) % 360, 0));
+  node.style.setProperty('--hue', `${[...name].reduce((hue, c) => (hue * 31 + c.charCodeAt(0) * 7) % 360, 0)}`);
   return node;
 }

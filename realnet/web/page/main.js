@@ -28,16 +28,16 @@ function banner(text = '') {
 // awaitSession returns when somebody is signed in.
 async function awaitSession() {
   for (let signedIn = false; ;) {
-    const session = await request('GET', '/api/session').catch((error) => ({ code: 'E_UNAVAILABLE', why: error.message }));
-    state.hello = session.hello;
-    if (session.code && !isSignedOut(session.code)) {
+    const session = await request('GET', '/api/session').catch((/** @type {Error} */ error) => ({ code: 'E_UNAVAILABLE', why: error.message }));
+    if ('hello' in session) state.hello = session.hello;
+    if (!('hello' in session) || (session.code && !isSignedOut(session.code))) {
       banner(`${explain(session.code, session)} Trying again…`);
       await sleep(2000);
       continue;
     }
     banner();
     if (!session.code) return session;
-    await signIn(session.code === 'E_FENCED' ? explain(session.code) : signedIn && 'Parley needs a cookie. Allow cookies for this site.');
+    await signIn(session.code === 'E_FENCED' ? explain(session.code) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.' : '');
     signedIn = true;
   }
 }
@@ -50,7 +50,7 @@ async function route() {
     if (id) c = await findConversation(Number(id));
     if (name) c = await findPerson(name);
   } catch (error) {
-    showError(error);
+    showError(/** @type {Error} */ (error));
   }
   if (location.hash !== hash) return;
   c ??= joined().find((o) => `${o.id}` === stored('open')) ?? joined()[0];
@@ -65,6 +65,7 @@ async function route() {
   await timeline.show(c, Number(seq) || undefined);
 }
 
+/** @param {import('./conversations.js').Conversation} c */
 function renderTitle(c) {
   fill($('title'), c.name);
   fill($('topic'), c.topic);
@@ -77,11 +78,13 @@ function renderAccount() {
   $('invite').hidden = $('cluster').hidden = !state.me.admin;
 }
 
+/** @param {boolean} open */
 function showMenu(open) {
   $('app').classList.toggle('menu', open);
   $(open ? 'close-menu' : 'open-menu').focus();
 }
 
+/** @param {KeyboardEvent} event */
 function onShortcut(event) {
   const step = event.altKey && { ArrowUp: -1, ArrowDown: 1 }[event.key];
   if (step) {
@@ -100,7 +103,8 @@ function listen() {
   for (const [id, action] of Object.entries(clicks)) $(id).onclick = () => { action(); };
   $('app').addEventListener('keydown', onShortcut);
   addEventListener('click', (event) => {
-    const link = event.target.closest('a[href^="#"]');
+    /** @type {HTMLAnchorElement | null} */
+    const link = /** @type {Element} */ (event.target).closest('a[href^="#"]');
     if (link) closeDialog();
     if (link?.hash === location.hash) route();
   });
@@ -119,7 +123,7 @@ async function catchUp() {
   try {
     await loadConversations();
   } catch (error) {
-    banner(error.message);
+    banner(/** @type {Error} */ (error).message);
     return setTimeout(catchUp, 5000);
   }
   banner();

@@ -5,7 +5,18 @@
 // can share a box, and any of them can die at any time. sender.js does so with IndexedDB, sim/weboutbox with simulated tabs.
 //
 // It is a classic script because goja, which runs it in the simulator, has no modules.
+/* exported Outbox */
 'use strict';
+
+/** @typedef {OneOf<Sent.CallWhat>} Command */
+/** @typedef {{epoch: number, index: number}} Position */
+/** @typedef {Position & {device: string, ancestors: Received.Ancestor[]}} Session */
+/** @typedef {Position & {instead?: Command}} About */
+/** @typedef {{id: string, command?: Command, text?: string, to?: string, secret?: boolean, about?: About | null, code?: string}} NewLine */
+/** @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line its first attempt sets after */
+/** @typedef {{id: string, device: string, call: Sent.Call}} Attempt */
+/** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
+/** @typedef {ReturnType<typeof Outbox.empty>} Box */
 
 const Outbox = (() => {
   const PROBE = 2 ** 52; // no device gets this far, so a Void here is answered with the next free number
@@ -25,14 +36,17 @@ const Outbox = (() => {
       due: 0, // no attempt is made before this time
       stopped: '', // why the device can do no more
       waiting: '', // why the last attempt was not applied
-      lines: [], // commands without an answer, in order. Only the first has a number
-      failed: [], // texts that the user must send again or discard, each with a code
-      receipts: [], // the last texts that were applied; a restore may take them back
+      lines: /** @type {Line[]} */ ([]), // commands without an answer, in order. Only the first has a number
+      failed: /** @type {Line[]} */ ([]), // texts that the user must send again or discard, each with a code
+      receipts: /** @type {(Line & Position)[]} */ ([]), // the last texts that were applied; a restore may take them back
     };
   }
 
-  // connected is called with each new connection. session is {device, epoch, ancestors, index}. epoch and ancestors are from a
-  // server's hello; index is the highest position in the log that the tab has heard of.
+  /**
+   * connected is called with each new connection. session is {device, epoch, ancestors, index}. epoch and ancestors are from a
+   * server's hello; index is the highest position in the log that the tab has heard of.
+   * @param {Box} box @param {Session} session
+   */
   function connected(box, session) {
     if (box.device !== session.device) {
       stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
@@ -48,18 +62,25 @@ const Outbox = (() => {
     box.due = 0;
   }
 
-  // checkReceipts offers those texts again that stood in the log behind the backup from which the cluster was restored.
+  /**
+   * checkReceipts offers those texts again that stood in the log behind the backup from which the cluster was restored.
+   * @param {Box} box @param {Session} session
+   */
   function checkReceipts(box, session) {
     for (const r of box.receipts) if (!survived(r, session)) box.failed.push({ ...r, code: 'E_RESTORED' });
     box.receipts = box.receipts.filter((r) => survived(r, session));
     for (const line of box.failed) detach(line, session);
   }
 
+  /** @param {Position} at @param {Session} session */
   function survived(at, { epoch, ancestors }) {
     return at.epoch >= epoch || ancestors.some((a) => a.epoch === at.epoch && at.index <= a.index);
   }
 
-  // detach replaces a command about a message that a restore has removed, as another message gets that number. It says whether it did.
+  /**
+   * detach replaces a command about a message that a restore has removed, as another message gets that number. It says whether it did.
+   * @param {Line} line @param {Session} session
+   */
   function detach(line, session) {
     if (!line.about || survived(line.about, session)) return false;
     line.command = line.about.instead;
@@ -67,16 +88,22 @@ const Outbox = (() => {
     return true;
   }
 
-  // add queues a line: {id, command, text, secret, about}. No id is used twice. A line with a text is kept if it fails. A secret one
-  // needs a password, which is never stored. about is {epoch, index, instead}: the position of the message that the command names,
-  // and a command that sends the text without it.
-  // Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
+  /**
+   * add queues a line: {id, command, text, secret, about}. No id is used twice. A line with a text is kept if it fails. A secret one
+   * needs a password, which is never stored. about is {epoch, index, instead}: the position of the message that the command names,
+   * and a command that sends the text without it.
+   * Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
+   * @param {Box} box @param {NewLine} line @param {number} now @returns {Settled[]}
+   */
   function add(box, line, now) {
-    box.lines.push({ ...line, added: now, dseq: 0, tries: 0, givenUp: '' });
+    box.lines.push(/** @type {Line} */ ({ ...line, added: now, dseq: 0, tries: 0, givenUp: '' }));
     return box.stopped ? stop(box, box.stopped) : [];
   }
 
-  // attempt returns what to send now, or null. passwords lists the lines whose passwords this tab has.
+  /**
+   * attempt returns what to send now, or null. passwords lists the lines whose passwords this tab has.
+   * @param {Box} box @param {Session} session @param {number} now @param {string[]} passwords
+   */
   function attempt(box, session, now, passwords) {
     if (!hasWork(box, session) || wait(box, now) > 0) return null;
     if (box.next === 0) return begin(box, now, '', { dseq: PROBE, void: {} });
@@ -94,21 +121,29 @@ const Outbox = (() => {
     return begin(box, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
   }
 
+  /** @param {Box} box @param {number} now @param {string} id @param {Sent.Call} call @returns {Attempt} */
   function begin(box, now, id, call) {
     box.due = now + REPEAT_MS;
     return { id, device: box.device, call: { ...call, epoch: box.epoch } };
   }
 
+  /** @param {Box} box @param {Session} session */
   function hasWork(box, session) {
     return box.device === session.device && box.epoch === session.epoch && !box.stopped && (box.next === 0 || box.lines.length > 0);
   }
 
-  // wait is the time until the next attempt. A clock that was set back does not prolong it.
+  /**
+   * wait is the time until the next attempt. A clock that was set back does not prolong it.
+   * @param {Box} box @param {number} now
+   */
   function wait(box, now) {
     return box.due - now > MAX_PAUSE_MS ? 0 : Math.max(0, box.due - now);
   }
 
-  // answer takes the reply to an attempt. It may be late: another tab may have had an answer long ago.
+  /**
+   * answer takes the reply to an attempt. It may be late: another tab may have had an answer long ago.
+   * @param {Box} box @param {Attempt} sent @param {Received.Reply} reply @param {number} now @returns {Settled[]}
+   */
   function answer(box, sent, reply, now) {
     if (sent.device !== box.device || sent.call.epoch !== box.epoch) return [];
     if (reply.code === 'E_NO_SESSION') return stop(box, reply.code);
@@ -123,8 +158,11 @@ const Outbox = (() => {
     return decided(box, line, sent, reply);
   }
 
-  // decided takes a final answer for the line's number. That number may have gone to a command of which this box knows nothing:
-  // the storage was lost, or the page is open under another port, with the same cookie and another box.
+  /**
+   * decided takes a final answer for the line's number. That number may have gone to a command of which this box knows nothing:
+   * the storage was lost, or the page is open under another port, with the same cookie and another box.
+   * @param {Box} box @param {Line} line @param {Attempt} sent @param {Received.Reply} reply
+   */
   function decided(box, line, sent, reply) {
     const forgotten = reply.code === 'E_WINDOW';
     const reused = reply.code === 'E_SEQ_REUSED';
@@ -145,7 +183,10 @@ const Outbox = (() => {
     return reply.code === 'E_FENCED' ? settled.concat(stop(box, reply.code)) : settled;
   }
 
-  // probed takes the next free number. After a restore, a line beyond it cannot have been applied, and is numbered anew.
+  /**
+   * probed takes the next free number. After a restore, a line beyond it cannot have been applied, and is numbered anew.
+   * @param {Box} box @param {Received.Reply} reply @param {number} now
+   */
   function probed(box, reply, now) {
     if (reply.code !== 'E_SEQ_GAP') return later(box, reply, now);
     box.next = reply.expected;
@@ -157,33 +198,44 @@ const Outbox = (() => {
     return [];
   }
 
+  /** @param {Box} box @param {Received.Reply} reply @param {number} now */
   function later(box, reply, now) {
     box.due = now + Math.min(reply.afterMs || 250, MAX_PAUSE_MS);
     box.waiting = reply.code;
     return [];
   }
 
+  /** @param {Box} box @param {Line} line @param {string} code */
   function giveUp(box, line, code) {
     line.givenUp = code;
     box.due = 0;
     return [];
   }
 
-  // settle deletes the first line. An empty code says that it was applied, E_UNKNOWN that nobody can tell.
+  /**
+   * settle deletes the first line. An empty code says that it was applied, E_UNKNOWN that nobody can tell.
+   * @param {Box} box @param {string} code @param {Received.Reply} [reply] @returns {Settled}
+   */
   function settle(box, code, reply) {
-    const line = box.lines.shift();
-    if (line.text && !code) box.receipts = box.receipts.concat({ ...line, epoch: box.epoch, index: reply.index }).slice(-MAX_RECEIPTS);
+    const line = /** @type {Line} */ (box.lines.shift());
+    if (line.text && !code && reply) box.receipts = box.receipts.concat({ ...line, epoch: box.epoch, index: reply.index }).slice(-MAX_RECEIPTS);
     if (line.text && code && code !== 'E_CANCELLED') box.failed.push({ ...line, code });
     return { id: line.id, code, reply };
   }
 
-  // stop ends the device's work. The user is asked about each text that is left.
+  /**
+   * stop ends the device's work. The user is asked about each text that is left.
+   * @param {Box} box @param {string} code
+   */
   function stop(box, code) {
     box.stopped = code;
     return [...box.lines].map((line) => settle(box, line.tries > 0 ? 'E_UNKNOWN' : code));
   }
 
-  // cancel withdraws a line. One that was sent may have been applied: a Void under its number finds out.
+  /**
+   * cancel withdraws a line. One that was sent may have been applied: a Void under its number finds out.
+   * @param {Box} box @param {string} id @returns {Settled[]}
+   */
   function cancel(box, id) {
     const line = box.lines.find((l) => l.id === id);
     if (!line) return [];
@@ -192,13 +244,19 @@ const Outbox = (() => {
     return [{ id, code: 'E_CANCELLED' }];
   }
 
-  // discard forgets a failed text.
+  /**
+   * discard forgets a failed text.
+   * @param {Box} box @param {string} id
+   */
   function discard(box, id) {
     box.failed = box.failed.filter((l) => l.id !== id);
     return [];
   }
 
-  // resend queues a failed text as a new line, once, in however many tabs the user asks for it.
+  /**
+   * resend queues a failed text as a new line, once, in however many tabs the user asks for it.
+   * @param {Box} box @param {string} id @param {string} newID @param {number} now
+   */
   function resend(box, id, newID, now) {
     const line = box.failed.find((l) => l.id === id);
     discard(box, id);

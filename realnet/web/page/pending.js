@@ -9,6 +9,7 @@ const QUIET_MS = 400; // most texts are sent by then, and are never shown as pen
 
 let pendingTimer = 0;
 
+/** @param {Box} box */
 export function renderPending(box) {
   const texts = textsIn(box);
   const shown = texts.filter((line) => line.code || !state.online || Math.abs(Date.now() - line.added) >= QUIET_MS);
@@ -18,6 +19,7 @@ export function renderPending(box) {
   if (shown.length < texts.length) pendingTimer = setTimeout(renderPending, QUIET_MS, box);
 }
 
+/** @param {Line} line @param {string} why */
 function renderLine(line, why) {
   const text = el('p', { dir: 'auto' }, line.text);
   if (!line.code) {

@@ -5,8 +5,12 @@ import { count } from './text.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
+/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'>>} Details */
+
+/** @param {Details} reply */
 const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
 
+/** @type {Record<string, string | ((reply: Details) => string) | undefined>} */
 const TEXTS = {
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: 'That password is wrong.',
@@ -52,15 +56,20 @@ const TEXTS = {
   E_YOURSELF: 'You cannot do that to your own account.',
 };
 
-// FIELDS names the field of a form that a refusal is about.
+/**
+ * FIELDS names the field of a form that a refusal is about.
+ * @type {Record<string, string | undefined>}
+ */
 const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_BAD_PASSWORD: 'password' };
 
+/** @param {string} code @param {Details} reply */
 export function explain(code, reply = {}) {
   const text = TEXTS[code] ?? (reply.why || `The server refuses: ${code}.`);
   return typeof text === 'function' ? text(reply) : text;
 }
 
 export class Refusal extends Error {
+  /** @param {string} code @param {Details} [reply] */
   constructor(code, reply) {
     super(explain(code, reply));
     this.field = FIELDS[code];

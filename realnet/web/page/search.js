@@ -10,10 +10,11 @@ export function showSearch() {
   const status = el('p.hint', { role: 'status' });
   const hits = el('ul.rows');
   const more = el('div.buttons');
+  /** @param {Sent.Search} search */
   const load = async (search) => {
     const { found, index } = await ask({ search });
     if (!search.before) fill(hits);
-    hits.append(...found.hits.map((hit) => renderHit(hit, search.words)));
+    hits.append(...found.hits.map((hit) => renderHit(hit, search.words ?? '')));
     fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : 'No message has these words.',
       found.indexed < index && ' The index is catching up; newer messages may be missing.');
     fill(more, found.next && button('Older messages', () => load({ ...search, before: found.next })));
@@ -27,7 +28,9 @@ export function showSearch() {
 
 const SNIPPET = 240; // characters
 
+/** @param {Received.Hit} hit @param {string} words */
 function renderHit({ message: m, in: where, author }, words) {
+  if (!m) return '';
   const wanted = new RegExp(`(${words.match(/[\p{L}\p{N}]+/gu)?.join('|') ?? '$'})`, 'iu');
   const from = m.body.length > SNIPPET ? Math.max(0, m.body.search(wanted) - SNIPPET / 4) : 0;
   const parts = m.body.slice(from, from + SNIPPET).split(wanted).map((part, i) => (i % 2 ? el('mark', part) : part));

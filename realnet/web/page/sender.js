@@ -5,12 +5,16 @@ import { Refusal } from './refusals.js';
 import { accountKey, emit, on, state } from './state.js';
 
 const tabs = new BroadcastChannel('outbox');
-const waiting = new Map(); // by line: {resolve, reject, passwords} of this tab's commands
+/** @typedef {Pick<Sent.Call, 'password' | 'newPassword'>} Passwords */
+/** @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>} this tab's commands, by line */
+const waiting = new Map();
+/** @type {Promise<IDBDatabase> | null} */
 let database = null;
 let timer = 0;
 
 const session = () => ({ device: state.device, epoch: state.hello.epoch, ancestors: state.hello.ancestors, index: state.index });
 
+/** @returns {Promise<IDBDatabase>} */
 function openDatabase() {
   return new Promise((resolve, reject) => {
     const opening = indexedDB.open('parley');
@@ -27,12 +31,17 @@ function openDatabase() {
   });
 }
 
+/** @template T @param {IDBDatabase} db @param {(box: Box) => T} change @returns {Promise<{box: Box, result: T}>} */
 function commit(db, change) {
   return new Promise((resolve, reject) => {
     const transaction = db.transaction('outbox', 'readwrite', { durability: 'strict' });
     const boxes = transaction.objectStore('outbox');
     transaction.onabort = () => reject(transaction.error);
-    boxes.get(accountKey()).onsuccess = ({ target: { result: before } }) => {
+    /** @type {IDBRequest<string | undefined>} */
+    const reading = boxes.get(accountKey());
+    reading.onsuccess = () => {
+      const before = reading.result;
+      /** @type {Box} */
       const box = before ? JSON.parse(before) : Outbox.empty();
       if (!box.device) Outbox.connected(box, session());
       const result = change(box);
@@ -43,7 +52,10 @@ function commit(db, change) {
   });
 }
 
-// transact changes the stored box, and returns once that is on the disk.
+/**
+ * transact changes the stored box, and returns once that is on the disk.
+ * @template T @param {(box: Box) => T} change
+ */
 async function transact(change) {
   try {
     const done = await commit(await (database ??= openDatabase()), change);
@@ -51,21 +63,25 @@ async function transact(change) {
     return done;
   } catch (error) {
     database = null;
-    throw new Error(`This browser cannot store what you send: ${error?.message}`);
+    throw new Error(`This browser cannot store what you send: ${/** @type {Error | null} */ (error)?.message}`);
   }
 }
 
-// update is transact for changes that may settle lines, or give any tab something to send.
+/**
+ * update is transact for changes that may settle lines, or give any tab something to send.
+ * @param {(box: Box) => Settled[] | void} change
+ */
 async function update(change) {
   const { result: settled = [] } = await transact(change);
   tabs.postMessage(settled);
   heard(settled);
 }
 
+/** @param {Settled[]} settled */
 function heard(settled) {
   for (const { id, code, reply } of settled) {
     if (code) waiting.get(id)?.reject(new Refusal(code, reply));
-    else waiting.get(id)?.resolve(reply);
+    else if (reply) waiting.get(id)?.resolve(reply);
     waiting.delete(id);
   }
   pump();
@@ -91,15 +107,24 @@ export function startSender() {
   return connected();
 }
 
-// aboutMessage goes with a command that names a message by its number. See Outbox.add.
+/**
+ * aboutMessage goes with a command that names a message by its number. See Outbox.add.
+ * @param {{index: number}} message @param {Command} [instead]
+ */
 export const aboutMessage = ({ index }, instead) => ({ epoch: state.hello.epoch, index, instead });
 
-// post stores a command with the user's text for the conversation named to. The list of pending texts shows what becomes of it.
+/**
+ * post stores a command with the user's text for the conversation named to. The list of pending texts shows what becomes of it.
+ * @param {Command} command @param {string} text @param {string} to @param {About} [about]
+ */
 export function post(command, text, to, about) {
   return update((box) => Outbox.add(box, { id: crypto.randomUUID(), command, text, to, about }, Date.now()));
 }
 
-// run gives a command's reply, or throws its Refusal.
+/**
+ * run gives a command's reply, or throws its Refusal.
+ * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about] @returns {Promise<Received.Reply>}
+ */
 export function run(command, passwords, about) {
   return new Promise((resolve, reject) => {
     const id = crypto.randomUUID();
@@ -108,10 +133,14 @@ export function run(command, passwords, about) {
   });
 }
 
+/** @param {string} id */
 export const cancel = (id) => update((box) => Outbox.cancel(box, id));
+/** @param {string} id */
 export const discard = (id) => update((box) => Outbox.discard(box, id));
+/** @param {string} id */
 export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
 export const forgetOutbox = () => transact((box) => Object.assign(box, Outbox.empty()));
 
+/** @param {Box} box */
 export const textsIn = (box) => [...box.failed, ...box.lines.filter((line) => line.text)];
 export const unsentTexts = async () => (await transact(textsIn)).result;

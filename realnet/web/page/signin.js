@@ -1,49 +1,63 @@
 // Signing up and signing in.
 
+/** @import { Child, Values } from './dom.js' */
 import { request } from './connection.js';
-import { $, button, checkbox, el, errorLine, field, fill, form } from './dom.js';
+import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from './dom.js';
 import { NAME_RULE, Refusal, explain } from './refusals.js';
 import { state } from './state.js';
 import { dateAndTime } from './text.js';
 
 // deviceLabel is what the account's other devices are told of this one.
 function deviceLabel() {
+  /** @param {string[]} names */
   const find = (names) => names.find((name) => navigator.userAgent.includes(name));
   const system = find(['Android', 'iPhone', 'iPad', 'Windows', 'Mac', 'Linux']);
   return (find(['Firefox', 'Edg', 'Chrome', 'Safari']) ?? 'a browser').replace('Edg', 'Edge') + (system ? ` on ${system}` : '');
 }
 
-// inviteCode finds the code in a link, or in a parley:// invite.
+/**
+ * inviteCode finds the code in a link, or in a parley:// invite.
+ * @param {string} text
+ */
 function inviteCode(text) {
   const code = text.replace(/\s/g, '').match(/(?:^|[#.])([\w-]{22})\W*$/)?.[1];
   if (!code) throw new Error('The invite is damaged or cut off. Copy all of it.');
   return code;
 }
 
+/** @param {string} title @param {Child} text @param {Child[]} content */
 function show(title, text, ...content) {
   $('app').hidden = true;
   $('signin').hidden = false;
   document.title = 'Parley';
   fill($('signin'), el('div.card', el('img', { src: '/icon.svg', alt: '', width: 40, height: 40 }), el('h1', title), el('p.hint', text), errorLine(), content));
-  ([...$('signin').querySelectorAll('.field input')].find((input) => !input.value) ?? $('signin').querySelector('button')).focus();
+  (textFields($('signin')).find((input) => !input.value) ?? $('signin').querySelector('button'))?.focus();
 }
 
-// signIn returns when the browser has a device. why and unsent are for a page that was signed out.
+/**
+ * signIn returns when the browser has a device. why and unsent are for a page that was signed out.
+ * @param {Line[]} unsent
+ */
 export function signIn(why = '', unsent = []) {
   const { policy, clusterName } = state.hello;
   const invite = location.pathname === '/join' ? location.hash : '';
   const lastName = localStorage.getItem('name') ?? '';
+  /** @type {PromiseWithResolvers<void>} */
   const { promise, resolve } = Promise.withResolvers();
 
+  /** @param {boolean} isNew */
   const fields = (isNew) => [
     field('Name', 'name', { autocomplete: 'username', maxLength: 64, value: isNew ? '' : lastName }, isNew && NAME_RULE),
     !policy.openAuth && field('Password', 'password', { type: 'password', autocomplete: isNew ? 'new-password' : 'current-password' },
       isNew && policy.minPassword > 1 && `At least ${policy.minPassword} characters.`),
   ];
 
+  /** @param {'signup' | 'login'} kind @param {Values} values @param {Sent.Signup & Sent.Login} [more] */
   async function submit(kind, { name, password }, more) {
-    const reply = await request('POST', '/api/session', { [kind]: { name: name.trim(), label: deviceLabel(), ...more }, password });
-    if (reply.code === 'E_LOGGED_IN_ELSEWHERE') return showTakeover({ name, password }, reply.result);
+    /** @type {Sent.Signup & Sent.Login} */
+    const who = { name: name.trim(), label: deviceLabel(), ...more };
+    const reply = await request('POST', '/api/session', kind === 'signup' ? { signup: who, password } : { login: who, password });
+    if (reply.code === 'E_LOGGED_IN_ELSEWHERE' && reply.result) return showTakeover({ name, password }, reply.result);
     if (reply.class === 'CLASS_UNKNOWN' && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
     if (reply.code) throw new Refusal(reply.code, reply);
     localStorage.setItem('name', name.trim());
@@ -53,7 +67,7 @@ export function signIn(why = '', unsent = []) {
   function showSignup() {
     const all = [fields(true), policy.inviteOnly && !invite && field('Invite', 'code', {}, 'Paste what an administrator has sent you.')];
     show('Create your account', invite ? `You are invited to ${clusterName} on Parley.` : `Join ${clusterName} on Parley.`,
-      form(all, 'Create account', ({ code = invite, ...values }) => submit('signup', values, code && { invite: inviteCode(code) })),
+      form(all, 'Create account', ({ code = invite, ...values }) => submit('signup', values, code ? { invite: inviteCode(code) } : {})),
       el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')));
   }
 
@@ -63,6 +77,7 @@ export function signIn(why = '', unsent = []) {
       !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));
   }
 
+  /** @param {Values} values @param {Received.Result} other */
   function showTakeover(values, { label, since }) {
     const offer = checkbox('Allow several devices from now on (needs an administrator)', 'several');
     show('You are signed in elsewhere',

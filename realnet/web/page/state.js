@@ -1,36 +1,52 @@
 // What all parts of the page share, and the events by which they hear of each other.
 
+/** @import { Conversation } from './conversations.js' */
+
+/** @typedef {Required<Received.ServerHello>} Hello */
+/** @typedef {Received.Push & {event: Received.Event}} EventPush */
+
 export const state = {
-  me: null, // the wire's Identity
-  hello: null, // the wire's ServerHello
+  me: /** @type {Received.Identity} */ ({}), // main.js sets me and hello before it starts the other parts
+  hello: /** @type {Hello} */ ({}),
   device: '',
   index: 0, // the highest position in the log that a server has named
   url: '', // under which others open the page
   online: false, // the feed is attached
-  open: null, // the summary of the conversation on the screen; its id is 0 until something is said in it
+  /** @type {Conversation | null} the one that the address names; its id is 0 until something is said in it */
+  open: null,
 };
 
-const listeners = {
-  online: [], // (): the feed is attached, and anything may have been missed before
-  offline: [], // (why)
-  ended: [], // (code, by): the device is signed out
-  push: [], // (push, live): an event of the feed; live: it did not happen while the page was away
-  summary: [], // (summary, index): a server tells how a conversation stands
-  changed: [], // (conversation): the page has taken a new summary of it
-  reconnected: [], // (): the summaries are fresh again after a time offline
-  outbox: [], // (box)
-};
+/**
+ * @typedef {object} Events what listeners get
+ * @property {[]} online the feed is attached, and anything may have been missed before
+ * @property {[why: string]} offline
+ * @property {[code: string, by?: string]} ended the device is signed out
+ * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while the page was away
+ * @property {[summary: Received.Summary, index: number]} summary a server tells how a conversation stands
+ * @property {[c: Conversation]} changed the page has taken a new summary of c
+ * @property {[]} reconnected the summaries are fresh again after a time offline
+ * @property {[box: Box]} outbox
+ */
 
+/** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
+const listeners = { online: [], offline: [], ended: [], push: [], summary: [], changed: [], reconnected: [], outbox: [] };
+
+/** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
 export const on = (event, listener) => listeners[event].push(listener);
 
+/** @type {<E extends keyof Events>(event: E, ...values: Events[E]) => void} */
 export const emit = (event, ...values) => listeners[event].forEach((listener) => listener(...values));
 
 // accountKey keeps apart what the browser stores for different accounts.
 export const accountKey = () => `${state.me.uid}:${state.me.name}`;
 
-// stored and store are for drafts and preferences.
+/**
+ * stored and store are for drafts and preferences.
+ * @param {string} name
+ */
 export const stored = (name) => localStorage.getItem(`${accountKey()}/${name}`) ?? '';
 
+/** @param {string} name @param {string} value */
 export function store(name, value) {
   if (value) localStorage.setItem(`${accountKey()}/${name}`, value);
   else localStorage.removeItem(`${accountKey()}/${name}`);
@@ -40,6 +56,8 @@ export function forgetDrafts() {
   for (const key of Object.keys(localStorage)) if (key.startsWith(`${accountKey()}/draft `)) localStorage.removeItem(key);
 }
 
+/** @param {{name: string}} conversation */
 export const isRoom = (conversation) => conversation.name.startsWith('#');
 
+/** @type {(ms: number) => Promise<void>} */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));

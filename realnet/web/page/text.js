@@ -2,10 +2,13 @@
 
 import { el } from './dom.js';
 
+/** @param {string} text */
 export function renderText(text) {
   const lines = text.split(/\r?\n/);
+  /** @param {string} line */
   const isQuote = (line) => /^>( |$)/.test(line);
   const lastFence = lines.lastIndexOf('```');
+  /** @param {number} i */
   const opensBlock = (i) => i < lastFence && /^```[\w+-]*$/.test(lines[i]);
   const blocks = [];
   for (let i = 0, end; i < lines.length; i = end) {
@@ -22,7 +25,10 @@ export function renderText(text) {
   return blocks;
 }
 
-// A link ends at any invisible character, so it leads where it says.
+/**
+ * A link ends at any invisible character, so it leads where it says.
+ * @param {string} text
+ */
 function renderInline(text) {
   return text.split(/(`[^`\n]+`|\bhttps?:\/\/[^\s<>"`\p{C}]+)/u).map((part, i) => {
     if (i % 2 === 0) return part;
@@ -30,6 +36,7 @@ function renderInline(text) {
   });
 }
 
+/** @param {string} text */
 function renderLink(text) {
   const punctuation = text.includes('(') ? ".,;:!?'" : ".,;:!?')]";
   let end = text.length;
@@ -39,16 +46,22 @@ function renderLink(text) {
   return [el('a', { href, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, href), text.slice(end)];
 }
 
-// mentions follows chat.Mentions.
+/**
+ * mentions follows chat.Mentions.
+ * @param {string} text @param {string} name
+ */
 export function mentions(text, name) {
   return new RegExp(`(^|[^a-z0-9])@${name.replaceAll('.', '\\.')}[._-]*(?![\\w.-])`, 'i').test(text);
 }
 
+/** @param {number} n @param {string} one */
 export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n === 1 ? one : many}`;
 
 export const clock = new Intl.DateTimeFormat([], { timeStyle: 'short' }).format;
 export const dateAndTime = new Intl.DateTimeFormat([], { dateStyle: 'medium', timeStyle: 'short' }).format;
 export const day = new Intl.DateTimeFormat([], { dateStyle: 'full' }).format;
 
+/** @param {string} text */
 export const utf8 = (text) => new TextEncoder().encode(text);
+/** @param {Uint8Array} bytes */
 export const base64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(''));
