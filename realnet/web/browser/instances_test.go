@@ -64,7 +64,8 @@ func TestTwoTimelines(t *testing.T) {
 	first, second := twoPanes(t, c)
 	ada, bob, side := first.tab, c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#side"}
 	last := bob.fill("#general", 40)
-	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, texts('#talk .body').length === 40")
+	// All is read first. Otherwise the line "New messages" would move later, and the rows below it too.
+	ada.until("all('#talk .scroller')[0].scrollTop = 1e9, (await import('/conversations.js')).joined()[0].read === $[0]", last.Seq)
 	value[bool](ada, "showSecond('#general')")
 	second.endsWith("message 40")
 	ada.until("((ids) => new Set(ids).size === ids.length)(all('[id]').map((e) => e.id))")

@@ -294,7 +294,8 @@ export class Timeline {
     this.#conversation = c;
     if (c.read < was.read) v.keepUnread = true; // on another device
     if (c.unread && !was.unread && (document.hidden || !v.atEnd || c.unread > 1 || v.keepUnread)) v.readUpTo = c.read;
-    this.#changeTimer ||= setTimeout(() => { // the feed usually brings the message first
+    if (this.#changeTimer) return;
+    this.#changeTimer = setTimeout(() => { // the feed usually brings the message first
       this.#changeTimer = 0;
       if (!this.#view.loading) this.#render();
       this.#extend();
