@@ -138,7 +138,7 @@ func TestHelpNamesAllCommands(t *testing.T) {
 		d.to = "#ops"
 		line := samples.Replace(optional.ReplaceAllString(v.Usage, ""))
 		if acts := d.step(typed{line}); slices.ContainsFunc(acts, func(a Action) bool { _, bad := a.(fail); return bad }) {
-			t.Errorf(`%s is in the help, and refused: %s`, line, told(acts))
+			t.Errorf(`%s is in the help, and refused (a new placeholder may need a sample here): %s`, line, told(acts))
 		}
 	}
 	const released = `send list history outbox status logout delete help quit passwd notify rooms join create archive

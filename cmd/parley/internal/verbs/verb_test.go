@@ -84,7 +84,7 @@ func TestIncompleteVerbIsNamed(t *testing.T) {
 	} {
 		v := whole
 		damage(&v)
-		if got := strings.Join(lacks(v, append(slices.Clone(table), v)), "; "); got != want {
+		if got := strings.Join(lacks(v, []verb{{use: "room"}, {use: "send", line: `\send`}, v}), "; "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
