@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -138,16 +137,12 @@ func describeEntry(e *raft.Entry) (device, number, what string) {
 	if err != nil {
 		return "-", "-", fmt.Sprintf("unreadable: %v", err)
 	}
-	what = commandName(req.Command)
+	what = chat.InfoOf(req.Command).Name
 	if c, ok := req.Command.(chat.ByOperator); ok {
-		return "operator", fmt.Sprint(c.Seq), commandName(c.Command)
+		return "operator", fmt.Sprint(c.Seq), chat.InfoOf(c.Command).Name
 	}
 	if !req.Numbered {
 		return "-", "-", what
 	}
 	return fmt.Sprintf("%.4x", req.Device), fmt.Sprint(req.DSeq), what
-}
-
-func commandName(cmd chat.Command) string {
-	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", cmd), "chat."))
 }

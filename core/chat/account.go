@@ -95,6 +95,30 @@ func (s *State) cursor(d *device) uint64 {
 
 func (a *account) queued() uint64 { return a.length - a.cursor }
 
+// Signup makes an account and opens the calling device for it. First contact.
+type Signup struct {
+	Name  string
+	Token Token
+	Label string
+}
+
+func (c Signup) info() Info {
+	return Info{
+		Kind: 1, Name: "signup", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
+		FirstContact: true, Token: c.Token, SetsPassword: true,
+	}
+}
+
+func (c Signup) appendTo(b []byte) []byte {
+	return append(appendText(appendText(b, c.Name), c.Label), c.Token[:]...)
+}
+
+func (Signup) decode(r *reader) Command {
+	return Signup{Name: r.text(), Label: r.text(), Token: r.token()}
+}
+
+func (c Signup) apply(s *State, x execution) { s.signup(x.at, x.id, c, x.evidence, x.out) }
+
 // signup makes an account. The order of the refusals is part of the meaning, here and below.
 func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outcome) {
 	key, invited := fold(c.Name), ev.Invite != InviteHash{}
@@ -200,6 +224,22 @@ func (s *State) closeAll(a *account, but *device, why EndReason, out *Outcome) {
 func (s *State) stale(a *account, ev Evidence) bool {
 	return !s.settings.OpenAuth && ev.Version != a.version
 }
+
+// Passwd gives the account the credential in the evidence.
+type Passwd struct{ CloseOthers bool }
+
+func (Passwd) info() Info {
+	return Info{
+		Kind: 4, Name: "passwd", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
+		ChecksPassword: true, SetsPassword: true,
+	}
+}
+
+func (c Passwd) appendTo(b []byte) []byte { return appendFlag(b, c.CloseOthers) }
+
+func (Passwd) decode(r *reader) Command { return Passwd{CloseOthers: r.flag()} }
+
+func (c Passwd) apply(s *State, x execution) { s.passwd(x.at, x.device, c, x.evidence, x.out) }
 
 func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome) {
 	a := d.owner

@@ -7,106 +7,165 @@ import (
 
 // An administrator is an account with that role. An operator is whoever runs a server, and has no account.
 
-type (
-	// SetRole makes an account an administrator or a member.
-	SetRole struct {
-		Name  string
-		Admin bool
-	}
-	// Suspend closes the devices of an account and refuses its logins. Messages to it are queued.
-	Suspend struct{ Name string }
-	// Resume lets a suspended account log in again.
-	Resume struct{ Name string }
-	// ResetPassword gives an account the credential in the evidence, and closes its devices.
-	ResetPassword struct{ Name string }
-
-	// SetPassword is an operator's ResetPassword. It brings the credential itself.
-	SetPassword struct{ Name, Hash string }
-	// DeleteUser is an operator's DeleteAccount. It does nothing if the account is deleted already, and spares a namesake.
-	DeleteUser struct {
-		Name string
-		UID  UID
-		Date int64 // the operator's: a leader that no client calls does not know the date
-	}
-
-	// ByOperator is the leader's: a command of an operator. These are numbered 1, 2, 3, … in the whole cluster, and only the
-	// next number has an effect. So a copy that comes late cannot undo a later command.
-	ByOperator struct {
-		Seq     uint64
-		Command Command // see OperatorMay
-	}
-)
-
-func (SetRole) isCommand()       {}
-func (Suspend) isCommand()       {}
-func (Resume) isCommand()        {}
-func (ResetPassword) isCommand() {}
-func (SetPassword) isCommand()   {}
-func (DeleteUser) isCommand()    {}
-func (ByOperator) isCommand()    {}
-
-// OperatorMay says whether a command can stand in a ByOperator. Giving such a command twice in a row must do no harm: an
-// operator who got no answer repeats it. One that closes devices must also be made known to the judge of histories.
-func OperatorMay(cmd Command) bool {
-	switch cmd.(type) {
-	case CreateInvite, SetRole, Suspend, Resume, SetPassword, DeleteUser, Set:
-		return true
-	}
-	return false
+// audited is a command of an administrator or an operator. The server's log tells of each.
+type audited interface {
+	Command
+	audit(out *Outcome) string
 }
 
-// OperatorSeq is the number of the last command of an operator, 0 if there was none.
-func (s *State) OperatorSeq() uint64 { return s.operatorSeq }
-
-func (s *State) byOperator(at Stamp, c ByOperator, out *Outcome) {
-	if c.Seq != s.operatorSeq+1 {
-		out.Result.Code = Retry
-		return
+// Audit says what an administrator or an operator did with a command that had this outcome: "suspended eve". It is empty for other
+// commands, and for one that was refused or had nothing to do.
+func Audit(cmd Command, out *Outcome) string {
+	if c, ok := cmd.(audited); ok && out.Result.Code == OK {
+		return c.audit(out)
 	}
-	s.operatorSeq++
-	s.change(settingRow(operatorSeqName, int64(s.operatorSeq)))
-	s.administer(at, 0, c.Command, Evidence{}, out)
+	return ""
 }
 
-func (s *State) byAdmin(at Stamp, caller *account, cmd Command, ev Evidence, out *Outcome) {
-	if !caller.admin {
-		out.Result.Code = NotAdmin
-		return
+func roleName(admin bool) string {
+	if admin {
+		return "admin"
 	}
-	s.administer(at, caller.uid, cmd, ev, out)
+	return "member"
 }
 
-// administer executes a command of the administrator by, or of an operator if that is 0.
-func (s *State) administer(at Stamp, by UID, cmd Command, ev Evidence, out *Outcome) {
-	switch c := cmd.(type) {
-	case CreateInvite:
-		out.Result.Code = s.createInvite(at, by, c)
-	case SetRole:
-		if a := s.target(by, c.Name, out); a != nil {
-			s.setAdmin(a, c.Admin)
-		}
-	case Suspend:
-		if a := s.target(by, c.Name, out); a != nil {
-			s.setSuspended(a, true)
-			s.closeAll(a, nil, DeviceClosed, out)
-		}
-	case Resume:
-		if a := s.target(by, c.Name, out); a != nil {
-			s.setSuspended(a, false)
-		}
-	case ResetPassword:
-		if a := s.target(by, c.Name, out); a != nil {
-			a.hash, a.version = ev.Hash, at.Index
-			s.touch(a)
-			s.closeAll(a, nil, DeviceClosed, out)
-		}
-	case SetPassword:
-		s.administer(at, by, ResetPassword{c.Name}, Evidence{Hash: strings.Clone(c.Hash)}, out)
-	case DeleteUser:
-		s.deleteUser(at, c, out)
-	case Set:
-		s.set(at, c, out)
+// by is the administrator who gives a command, or 0 for an operator.
+func (x execution) by() UID {
+	if x.device == nil {
+		return 0
 	}
+	return x.caller().uid
+}
+
+// SetRole makes an account an administrator or a member.
+type SetRole struct {
+	Name  string
+	Admin bool
+}
+
+func (SetRole) info() Info {
+	return Info{Kind: 11, Name: "setrole", Level: Administrators, From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+func (c SetRole) appendTo(b []byte) []byte { return appendFlag(appendText(b, c.Name), c.Admin) }
+
+func (SetRole) decode(r *reader) Command { return SetRole{Name: r.text(), Admin: r.flag()} }
+
+func (c SetRole) apply(s *State, x execution) {
+	if a := s.target(x.by(), c.Name, x.out); a != nil {
+		s.setAdmin(a, c.Admin)
+	}
+}
+
+func (c SetRole) audit(*Outcome) string { return "gave " + c.Name + " the role " + roleName(c.Admin) }
+
+// Suspend closes the devices of an account and refuses its logins. Messages to it are queued.
+type Suspend struct{ Name string }
+
+func (Suspend) info() Info {
+	return Info{
+		Kind: 12, Name: "suspend", Level: Administrators, From: FromAdmins | FromOperators, Rate: Unlimited,
+		WhenDiskIsShort: true,
+	}
+}
+
+func (c Suspend) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (Suspend) decode(r *reader) Command { return Suspend{Name: r.text()} }
+
+func (c Suspend) apply(s *State, x execution) {
+	if a := s.target(x.by(), c.Name, x.out); a != nil {
+		s.setSuspended(a, true)
+		s.closeAll(a, nil, DeviceClosed, x.out)
+	}
+}
+
+func (c Suspend) audit(*Outcome) string { return "suspended " + c.Name }
+
+// Resume lets a suspended account log in again.
+type Resume struct{ Name string }
+
+func (Resume) info() Info {
+	return Info{Kind: 13, Name: "resume", Level: Administrators, From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+func (c Resume) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (Resume) decode(r *reader) Command { return Resume{Name: r.text()} }
+
+func (c Resume) apply(s *State, x execution) {
+	if a := s.target(x.by(), c.Name, x.out); a != nil {
+		s.setSuspended(a, false)
+	}
+}
+
+func (c Resume) audit(*Outcome) string { return "resumed " + c.Name }
+
+// ResetPassword gives an account the credential in the evidence, and closes its devices.
+type ResetPassword struct{ Name string }
+
+func (ResetPassword) info() Info {
+	return Info{Kind: 14, Name: "resetpassword", Level: Administrators, From: FromAdmins, Rate: Unlimited, SetsPassword: true}
+}
+
+func (c ResetPassword) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.text()} }
+
+func (c ResetPassword) apply(s *State, x execution) {
+	if a := s.target(x.by(), c.Name, x.out); a != nil {
+		a.hash, a.version = x.evidence.Hash, x.at.Index
+		s.touch(a)
+		s.closeAll(a, nil, DeviceClosed, x.out)
+	}
+}
+
+func (c ResetPassword) audit(*Outcome) string { return "reset the password of " + c.Name }
+
+// SetPassword is an operator's ResetPassword. It brings the credential itself.
+type SetPassword struct{ Name, Hash string }
+
+func (SetPassword) info() Info {
+	return Info{Kind: 41, Name: "setpassword", Level: Members, From: FromOperators, Rate: Unlimited}
+}
+
+func (c SetPassword) appendTo(b []byte) []byte { return appendText(appendText(b, c.Name), c.Hash) }
+
+func (SetPassword) decode(r *reader) Command { return SetPassword{Name: r.text(), Hash: r.text()} }
+
+func (c SetPassword) apply(s *State, x execution) {
+	x.evidence.Hash = strings.Clone(c.Hash)
+	ResetPassword{c.Name}.apply(s, x)
+}
+
+func (c SetPassword) audit(out *Outcome) string { return ResetPassword{c.Name}.audit(out) }
+
+// DeleteUser is an operator's DeleteAccount. It does nothing if the account is deleted already, and spares a namesake.
+type DeleteUser struct {
+	Name string
+	UID  UID
+	Date int64 // the operator's: a leader that no client calls does not know the date
+}
+
+func (DeleteUser) info() Info {
+	return Info{Kind: 42, Name: "deleteuser", Level: Members, From: FromOperators, Rate: Unlimited}
+}
+
+func (c DeleteUser) appendTo(b []byte) []byte {
+	return appendNumber(appendNumber(appendText(b, c.Name), uint64(c.UID)), zigzag(c.Date))
+}
+
+func (DeleteUser) decode(r *reader) Command {
+	return DeleteUser{Name: r.text(), UID: UID(r.number()), Date: unzigzag(r.number())}
+}
+
+func (c DeleteUser) apply(s *State, x execution) { s.deleteUser(x.at, c, x.out) }
+
+func (DeleteUser) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "deleted " + out.Name
 }
 
 func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {

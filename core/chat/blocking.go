@@ -16,6 +16,19 @@ import (
 // maxBlocked is how many accounts one may block.
 const maxBlocked = 1000
 
+// Block keeps what an account says from now on out of one's own feed; Unblock ends that.
+type Block struct{ Name string }
+
+func (Block) info() Info {
+	return Info{Kind: 8, Name: "block", Level: InboxIsKept, From: FromAccounts, Rate: Unlimited}
+}
+
+func (c Block) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (Block) decode(r *reader) Command { return Block{Name: r.text()} }
+
+func (c Block) apply(s *State, x execution) { s.block(x.device, c.Name, x.out) }
+
 func (s *State) block(d *device, name string, out *Outcome) {
 	a, other := d.owner, s.recipient(name)
 	switch {
@@ -35,6 +48,19 @@ func (s *State) block(d *device, name string, out *Outcome) {
 	}
 	out.Result.UID = other.uid
 }
+
+// Unblock ends a Block.
+type Unblock struct{ Name string }
+
+func (Unblock) info() Info {
+	return Info{Kind: 9, Name: "unblock", Level: InboxIsKept, From: FromAccounts, Rate: Unlimited}
+}
+
+func (c Unblock) appendTo(b []byte) []byte { return appendText(b, c.Name) }
+
+func (Unblock) decode(r *reader) Command { return Unblock{Name: r.text()} }
+
+func (c Unblock) apply(s *State, x execution) { s.unblock(x.device, c.Name, x.out) }
 
 func (s *State) unblock(d *device, name string, out *Outcome) {
 	a, other := d.owner, s.recipient(name)

@@ -16,149 +16,44 @@ var (
 )
 
 // DecodeCommand reads a command. It takes what AppendCommand gives and nothing else.
-func DecodeCommand(b []byte) (Command, error) { return decodeCommand(reader{rest: b}) }
+func DecodeCommand(b []byte) (Command, error) { return decodeCommand(&reader{rest: b}) }
 
 // Decode is DecodeCommand for what is applied next, without an allocation for each message: a Send comes as
 // a *Send, which is good until the next Decode. Its texts may be kept; they lie in a block with those of others.
-func (s *State) Decode(b []byte) (Command, error) { return decodeCommand(reader{rest: b, lender: s}) }
+func (s *State) Decode(b []byte) (Command, error) {
+	s.reader = reader{rest: b, lender: s}
+	return decodeCommand(&s.reader)
+}
 
-func decodeCommand(r reader) (Command, error) {
+func decodeCommand(r *reader) (Command, error) {
 	if n := len(r.rest); n > MaxCommand {
 		return nil, fmt.Errorf("command of %d bytes: %w", n, errTooLong)
 	}
 	kind := r.byte()
-	cmd := r.command(kind)
+	cmd := byKind[kind]
+	if cmd != nil {
+		cmd = cmd.decode(r) // the fields of a literal are read in the order in which they stand there
+	} else {
+		r.fail(errKind)
+	}
 	if err := r.end(); err != nil {
 		return nil, fmt.Errorf("command of kind %d: %w", kind, err)
 	}
 	return cmd, nil
 }
 
-// command reads what follows the kind. The fields of a literal are read in the order in which they
-// stand there.
-func (r *reader) command(kind byte) Command {
-	switch kind {
-	case kindSignup:
-		return Signup{Name: r.text(), Label: r.text(), Token: Token(r.token())}
-	case kindLogin:
-		return Login{Name: r.text(), Label: r.text(), Takeover: r.flag(), Token: Token(r.token())}
-	case kindLogout:
-		return Logout{}
-	case kindPasswd:
-		return Passwd{CloseOthers: r.flag()}
-	case kindDeleteAccount:
-		return DeleteAccount{}
-	case kindSend:
-		c := Send{To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number()}
-		if r.lender != nil {
-			r.lender.lent = c
-			return &r.lender.lent
-		}
-		return c
-	case kindVoid:
-		return Void{}
-	case kindBlock:
-		return Block{Name: r.text()}
-	case kindUnblock:
-		return Unblock{Name: r.text()}
-	case kindCreateInvite:
-		return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag()}
-	case kindSet:
-		return Set{Name: r.text(), Value: r.text()}
-	case kindSetPassword:
-		return SetPassword{Name: r.text(), Hash: r.text()}
-	case kindDeleteUser:
-		return DeleteUser{Name: r.text(), UID: UID(r.number()), Date: unzigzag(r.number())}
-	case kindSetRole:
-		return SetRole{Name: r.text(), Admin: r.flag()}
-	case kindSuspend:
-		return Suspend{Name: r.text()}
-	case kindResume:
-		return Resume{Name: r.text()}
-	case kindResetPassword:
-		return ResetPassword{Name: r.text()}
-	case kindChangeRoom:
-		c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(), Private: r.flag(), Owner: r.flag()}
-		if !c.Op.Known() {
-			r.fail(errKind)
-		}
-		return c
-	case kindEdit:
-		return Edit{In: r.where(), Seq: r.number(), Body: r.text()}
-	case kindUnsend:
-		return Unsend{In: r.where(), Seq: r.number()}
-	case kindMarkRead:
-		return MarkRead{In: r.where(), Seq: r.number(), Back: r.flag()}
-	case kindByOperator:
-		return r.byOperator()
-	case kindHeard:
-		return Heard{Items: r.heard()}
-	case kindExpire:
-		return Expire{Leases: r.lapses()}
-	case kindCloseIdle:
-		return CloseIdle{Devices: r.devices()}
-	case kindRaise:
-		return Raise{Level: r.level()}
-	}
-	r.fail(errKind)
-	return nil
-}
-
 func (r *reader) where() Where { return Where{Name: r.text(), ID: ConversationID(r.number())} }
 
-func (r *reader) byOperator() ByOperator {
-	c := ByOperator{Seq: r.number()}
-	if kind := r.byte(); kind != kindByOperator { // bytes must not choose the depth of the stack
-		c.Command = r.command(kind)
-	}
-	if !OperatorMay(c.Command) {
-		r.fail(errKind)
-	}
-	return c
-}
-
-func (r *reader) heard() []HeardItem {
-	n := r.count(19)
-	list := make([]HeardItem, 0, n)
-	for range n {
-		item := HeardItem{Device: r.device(), Epoch: r.number(), Cursor: r.number()}
-		item.Marks = r.marks()
-		list = append(list, item)
-	}
-	return none(list)
-}
-
-func (r *reader) marks() []Mark {
-	n := r.count(2)
-	list := make([]Mark, 0, n)
-	for range n {
-		list = append(list, Mark{Conversation: ConversationID(r.number()), Seq: r.number()})
-	}
-	return none(list)
-}
-
-func (r *reader) lapses() []Lapse {
-	n := r.count(17)
-	list := make([]Lapse, 0, n)
-	for range n {
-		list = append(list, Lapse{Device: r.device(), Epoch: r.number()})
-	}
-	return none(list)
-}
-
-func (r *reader) devices() []DeviceID {
-	n := r.count(16)
-	list := make([]DeviceID, 0, n)
-	for range n {
-		list = append(list, r.device())
-	}
-	return none(list)
-}
-
-// none makes an empty list nil, so that what was encoded and what is decoded compare equal.
-func none[T any](list []T) []T {
-	if len(list) == 0 {
+// readList reads a list whose items have at least size bytes each. An empty list is nil, so that what was encoded and what is
+// decoded compare equal.
+func readList[T any](r *reader, size int, item func() T) []T {
+	n := r.count(size)
+	if n == 0 {
 		return nil
+	}
+	list := make([]T, n)
+	for i := range list {
+		list[i] = item()
 	}
 	return list
 }

@@ -1,5 +1,21 @@
 package chat
 
+// DeleteAccount ends the account (chat semantics: "Deleting an account").
+type DeleteAccount struct{}
+
+func (DeleteAccount) info() Info {
+	return Info{
+		Kind: 5, Name: "deleteaccount", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
+		ChecksPassword: true, WhenDiskIsShort: true,
+	}
+}
+
+func (DeleteAccount) appendTo(b []byte) []byte { return b }
+
+func (DeleteAccount) decode(*reader) Command { return DeleteAccount{} }
+
+func (DeleteAccount) apply(s *State, x execution) { s.deleteAccount(x.at, x.device, x.evidence, x.out) }
+
 // deleteAccount ends an account in one entry. What it wrote stays; what waited for it is discarded,
 // and whoever wrote that is told.
 func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {

@@ -11,6 +11,48 @@ import (
 // A message's row keeps what was first said, which the chain covers. Its newest text is a row of the edit table. Unsend
 // empties both. Apply reads no rows, so what it needs of the message comes as evidence.
 
+// Edit gives one's own message another text.
+type Edit struct {
+	In   Where
+	Seq  uint64
+	Body string
+}
+
+func (c Edit) info() Info {
+	return Info{
+		Kind: 16, Name: "edit", Level: Rooms, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Body), In: c.In, Seq: c.Seq, NeedsMessage: true,
+	}
+}
+
+func (c Edit) appendTo(b []byte) []byte {
+	return appendText(appendNumber(appendWhere(b, c.In), c.Seq), c.Body)
+}
+
+func (Edit) decode(r *reader) Command { return Edit{In: r.where(), Seq: r.number(), Body: r.text()} }
+
+func (c Edit) apply(s *State, x execution) {
+	s.revise(x.at, x.caller(), c, false, x.evidence.Message, x.out)
+}
+
+// Unsend takes one's own message back.
+type Unsend struct {
+	In  Where
+	Seq uint64
+}
+
+func (c Unsend) info() Info {
+	return Info{Kind: 17, Name: "unsend", Level: Rooms, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq, NeedsMessage: true}
+}
+
+func (c Unsend) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
+
+func (Unsend) decode(r *reader) Command { return Unsend{In: r.where(), Seq: r.number()} }
+
+func (c Unsend) apply(s *State, x execution) {
+	s.revise(x.at, x.caller(), Edit{In: c.In, Seq: c.Seq}, true, x.evidence.Message, x.out)
+}
+
 // unsent is a message that was taken back, for as long as it could otherwise be edited.
 type unsent struct {
 	index uint64

@@ -13,37 +13,8 @@ import (
 // tokens and chains are as they are. What a decoder takes is what the encoder gives for some value:
 // one value, one encoding, and nothing behind it.
 //
-// A command is its kind, one byte, then
-//
-//	 1 Signup         name text, label text, token 32 bytes
-//	 2 Login          name text, label text, takeover flag, token 32 bytes
-//	 3 Logout
-//	 4 Passwd         close others flag
-//	 5 DeleteAccount
-//	 6 Send           to text, to uid number, body text, reply to number
-//	 7 Void
-//	 8 Block          name text
-//	 9 Unblock        name text
-//	10 CreateInvite   hash 32 bytes, uses number, lifetime signed, admin flag
-//	11 SetRole        name text, admin flag
-//	12 Suspend        name text
-//	13 Resume         name text
-//	14 ResetPassword  name text
-//	15 ChangeRoom     op byte, where, user text, topic text, private flag, owner flag; where is name text, id number
-//	16 Edit           where, seq number, body text
-//	17 Unsend         where, seq number
-//	18 MarkRead       where, seq number, back flag
-//	40 Set            name text, value text
-//	41 SetPassword    name text, hash text
-//	42 DeleteUser     name text, uid number, date signed
-//	64 Heard          count number, then for each: device 16 bytes, epoch, cursor, count of marks
-//	                  numbers, and for each of those: conversation, seq numbers
-//	65 Expire         count number, then for each: device 16 bytes, epoch number
-//	66 CloseIdle      count number, then for each: device 16 bytes
-//	67 Raise          level number
-//	68 ByOperator     seq number, a command
-//
-// Kinds below 64 are clients', those from 64 on the leader's own.
+// A command is its kind (Info.Kind), one byte, then what its method appendTo writes. A list is its length, then its items. A Where
+// is its name, then its id.
 //
 // Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
 // bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
@@ -53,40 +24,6 @@ import (
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
 // signed, conversation, members two numbers, seq number, date signed, chain 16 bytes, sent (the bit
 // says it all), discarded number.
-const (
-	kindSignup byte = iota + 1
-	kindLogin
-	kindLogout
-	kindPasswd
-	kindDeleteAccount
-	kindSend
-	kindVoid
-	kindBlock
-	kindUnblock
-	kindCreateInvite
-	kindSetRole
-	kindSuspend
-	kindResume
-	kindResetPassword
-	kindChangeRoom
-	kindEdit
-	kindUnsend
-	kindMarkRead
-)
-
-const (
-	kindSet byte = iota + 40
-	kindSetPassword
-	kindDeleteUser
-)
-
-const (
-	kindHeard byte = iota + 64
-	kindExpire
-	kindCloseIdle
-	kindRaise
-	kindByOperator
-)
 
 // Bounds of what is encoded. They keep a decoder from believing what hostile bytes claim.
 const (
@@ -99,105 +36,18 @@ const (
 
 // EncodeCommand gives a command its bytes.
 func EncodeCommand(cmd Command) []byte {
-	if c, ok := cmd.(Send); ok { // nearly always: in one piece
-		return AppendCommand(make([]byte, 0, 32+len(c.To)+len(c.Body)), cmd)
-	}
-	return AppendCommand(nil, cmd)
+	return AppendCommand(make([]byte, 0, 64+cmd.info().Bytes), cmd)
 }
 
 // AppendCommand appends the bytes of a command.
-func AppendCommand(b []byte, cmd Command) []byte {
-	switch c := cmd.(type) {
-	case Signup:
-		b = appendText(appendText(append(b, kindSignup), c.Name), c.Label)
-		return append(b, c.Token[:]...)
-	case Login:
-		b = appendText(appendText(append(b, kindLogin), c.Name), c.Label)
-		return append(appendFlag(b, c.Takeover), c.Token[:]...)
-	case Logout:
-		return append(b, kindLogout)
-	case Passwd:
-		return appendFlag(append(b, kindPasswd), c.CloseOthers)
-	case DeleteAccount:
-		return append(b, kindDeleteAccount)
-	case Send:
-		b = appendNumber(appendText(append(b, kindSend), c.To), uint64(c.ToUID))
-		return appendNumber(appendText(b, c.Body), c.ReplyTo)
-	case Void:
-		return append(b, kindVoid)
-	case Block:
-		return appendText(append(b, kindBlock), c.Name)
-	case Unblock:
-		return appendText(append(b, kindUnblock), c.Name)
-	case CreateInvite:
-		b = appendNumber(append(append(b, kindCreateInvite), c.Hash[:]...), c.Uses)
-		return appendFlag(appendNumber(b, zigzag(c.LifeNs)), c.Admin)
-	case Set:
-		return appendText(appendText(append(b, kindSet), c.Name), c.Value)
-	case SetPassword:
-		return appendText(appendText(append(b, kindSetPassword), c.Name), c.Hash)
-	case DeleteUser:
-		b = appendNumber(appendText(append(b, kindDeleteUser), c.Name), uint64(c.UID))
-		return appendNumber(b, zigzag(c.Date))
-	case SetRole:
-		return appendFlag(appendText(append(b, kindSetRole), c.Name), c.Admin)
-	case Suspend:
-		return appendText(append(b, kindSuspend), c.Name)
-	case Resume:
-		return appendText(append(b, kindResume), c.Name)
-	case ResetPassword:
-		return appendText(append(b, kindResetPassword), c.Name)
-	case ChangeRoom:
-		b = appendText(appendText(appendWhere(append(b, kindChangeRoom, byte(c.Op)), c.Room), c.User), c.Topic)
-		return appendFlag(appendFlag(b, c.Private), c.Owner)
-	case Edit:
-		return appendText(appendNumber(appendWhere(append(b, kindEdit), c.In), c.Seq), c.Body)
-	case Unsend:
-		return appendNumber(appendWhere(append(b, kindUnsend), c.In), c.Seq)
-	case MarkRead:
-		return appendFlag(appendNumber(appendWhere(append(b, kindMarkRead), c.In), c.Seq), c.Back)
-	case ByOperator:
-		return AppendCommand(appendNumber(append(b, kindByOperator), c.Seq), c.Command)
-	case Heard:
-		return appendHeard(append(b, kindHeard), c)
-	case Expire:
-		b = appendNumber(append(b, kindExpire), uint64(len(c.Leases)))
-		for i := range c.Leases {
-			b = appendNumber(append(b, c.Leases[i].Device[:]...), c.Leases[i].Epoch)
-		}
-		return b
-	case CloseIdle:
-		b = appendNumber(append(b, kindCloseIdle), uint64(len(c.Devices)))
-		for i := range c.Devices {
-			b = append(b, c.Devices[i][:]...)
-		}
-		return b
-	case Raise:
-		return appendNumber(append(b, kindRaise), uint64(c.Level))
-	}
-	panic("chat: encode a command of no known kind")
-}
+func AppendCommand(b []byte, cmd Command) []byte { return cmd.appendTo(append(b, cmd.info().Kind)) }
 
 func appendWhere(b []byte, w Where) []byte { return appendNumber(appendText(b, w.Name), uint64(w.ID)) }
-
-func appendHeard(b []byte, c Heard) []byte {
-	b = appendNumber(b, uint64(len(c.Items)))
-	for i := range c.Items {
-		item := &c.Items[i]
-		b = append(b, item.Device[:]...)
-		b = appendNumber(appendNumber(b, item.Epoch), item.Cursor)
-		b = appendNumber(b, uint64(len(item.Marks)))
-		for _, m := range item.Marks {
-			b = appendNumber(appendNumber(b, uint64(m.Conversation)), m.Seq)
-		}
-	}
-	return b
-}
 
 // Fingerprint tells commands apart that were sent under one number: the first half of the checksum of the
 // command's bytes, without the token at their end, so that nothing made of a secret is kept.
 func Fingerprint(command []byte) uint64 {
-	if len(command) > len(Token{}) && (command[0] == kindSignup || command[0] == kindLogin) {
+	if len(command) > len(Token{}) && InfoOf(byKind[command[0]]).FirstContact {
 		command = command[:len(command)-len(Token{})]
 	}
 	return checksum.Of(command)[0]

@@ -14,7 +14,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-func commands() []Command {
+func examples() []Command {
 	token := Token(bytes.Repeat([]byte{0xab}, 32))
 	return []Command{
 		Signup{Name: "Ada", Token: token, Label: "laptop"},
@@ -96,7 +96,7 @@ func golden(t *testing.T, name string, lines []string) {
 // the golden files.
 func TestGoldenBytes(t *testing.T) {
 	var lines []string
-	for _, cmd := range commands() {
+	for _, cmd := range examples() {
 		b := EncodeCommand(cmd)
 		lines = append(lines, fmt.Sprintf("%x fingerprint %016x %T", b, Fingerprint(b), cmd))
 		got, err := DecodeCommand(b)
@@ -140,7 +140,7 @@ func TestCutAndTrailing(t *testing.T) {
 			t.Fatalf("%s: took a byte behind the end", what)
 		}
 	}
-	for _, cmd := range commands() {
+	for _, cmd := range examples() {
 		check(fmt.Sprintf("%T", cmd), EncodeCommand(cmd), func(b []byte) error { _, err := DecodeCommand(b); return err }, 0)
 	}
 	for _, ev := range evidences() {
@@ -210,7 +210,7 @@ func TestAStateDecodesTheSame(t *testing.T) {
 	s := New(DefaultSettings())
 	var kept []Send
 	for i := range 1000 {
-		for _, want := range append(commands(), Send{To: "ada", Body: strings.Repeat(string(rune('a'+i%26)), i*37)}) {
+		for _, want := range append(examples(), Send{To: "ada", Body: strings.Repeat(string(rune('a'+i%26)), i*37)}) {
 			got, err := s.Decode(EncodeCommand(want))
 			if err != nil {
 				t.Fatal(err)
@@ -228,14 +228,14 @@ func TestAStateDecodesTheSame(t *testing.T) {
 			t.Fatalf("text %d is now %.20q, was %.20q", i/3, kept[i].Body, want)
 		}
 	}
-	if _, err := s.Decode([]byte{kindSend, 3, 'b'}); err == nil {
+	if _, err := s.Decode([]byte{Send{}.info().Kind, 3, 'b'}); err == nil {
 		t.Error("half a command is taken")
 	}
 }
 
 // Whatever a decoder takes is exactly what the encoder gives for it.
 func FuzzDecodeCommand(f *testing.F) {
-	for _, cmd := range commands() {
+	for _, cmd := range examples() {
 		f.Add(EncodeCommand(cmd))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -20,6 +20,55 @@ func (s *State) tell(a *account, e Event, out *Outcome) {
 	}
 }
 
+// Heard is the leader's: what attached devices have acknowledged. It renews the leases it names.
+type Heard struct{ Items []HeardItem }
+
+// HeardItem is one device's acknowledgement: it has stored the events of its feed up to Cursor, and
+// the messages of each conversation in Marks up to the number there.
+type HeardItem struct {
+	Device DeviceID
+	Epoch  uint64
+	Cursor uint64
+	Marks  []Mark
+}
+
+// Mark says how far a conversation is stored at a device.
+type Mark struct {
+	Conversation ConversationID
+	Seq          uint64
+}
+
+func (Heard) info() Info {
+	return Info{Kind: 64, Name: "heard", Level: FirstLevel, From: FromLeader, Rate: Unlimited}
+}
+
+func (c Heard) appendTo(b []byte) []byte {
+	b = appendNumber(b, uint64(len(c.Items)))
+	for i := range c.Items {
+		item := &c.Items[i]
+		b = append(b, item.Device[:]...)
+		b = appendNumber(appendNumber(b, item.Epoch), item.Cursor)
+		b = appendNumber(b, uint64(len(item.Marks)))
+		for _, m := range item.Marks {
+			b = appendNumber(appendNumber(b, uint64(m.Conversation)), m.Seq)
+		}
+	}
+	return b
+}
+
+func (Heard) decode(r *reader) Command {
+	mark := func() Mark { return Mark{Conversation: ConversationID(r.number()), Seq: r.number()} }
+	return Heard{Items: readList(r, 19, func() HeardItem {
+		return HeardItem{Device: r.device(), Epoch: r.number(), Cursor: r.number(), Marks: readList(r, 2, mark)}
+	})}
+}
+
+func (c Heard) apply(s *State, x execution) {
+	for i := range c.Items {
+		s.hear(x.at, &c.Items[i], x.out)
+	}
+}
+
 // hear takes in what a device has acknowledged, and renews its lease; it never takes a free one.
 // The client can lie only about itself: what it claims is clamped to what there is.
 func (s *State) hear(at Stamp, item *HeardItem, out *Outcome) {

@@ -3,7 +3,9 @@ package chat
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
+	"time"
 )
 
 // InviteHash is the SHA-256 of an invite's code; the code itself never enters a machine. Zero stands for no invite.
@@ -18,7 +20,26 @@ type CreateInvite struct {
 	Admin  bool
 }
 
-func (CreateInvite) isCommand() {}
+func (CreateInvite) info() Info {
+	return Info{Kind: 10, Name: "createinvite", Level: Administrators, From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+func (c CreateInvite) appendTo(b []byte) []byte {
+	b = appendNumber(append(b, c.Hash[:]...), c.Uses)
+	return appendFlag(appendNumber(b, zigzag(c.LifeNs)), c.Admin)
+}
+
+func (CreateInvite) decode(r *reader) Command {
+	return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag()}
+}
+
+func (c CreateInvite) apply(s *State, x execution) {
+	x.out.Result.Code = s.createInvite(x.at, x.by(), c)
+}
+
+func (c CreateInvite) audit(*Outcome) string {
+	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v", roleName(c.Admin), c.Uses, time.Duration(c.LifeNs))
+}
 
 // The limits of invites, and the terms of the one that a cluster is founded with.
 const (

@@ -103,6 +103,37 @@ func (l *leaseList) drop(d *device) {
 	l.n--
 }
 
+// Expire is the leader's: these leases have run out. Re-checked when applied.
+type Expire struct{ Leases []Lapse }
+
+// Lapse names a lease: the device that holds it and the account epoch at which it does.
+type Lapse struct {
+	Device DeviceID
+	Epoch  uint64
+}
+
+func (Expire) info() Info {
+	return Info{Kind: 65, Name: "expire", Level: FirstLevel, From: FromLeader, Rate: Unlimited}
+}
+
+func (c Expire) appendTo(b []byte) []byte {
+	b = appendNumber(b, uint64(len(c.Leases)))
+	for i := range c.Leases {
+		b = appendNumber(append(b, c.Leases[i].Device[:]...), c.Leases[i].Epoch)
+	}
+	return b
+}
+
+func (Expire) decode(r *reader) Command {
+	return Expire{Leases: readList(r, 17, func() Lapse { return Lapse{Device: r.device(), Epoch: r.number()} })}
+}
+
+func (c Expire) apply(s *State, x execution) {
+	for _, l := range c.Leases {
+		s.expire(x.at, l, x.out)
+	}
+}
+
 // expire ends a lease that has run out, unless it was renewed or changed hands since the leader
 // asked.
 func (s *State) expire(at Stamp, l Lapse, out *Outcome) {
@@ -110,6 +141,29 @@ func (s *State) expire(at Stamp, l Lapse, out *Outcome) {
 	if d != nil && d.epoch == l.Epoch && d.lease.held && d.lease.until <= at.Time {
 		s.release(d)
 		out.Lapsed = append(out.Lapsed, l.Device)
+	}
+}
+
+// CloseIdle is the leader's: these devices were idle for 90 days. Re-checked when applied.
+type CloseIdle struct{ Devices []DeviceID }
+
+func (CloseIdle) info() Info {
+	return Info{Kind: 66, Name: "closeidle", Level: FirstLevel, From: FromLeader, Rate: Unlimited}
+}
+
+func (c CloseIdle) appendTo(b []byte) []byte {
+	b = appendNumber(b, uint64(len(c.Devices)))
+	for i := range c.Devices {
+		b = append(b, c.Devices[i][:]...)
+	}
+	return b
+}
+
+func (CloseIdle) decode(r *reader) Command { return CloseIdle{Devices: readList(r, 16, r.device)} }
+
+func (c CloseIdle) apply(s *State, x execution) {
+	for _, dev := range c.Devices {
+		s.closeIdle(x.at, dev, x.out)
 	}
 }
 

@@ -30,34 +30,27 @@ const (
 	NewestLevel = Rooms
 )
 
-// LevelOf is the level that a command needs: no entry of a lower one may hold it. A new kind of command, and an old one
-// with a new field in its bytes, needs the level that brought it.
+// LevelOf is the level that a command needs: see Info.Level.
 func LevelOf(cmd Command) uint8 {
-	switch c := cmd.(type) {
-	case Raise:
-		return c.Level // so that a program which does not know that level stops before it, and not somewhere behind
-	case Block, Unblock:
-		return InboxIsKept
-	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
-		return Administrators
-	case Set, SetPassword, DeleteUser:
-		return Members
-	case ChangeRoom, Edit, Unsend, MarkRead:
-		return Rooms
-	case ByOperator:
-		switch c.Command.(type) {
-		case Suspend, Resume:
-			return Members
-		}
-		return max(Administrators, LevelOf(c.Command))
+	if cmd == nil {
+		return FirstLevel
 	}
-	return FirstLevel
+	return cmd.info().Level
 }
 
 // Raise is the leader's: from the next entry on this level is in force. It never falls.
 type Raise struct{ Level uint8 }
 
-func (Raise) isCommand() {}
+// The level of a Raise is the new one, so that a program which does not know it stops here, and not somewhere behind.
+func (c Raise) info() Info {
+	return Info{Kind: 67, Name: "raise", Level: c.Level, From: FromLeader, Rate: Unlimited}
+}
+
+func (c Raise) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Level)) }
+
+func (Raise) decode(r *reader) Command { return Raise{Level: r.level()} }
+
+func (c Raise) apply(s *State, x execution) { s.raise(x.at, c.Level) }
 
 // Level is the one in force.
 func (s *State) Level() uint8 { return max(s.level, FirstLevel) }

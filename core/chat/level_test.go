@@ -62,13 +62,3 @@ func TestTheLevelIsKept(t *testing.T) {
 	}
 	equal(t, "stored level without rows", StoredLevel([]row.Row{}), FirstLevel)
 }
-
-// Commands that programs of the first level do not know need a later level: those would end at such an entry.
-func TestNewCommandsNeedTheirLevel(t *testing.T) {
-	for _, cmd := range commands() {
-		kind := EncodeCommand(cmd)[0]
-		if first := kind <= kindVoid || kind >= kindHeard && kind <= kindCloseIdle; !first && LevelOf(cmd) == FirstLevel {
-			t.Errorf("%T, kind %d, is new, and LevelOf lets it into the log of a cluster whose members do not know it", cmd, kind)
-		}
-	}
-}

@@ -2,6 +2,32 @@ package chat
 
 import "strings"
 
+// Login opens the calling device, or renews it. First contact when the device is new.
+type Login struct {
+	Name     string
+	Token    Token
+	Label    string
+	Takeover bool
+}
+
+func (c Login) info() Info {
+	return Info{
+		Kind: 2, Name: "login", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
+		Account: c.Name, FirstContact: true, Token: c.Token, ChecksPassword: true, WhenFenced: true,
+	}
+}
+
+func (c Login) appendTo(b []byte) []byte {
+	b = appendText(appendText(b, c.Name), c.Label)
+	return append(appendFlag(b, c.Takeover), c.Token[:]...)
+}
+
+func (Login) decode(r *reader) Command {
+	return Login{Name: r.text(), Label: r.text(), Takeover: r.flag(), Token: r.token()}
+}
+
+func (c Login) apply(s *State, x execution) { s.login(x.at, x.id, c, x.evidence, x.out) }
+
 // login opens the calling device for an account, or renews it, and under exclusive fences all
 // others.
 func (s *State) login(at Stamp, dev DeviceID, c Login, ev Evidence, out *Outcome) {
@@ -109,4 +135,23 @@ func (s *State) evict(a *account, out *Outcome) {
 func (s *State) renew(at Stamp, d *device, label string) {
 	d.epoch, d.label, d.since = d.owner.epoch, strings.Clone(label), at.Date
 	s.touchDevice(d)
+}
+
+// Logout closes the calling device.
+type Logout struct{}
+
+func (Logout) info() Info {
+	return Info{
+		Kind: 3, Name: "logout", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
+		WhenFenced: true, WhenDiskIsShort: true,
+	}
+}
+
+func (Logout) appendTo(b []byte) []byte { return b }
+
+func (Logout) decode(*reader) Command { return Logout{} }
+
+func (Logout) apply(s *State, x execution) {
+	x.out.Name = x.caller().name
+	s.close(x.device, LoggedOut, x.out)
 }

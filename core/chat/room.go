@@ -92,6 +92,60 @@ func (m *membership) first() uint64 {
 
 func validRoomName(name string) bool { return IsRoom(name) && validName(name[1:]) }
 
+// ChangeRoom changes a room or its members. Fields that Op does not use are ignored.
+type ChangeRoom struct {
+	Op      RoomOp
+	Room    Where
+	User    string // InviteMember, RemoveMember, SetMemberRole
+	Topic   string // CreateRoom, SetTopic; may be empty
+	Private bool   // CreateRoom
+	Owner   bool   // SetMemberRole: an owner, or else a plain member
+}
+
+func (c ChangeRoom) info() Info {
+	info := Info{
+		Kind: 15, Name: "changeroom", Level: Rooms, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Topic), In: c.Room, Quiet: c.Op != SetTopic, // ArchiveRoom tells all members too, but only once
+	}
+	if !c.Op.Known() {
+		info.From = 0 // no replica could read it from the log
+	}
+	return info
+}
+
+func (c ChangeRoom) appendTo(b []byte) []byte {
+	b = appendText(appendText(appendWhere(append(b, byte(c.Op)), c.Room), c.User), c.Topic)
+	return appendFlag(appendFlag(b, c.Private), c.Owner)
+}
+
+func (ChangeRoom) decode(r *reader) Command {
+	c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(), Private: r.flag(), Owner: r.flag()}
+	if !c.Op.Known() {
+		r.fail(errKind)
+	}
+	return c
+}
+
+func (c ChangeRoom) apply(s *State, x execution) { s.changeRoom(x.at, x.caller(), c, x.out) }
+
+// RoomOp is what a ChangeRoom does.
+type RoomOp uint8
+
+// The first three leave a notice in the room. The others change its members.
+const (
+	CreateRoom RoomOp = iota + 1
+	SetTopic
+	ArchiveRoom
+	JoinRoom
+	LeaveRoom
+	InviteMember
+	RemoveMember
+	SetMemberRole
+)
+
+// Known says whether op is one of these.
+func (op RoomOp) Known() bool { return CreateRoom <= op && op <= SetMemberRole }
+
 func (op RoomOp) needsManager() bool {
 	return op == SetTopic || op == ArchiveRoom || op == RemoveMember || op == SetMemberRole
 }

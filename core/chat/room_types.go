@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The commands of feature level Rooms, and what can be read of rooms. docs/room-rules.md has the rules.
+// The names, limits and events of rooms, and what can be read of them. docs/room-rules.md has the rules.
 
 // Where names a conversation: by ID if that is not 0, else by Name, which is "#room" or the name of an account.
 // Archived rooms and conversations with deleted accounts have only their ID.
@@ -22,58 +22,6 @@ func ParseWhere(name string) Where {
 	}
 	return Where{Name: name}
 }
-
-type (
-	// ChangeRoom changes a room or its members. Fields that Op does not use are ignored.
-	ChangeRoom struct {
-		Op      RoomOp
-		Room    Where
-		User    string // InviteMember, RemoveMember, SetMemberRole
-		Topic   string // CreateRoom, SetTopic; may be empty
-		Private bool   // CreateRoom
-		Owner   bool   // SetMemberRole: an owner, or else a plain member
-	}
-	// Edit gives one's own message another text.
-	Edit struct {
-		In   Where
-		Seq  uint64
-		Body string
-	}
-	// Unsend takes one's own message back.
-	Unsend struct {
-		In  Where
-		Seq uint64
-	}
-	// MarkRead moves the account's read mark forward to Seq. With Back it moves it back to Seq: "mark as unread".
-	MarkRead struct {
-		In   Where
-		Seq  uint64
-		Back bool
-	}
-)
-
-func (ChangeRoom) isCommand() {}
-func (Edit) isCommand()       {}
-func (Unsend) isCommand()     {}
-func (MarkRead) isCommand()   {}
-
-// RoomOp is what a ChangeRoom does.
-type RoomOp uint8
-
-// The first three leave a notice in the room. The others change its members.
-const (
-	CreateRoom RoomOp = iota + 1
-	SetTopic
-	ArchiveRoom
-	JoinRoom
-	LeaveRoom
-	InviteMember
-	RemoveMember
-	SetMemberRole
-)
-
-// Known says whether op is one of these.
-func (op RoomOp) Known() bool { return CreateRoom <= op && op <= SetMemberRole }
 
 // General is the room that new accounts join.
 const General = "#general"

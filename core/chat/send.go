@@ -9,6 +9,38 @@ import (
 	"parley/core/checksum"
 )
 
+// Send says something to an account. ToUID, if not 0, is whom the sender means: a namesake
+// gets nothing, the sender E_RECREATED. To may be "#room"; ToUID is then the room's id.
+type Send struct {
+	To      string
+	ToUID   UID
+	Body    string
+	ReplyTo uint64
+}
+
+func (c Send) info() Info {
+	return Info{
+		Kind: 6, Name: "send", Level: FirstLevel, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Body), In: Where{Name: c.To}, Account: c.To,
+	}
+}
+
+func (c Send) appendTo(b []byte) []byte {
+	b = appendNumber(appendText(b, c.To), uint64(c.ToUID))
+	return appendNumber(appendText(b, c.Body), c.ReplyTo)
+}
+
+func (Send) decode(r *reader) Command {
+	c := Send{To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number()}
+	if r.lender != nil { // see State.Decode
+		r.lender.lent = c
+		return &r.lender.lent
+	}
+	return c
+}
+
+func (c Send) apply(s *State, x execution) { s.send(x.at, x.device, &c, x.out) }
+
 // conversation is a direct conversation: of two accounts, or of one with itself.
 type conversation struct {
 	id      ConversationID

@@ -11,7 +11,17 @@ import (
 // Set changes a setting, for an administrator or an operator. Name and Value are those of Settings.With.
 type Set struct{ Name, Value string }
 
-func (Set) isCommand() {}
+func (Set) info() Info {
+	return Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+func (c Set) appendTo(b []byte) []byte { return appendText(appendText(b, c.Name), c.Value) }
+
+func (Set) decode(r *reader) Command { return Set{Name: r.text(), Value: r.text()} }
+
+func (c Set) apply(s *State, x execution) { s.set(x.at, c, x.out) }
+
+func (c Set) audit(*Outcome) string { return "set " + c.Name + " to " + c.Value }
 
 // BadSetting refuses a Set. Settings.With says why.
 const BadSetting Code = "E_BAD_SETTING"

@@ -9,10 +9,9 @@
 // Hot state changes in memory at once; Flush tells afterwards which hot rows differ, so that a row
 // that changed a hundred times in a batch is written once.
 //
-// The files: account, login, lease, send, feed, delete, blocking, invite, admin, name, room, room_feed, unread, edit
-// say what the commands do; read and view what may
-// be asked; encode and decode give bytes to commands, evidence and results; rows, flush and load
-// give rows to the state; check says what is always true.
+// command.go lists the commands, and tables.go the kinds of stored state. Each command stands with its bytes and rules in the file of
+// its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room, edit,
+// unread. read and view say what may be asked.
 package chat
 
 import "parley/core/row"
@@ -50,6 +49,7 @@ type State struct {
 	chained []byte      // scratch of Chain
 	values  []row.Value // what is left of the block that rows are cut from …
 	texts   texts       // … and the blocks of their texts
+	reader  reader      // of Decode: one on the stack would escape through Command
 	lent    Send        // what Decode gave last
 }
 
@@ -82,12 +82,17 @@ func (s *State) Len() int { return len(s.byKey) }
 // The session table has seen to the rest. It appends to out, which the caller has reset.
 func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Outcome) {
 	s.expireInvites(at)
-	d := s.devices[dev]
-	if !s.admits(d, cmd) {
+	d, info := s.devices[dev], InfoOf(cmd)
+	if !s.admits(d, &info) {
 		out.Result = Result{Code: Fenced}
 		return
 	}
-	s.execute(at, dev, d, cmd, ev, out)
+	switch {
+	case info.From.Any(FromAccounts), info.From.Any(FromAdmins) && d.owner.admin:
+		cmd.apply(s, execution{at: at, id: dev, device: d, evidence: ev, out: out})
+	case info.From.Any(FromAdmins):
+		out.Result.Code = NotAdmin
+	}
 	_, login := cmd.(Login)
 	if d = s.devices[dev]; d != nil && !s.fenced(d) && !(login && out.Result.Code != OK) { // a Set may fence its caller
 		s.use(at, d)
@@ -96,51 +101,11 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 
 // admits is step 5. Only a first contact may come from a device that is not open; of anything else
 // the session table disposes before it comes here.
-func (s *State) admits(d *device, cmd Command) bool {
-	switch cmd.(type) {
-	case Login:
-		return true
-	case Signup:
-		return d == nil || !s.fenced(d)
-	case Logout:
-		return d != nil
+func (s *State) admits(d *device, info *Info) bool {
+	if d == nil {
+		return info.FirstContact
 	}
-	return d != nil && !s.fenced(d)
-}
-
-// execute is step 6. d is nil at a first contact.
-func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evidence, out *Outcome) {
-	switch c := cmd.(type) {
-	case Signup:
-		s.signup(at, dev, c, ev, out)
-	case Login:
-		s.login(at, dev, c, ev, out)
-	case Logout:
-		out.Name = d.owner.name
-		s.close(d, LoggedOut, out)
-	case Passwd:
-		s.passwd(at, d, c, ev, out)
-	case DeleteAccount:
-		s.deleteAccount(at, d, ev, out)
-	case Block:
-		s.block(d, c.Name, out)
-	case Unblock:
-		s.unblock(d, c.Name, out)
-	case CreateInvite, SetRole, Suspend, Resume, ResetPassword, Set:
-		s.byAdmin(at, d.owner, cmd, ev, out)
-	case ChangeRoom:
-		s.changeRoom(at, d.owner, c, out)
-	case Edit:
-		s.revise(at, d.owner, c, false, ev.Message, out)
-	case Unsend:
-		s.revise(at, d.owner, Edit{In: c.In, Seq: c.Seq}, true, ev.Message, out)
-	case MarkRead:
-		s.markRead(d.owner, c, out)
-	case Send:
-		s.send(at, d, &c, out)
-	case *Send: // from Decode
-		s.send(at, d, c, out)
-	}
+	return info.WhenFenced || !s.fenced(d)
 }
 
 // ApplyInternal executes what the leader itself asked for. Each item is checked again; those that
@@ -148,22 +113,7 @@ func (s *State) execute(at Stamp, dev DeviceID, d *device, cmd Command, ev Evide
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 	s.expireInvites(at)
 	s.expireUnsent(at)
-	switch c := cmd.(type) {
-	case Heard:
-		for i := range c.Items {
-			s.hear(at, &c.Items[i], out)
-		}
-	case Expire:
-		for _, l := range c.Leases {
-			s.expire(at, l, out)
-		}
-	case CloseIdle:
-		for _, dev := range c.Devices {
-			s.closeIdle(at, dev, out)
-		}
-	case Raise:
-		s.raise(at, c.Level)
-	case ByOperator:
-		s.byOperator(at, c, out)
+	if InfoOf(cmd).From.Any(FromLeader) {
+		cmd.apply(s, execution{at: at, out: out})
 	}
 }

@@ -686,3 +686,11 @@ func (w *twin) differsRows(s *State, rows store) error {
 	}
 	return nil
 }
+
+// none makes an empty list nil, so that two of them compare equal.
+func none[T any](list []T) []T {
+	if len(list) == 0 {
+		return nil
+	}
+	return list
+}

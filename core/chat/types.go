@@ -27,86 +27,6 @@ type Stamp struct {
 	Level uint8 // the feature level by whose rules the entry is applied; 0 counts as 1
 }
 
-// Command is what a client, or the leader itself, asks of the chat; the set is closed.
-// Encode and DecodeCommand give it canonical bytes.
-type Command interface{ isCommand() }
-
-type (
-	// Signup makes an account and opens the calling device for it. First contact.
-	Signup struct {
-		Name  string
-		Token Token
-		Label string
-	}
-	// Login opens the calling device, or renews it. First contact when the device is new.
-	Login struct {
-		Name     string
-		Token    Token
-		Label    string
-		Takeover bool
-	}
-	// Logout closes the calling device.
-	Logout struct{}
-	// Passwd gives the account the credential in the evidence.
-	Passwd struct{ CloseOthers bool }
-	// DeleteAccount ends the account (chat semantics: "Deleting an account").
-	DeleteAccount struct{}
-	// Send says something to an account. ToUID, if not 0, is whom the sender means: a namesake
-	// gets nothing, the sender E_RECREATED. To may be "#room"; ToUID is then the room's id.
-	Send struct {
-		To      string
-		ToUID   UID
-		Body    string
-		ReplyTo uint64
-	}
-	// Block keeps what an account says from now on out of one's own feed; Unblock ends that.
-	Block   struct{ Name string }
-	Unblock struct{ Name string }
-	// Void does nothing; its number is burnt.
-	Void struct{}
-
-	// Heard is the leader's: what attached devices have acknowledged. It renews the leases it names.
-	Heard struct{ Items []HeardItem }
-	// Expire is the leader's: these leases have run out. Re-checked when applied.
-	Expire struct{ Leases []Lapse }
-	// CloseIdle is the leader's: these devices were idle for 90 days. Re-checked when applied.
-	CloseIdle struct{ Devices []DeviceID }
-)
-
-// HeardItem is one device's acknowledgement: it has stored the events of its feed up to Cursor, and
-// the messages of each conversation in Marks up to the number there.
-type HeardItem struct {
-	Device DeviceID
-	Epoch  uint64
-	Cursor uint64
-	Marks  []Mark
-}
-
-// Mark says how far a conversation is stored at a device.
-type Mark struct {
-	Conversation ConversationID
-	Seq          uint64
-}
-
-// Lapse names a lease: the device that holds it and the account epoch at which it does.
-type Lapse struct {
-	Device DeviceID
-	Epoch  uint64
-}
-
-func (Signup) isCommand()        {}
-func (Login) isCommand()         {}
-func (Logout) isCommand()        {}
-func (Passwd) isCommand()        {}
-func (DeleteAccount) isCommand() {}
-func (Send) isCommand()          {}
-func (Block) isCommand()         {}
-func (Unblock) isCommand()       {}
-func (Void) isCommand()          {}
-func (Heard) isCommand()         {}
-func (Expire) isCommand()        {}
-func (CloseIdle) isCommand()     {}
-
 // Evidence is what Apply can neither compute nor look up, gathered by the leader before the log.
 type Evidence struct {
 	// Hash is the encoded, salted password hash that Signup, Passwd and ResetPassword install.
@@ -116,7 +36,7 @@ type Evidence struct {
 	Version uint64
 	// Invite is the hash of the code that came with a Signup, if one did.
 	Invite InviteHash
-	// Message is the one that an Edit or Unsend names, without Body and Edited: the rest never changes. nil: there was none.
+	// Message is the one that a command with Info.NeedsMessage names, without Body and Edited: the rest never changes. nil: there was none.
 	Message *Message
 }
 

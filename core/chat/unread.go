@@ -96,6 +96,27 @@ func (s *State) settleMarks(c *conversation) {
 	}
 }
 
+// MarkRead moves the account's read mark forward to Seq. With Back it moves it back to Seq: "mark as unread".
+type MarkRead struct {
+	In   Where
+	Seq  uint64
+	Back bool
+}
+
+func (c MarkRead) info() Info {
+	return Info{Kind: 18, Name: "markread", Level: Rooms, From: FromAccounts, Rate: Marking, In: c.In, Quiet: true, Background: true}
+}
+
+func (c MarkRead) appendTo(b []byte) []byte {
+	return appendFlag(appendNumber(appendWhere(b, c.In), c.Seq), c.Back)
+}
+
+func (MarkRead) decode(r *reader) Command {
+	return MarkRead{In: r.where(), Seq: r.number(), Back: r.flag()}
+}
+
+func (c MarkRead) apply(s *State, x execution) { s.markRead(x.caller(), c, x.out) }
+
 func (s *State) markRead(a *account, c MarkRead, out *Outcome) {
 	v, code := s.memberView(a, c.In)
 	if out.Result.Code = code; code != OK {

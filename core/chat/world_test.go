@@ -99,12 +99,11 @@ func (w *world) evidence(dev DeviceID, cmd Command) (ev Evidence) {
 	case Passwd:
 		_, ev.Version, _ = w.s.CredentialOf(dev)
 		ev.Hash = "another hash"
-	case Edit:
-		ev.Message = w.stored(dev, c.In, c.Seq)
-	case Unsend:
-		ev.Message = w.stored(dev, c.In, c.Seq)
 	case DeleteAccount:
 		_, ev.Version, _ = w.s.CredentialOf(dev)
+	}
+	if info := InfoOf(cmd); info.NeedsMessage {
+		ev.Message = w.stored(dev, info.In, info.Seq)
 	}
 	return ev
 }

@@ -75,13 +75,13 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 // 5 and 6 the chat's.
 func (m *Machine) applyNumbered(at chat.Stamp, ent *entry, cmd chat.Command, ev chat.Evidence, out *Output) {
 	req := ent.request
-	token, first := firstContact(cmd)
-	v := m.sessions.Begin(req, first)
+	info := chat.InfoOf(cmd)
+	v := m.sessions.Begin(req, info.FirstContact)
 	reply := Reply{Pos: m.pos(raft.Index(at.Index))}
 	switch v.Decision {
 	case session.Execute, session.FirstContact:
 		m.chat.Apply(at, chat.DeviceID(req.Device), cmd, ev, &m.outcome)
-		m.record(at, req, v.Decision, token)
+		m.record(at, req, v.Decision, info.Token)
 		m.closeDevices(at)
 		m.noteOutcome(req.Device, cmd, out)
 		reply.setResult(m.outcome.Result)
@@ -153,17 +153,6 @@ func (r Reply) Decided() Reply {
 	return r
 }
 
-// firstContact gives the token of the commands that may open a device.
-func firstContact(cmd chat.Command) (chat.Token, bool) {
-	switch c := cmd.(type) {
-	case chat.Signup:
-		return c.Token, true
-	case chat.Login:
-		return c.Token, true
-	}
-	return chat.Token{}, false
-}
-
 func (m *Machine) noteOutcome(dev session.DeviceID, cmd chat.Command, out *Output) {
 	if m.outcome.Result.Code != chat.OK {
 		return
@@ -181,10 +170,10 @@ func (m *Machine) noteOutcome(dev session.DeviceID, cmd chat.Command, out *Outpu
 		n.Kind, n.Name = LoggedOff, m.outcome.Name
 	case chat.DeleteAccount:
 		n.Kind, n.Name = AccountEnded, m.outcome.Name
-	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set:
-		m.noteAdministered(m.chat.Whoami(chat.DeviceID(dev)).Name, cmd, out)
-		return
 	default:
+		if did := chat.Audit(cmd, &m.outcome); did != "" {
+			m.noteAdministered(m.chat.Whoami(chat.DeviceID(dev)).Name, did, out)
+		}
 		return
 	}
 	out.Notes = append(out.Notes, n)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat"
 	"parley/core/raft"
 )
 
@@ -25,7 +26,10 @@ type Change struct {
 	Ready  bool        // Announce: this learner has all that is committed
 }
 
-func (Change) isQuery() {}
+func (Change) fromShell()                           {}
+func (Change) level() uint8                         { return chat.FirstLevel }
+func (Change) price(*Machine) (messages, bytes int) { return 0, 0 }
+func (q Change) answer(m *Machine, a asking)        { m.askChange(a.call, q, a.out) }
 
 // ChangeKind says what a Change does.
 type ChangeKind uint8

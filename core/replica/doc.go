@@ -2,7 +2,7 @@
 // with one door. It is the only room in which they meet.
 //
 // Read input.go first: it lists everything that can happen to a replica and everything it can ask
-// for. Then apply.go, where the log becomes state.
+// for. Then apply.go, where the log becomes state. query.go lists what may be read.
 //
 // # The rules of the room
 //

@@ -48,8 +48,7 @@ func (w *waiting) ask() ask { return ask{w.call.Device, w.call.DSeq, w.finger} }
 
 // first tells whether a device begins with this command.
 func (w *waiting) first() bool {
-	_, first := firstContact(w.call.Command)
-	return first && w.call.DSeq == 1
+	return w.call.DSeq == 1 && chat.InfoOf(w.call.Command).FirstContact
 }
 
 // origin is the address of a first contact.
@@ -64,9 +63,9 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	if c.Date > m.date || c.Date != 0 && m.modern() { // a clock that was ahead may be corrected
 		m.date = c.Date
 	}
-	who := m.who(c)
+	who, info := m.who(c), chat.InfoOf(c.Command)
 	m.shares.saw(who.uid, now)
-	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c)+m.fanOut(who.uid, c.Command), &m.cfg)
+	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c, &info)+m.fanOut(who.uid, &info), &m.cfg)
 	switch {
 	case known:
 	case why != "":
@@ -76,35 +75,17 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	case m.lacks(c, out):
 	case c.Query != nil:
 		m.query(now, c, out)
-	case c.Command != nil && numbered(c.Command):
+	case info.From.Any(chat.FromClients):
 		m.admit(now, held{call: *c, until: now + m.cfg.HoldCalls}, out)
 	}
 }
 
 // said is how many bytes a command keeps in memory, about.
-func said(c *Call) int {
-	switch cmd := c.Command.(type) {
-	case nil:
+func said(c *Call, info *chat.Info) int {
+	if c.Command == nil {
 		return 0
-	case chat.Send:
-		return perMessage + len(cmd.Body)
-	case chat.Edit:
-		return perMessage + len(cmd.Body)
-	case chat.ChangeRoom:
-		return perMessage + len(cmd.Topic)
 	}
-	return perMessage
-}
-
-// numbered tells the commands that clients may give from the leader's own.
-func numbered(cmd chat.Command) bool {
-	switch cmd := cmd.(type) {
-	case chat.Heard, chat.Expire, chat.CloseIdle, chat.Raise, chat.ByOperator, chat.SetPassword, chat.DeleteUser:
-		return false
-	case chat.ChangeRoom:
-		return cmd.Op.Known()
-	}
-	return true
+	return perMessage + info.Bytes
 }
 
 // admit is the first stage. A call that nobody can take now is held until then.
@@ -161,7 +142,6 @@ func (m *Machine) request(w *waiting) session.Request {
 // identify is the second stage: which device is this, and may it?
 func (m *Machine) identify(now time.Duration, w *waiting, out *Output) {
 	c := &w.call
-	token, _ := firstContact(c.Command)
 	standing := m.sessions.Authenticate(c.Device, c.Token)
 	switch {
 	case standing == session.Known:
@@ -173,7 +153,7 @@ func (m *Machine) identify(now time.Duration, w *waiting, out *Output) {
 			w.charged = true
 		}
 		m.prove(now, w, out)
-	case standing == session.Stranger && w.first() && session.Token(token) == c.Token:
+	case standing == session.Stranger && w.first() && session.Token(chat.InfoOf(c.Command).Token) == c.Token:
 		if !w.charged {
 			if code, after := m.rateContact(now, c.Origin); code != "" {
 				m.refuseFor(c, code, after, out)

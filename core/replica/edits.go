@@ -10,10 +10,10 @@ import (
 	"parley/core/session"
 )
 
-// Edits need the store twice. Before an Edit or Unsend is proposed, the leader reads its message as evidence. And whoever
+// Edits need the store twice. Before a command with chat.Info.NeedsMessage is proposed, the leader reads its message as evidence. And whoever
 // reads messages also reads the edits beside them.
 
-// lookup is how far the leader is with reading the message of an Edit or Unsend. Nothing that it reads ever changes.
+// lookup is how far the leader is with reading the message of such a command. Nothing that it reads ever changes.
 type lookup struct {
 	conversation chat.ConversationID
 	seq          uint64
@@ -26,23 +26,17 @@ const maxLookups = 16
 
 // lookupFor says what is to be read for a command. Zero: nothing, as Apply will not ask or will refuse it.
 func (m *Machine) lookupFor(c *Call) lookup {
-	var where chat.Where
-	var seq uint64
-	switch cmd := c.Command.(type) {
-	case chat.Edit:
-		where, seq = cmd.In, cmd.Seq
-	case chat.Unsend:
-		where, seq = cmd.In, cmd.Seq
-	default:
+	info := chat.InfoOf(c.Command)
+	if !info.NeedsMessage {
 		return lookup{}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
-	in, code := m.chat.Find(uid, where)
-	if code != chat.OK || seq < in.First || seq > in.Last {
+	in, code := m.chat.Find(uid, info.In)
+	if code != chat.OK || info.Seq < in.First || info.Seq > in.Last {
 		return lookup{}
 	}
-	l := lookup{conversation: in.ID, seq: seq}
-	if places := m.chat.Places(in.ID, seq, seq); len(places) > 0 {
+	l := lookup{conversation: in.ID, seq: info.Seq}
+	if places := m.chat.Places(in.ID, l.seq, l.seq); len(places) > 0 {
 		l.index = places[0]
 	}
 	return l

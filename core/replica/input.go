@@ -172,48 +172,6 @@ type Call struct {
 	Invite chat.InviteHash // Signup: SHA-256 of the code that the client presented; zero: none
 }
 
-// Query is a read; the set is closed.
-type Query interface{ isQuery() }
-
-type (
-	// List asks for names beginning with Prefix, after the key After.
-	List struct {
-		Prefix string
-		After  string
-		Limit  int
-	}
-	// History asks for messages of a conversation: with the account now called With, or, if
-	// Members is not zero, between these two uids. After: forwards from After+1. Before ≠ 0: the
-	// Limit messages before it. Both zero with Latest: the last Limit.
-	History struct {
-		With    string
-		Members [2]chat.UID
-		After   uint64
-		Before  uint64
-		Latest  bool
-		Limit   int
-
-		Conversation chat.ConversationID // instead of With, which may also be "#room"
-	}
-	// Whoami asks who the device is.
-	Whoami struct{}
-	// ListBlocked asks for the names that the device's account has blocked.
-	ListBlocked struct{}
-	// Barrier asks for nothing but a position: this replica has applied all that was acknowledged, by
-	// anybody, before the call. It needs no device; the shell asks it for itself.
-	Barrier struct{}
-	// Require asks for nothing but a feature level: it is done once that is in force. Any replica takes it. It needs no
-	// device either.
-	Require struct{ Level uint8 }
-)
-
-func (Barrier) isQuery()     {}
-func (ListBlocked) isQuery() {}
-func (Require) isQuery()     {}
-func (List) isQuery()        {}
-func (History) isQuery()     {}
-func (Whoami) isQuery()      {}
-
 // Code is why the door did not let a call pass; the answers of session and chat come on top.
 type Code string
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -100,21 +101,35 @@ func (m *Machine) behind(level uint8) (list []raft.ID) {
 	return list
 }
 
-// needs is the level that must be in force before a call can be taken.
+// Require asks for nothing but a feature level: it is done once that is in force. Any replica takes it. It needs no device.
+type Require struct{ Level uint8 }
+
+func (Require) fromShell()                           {}
+func (q Require) level() uint8                       { return q.Level }
+func (Require) price(*Machine) (messages, bytes int) { return 0, 0 }
+func (Require) answer(m *Machine, a asking)          { m.answerNow(a, Reply{}) }
+
+// LevelOf is the feature level that must be in force for a call with this command, or this query. A command that names a room
+// needs chat.Rooms, whatever its bytes need.
+func LevelOf(cmd chat.Command, q Query) uint8 {
+	info := chat.InfoOf(cmd)
+	level := max(info.Level, chat.FirstLevel)
+	if chat.IsRoom(info.In.Name) {
+		level = max(level, chat.Rooms)
+	}
+	if q != nil {
+		level = max(level, q.level())
+	}
+	return level
+}
+
+// needs is the level that must be in force before a call can be taken. A device's query is taken at any level: evaluate looks at
+// it once the state is known to be the present one.
 func needs(c *Call) uint8 {
-	if r, ok := c.Query.(Require); ok {
-		return r.Level
+	if _, own := c.Query.(shellQuery); c.Query != nil && !own {
+		return chat.FirstLevel
 	}
-	if o, ok := c.Query.(Operate); ok {
-		return chat.LevelOf(chat.ByOperator{Command: o.Command})
-	}
-	if send, ok := c.Command.(chat.Send); ok && chat.IsRoom(send.To) {
-		return chat.Rooms
-	}
-	if c.Command != nil {
-		return chat.LevelOf(c.Command)
-	}
-	return chat.FirstLevel
+	return LevelOf(c.Command, c.Query)
 }
 
 // lacks answers calls that need a level which is not in force: they are refused as long as a member does not know it,
@@ -130,9 +145,9 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	if c.Command != nil && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
 		return false // a stranger raises no level: identify turns the call away
 	}
-	if _, ok := c.Command.(chat.MarkRead); ok { // only a leader that has applied its log knows that the level is missing
+	if chat.InfoOf(c.Command).Background { // only a leader that has applied its log knows that the level is missing
 		if m.leads() && m.ready {
-			m.refuseReading(c, out)
+			m.refuseBelow(level, c, out)
 		}
 		return m.leads() && m.ready
 	}
@@ -147,6 +162,26 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	}
 	m.refuseFor(c, Busy, busyAfter, out)
 	return true
+}
+
+// refuseBelow answers a query or a command from the background while its level is not in force. These do not raise the level,
+// because that cannot be undone.
+func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
+	why := m.whoIsBehind(level)
+	if why == "" && max(m.cfg.Level, m.levels.asked) >= level {
+		if m.leads() {
+			m.refuseFor(c, Busy, busyAfter, out)
+		} else { // the leader may have heard less: then the level does not come, and it says who is missing
+			m.redirect(c, out)
+		}
+		return
+	}
+	missing := "rooms and read marks"
+	if level > chat.Rooms {
+		missing = fmt.Sprintf("feature level %d", level)
+	}
+	why = cmp.Or(why, "this cluster has no "+missing+" yet: run parleyd upgrade on one of its servers")
+	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 }
 
 // whoIsBehind says what keeps a level from getting into force; nothing: "".

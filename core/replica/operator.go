@@ -2,7 +2,6 @@ package replica
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"time"
 
@@ -20,7 +19,10 @@ import (
 // Operate has the cluster decide a command of an operator: see chat.OperatorMay. Only the shell asks it, never a client.
 type Operate struct{ Command chat.Command }
 
-func (Operate) isQuery() {}
+func (Operate) fromShell()                           {}
+func (q Operate) level() uint8                       { return chat.LevelOf(chat.ByOperator{Command: q.Command}) }
+func (Operate) price(*Machine) (messages, bytes int) { return 0, 0 }
+func (q Operate) answer(m *Machine, a asking)        { m.operate(a.call, q.Command, a.out) }
 
 // operation is a command of an operator that waits for its entry.
 type operation struct {
@@ -87,7 +89,9 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 	if m.outcome.Result.Code == chat.Retry { // a late copy
 		return
 	}
-	m.noteAdministered("an operator", cmd.Command, out)
+	if did := chat.Audit(cmd.Command, &m.outcome); did != "" {
+		m.noteAdministered("an operator", did, out)
+	}
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
 		if o.command.Seq != cmd.Seq {
 			return false
@@ -110,35 +114,6 @@ func (m *Machine) operationDeadline() time.Duration {
 }
 
 // noteAdministered tells the server's log what an operator or an administrator has just done.
-func (m *Machine) noteAdministered(who string, cmd chat.Command, out *Output) {
-	role := func(admin bool) string {
-		if admin {
-			return "admin"
-		}
-		return "member"
-	}
-	did := ""
-	switch c := cmd.(type) {
-	case chat.CreateInvite:
-		did = fmt.Sprintf("made an invite: role %s, uses %d, good for %v", role(c.Admin), c.Uses, time.Duration(c.LifeNs))
-	case chat.SetRole:
-		did = "gave " + c.Name + " the role " + role(c.Admin)
-	case chat.Suspend:
-		did = "suspended " + c.Name
-	case chat.Resume:
-		did = "resumed " + c.Name
-	case chat.ResetPassword:
-		did = "reset the password of " + c.Name
-	case chat.SetPassword:
-		did = "reset the password of " + c.Name
-	case chat.DeleteUser:
-		if m.outcome.Name != "" {
-			did = "deleted " + m.outcome.Name
-		}
-	case chat.Set:
-		did = "set " + c.Name + " to " + c.Value
-	}
-	if did != "" && m.outcome.Result.Code == chat.OK {
-		out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + did, Index: m.applied})
-	}
+func (m *Machine) noteAdministered(who, did string, out *Output) {
+	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + did, Index: m.applied})
 }

@@ -23,26 +23,20 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.busy(w, out)
 		return
 	}
-	switch w.call.Command.(type) {
-	case chat.Signup, chat.ResetPassword:
-		if !w.call.Secret {
-			m.refuse(&w.call, string(BadPassword), out)
-			return
-		}
+	switch info := chat.InfoOf(w.call.Command); {
+	case !info.ChecksPassword && !info.SetsPassword:
+		m.enqueue(*w, out)
+	case !w.call.Secret:
+		m.refuse(&w.call, string(BadPassword), out)
+	case !info.ChecksPassword:
 		m.askHash(*w, out)
-	case chat.Login, chat.DeleteAccount, chat.Passwd:
-		if !w.call.Secret {
-			m.refuse(&w.call, string(BadPassword), out)
-			return
-		}
+	default:
 		if code, after := m.guess(now, w); code != "" {
 			m.door.traceless(w.origin())
 			m.refuseFor(&w.call, code, after, out)
 			return
 		}
 		m.confirm(now, *w, "")
-	default:
-		m.enqueue(*w, out)
 	}
 }
 
@@ -111,7 +105,7 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 	m.door.guessed(&w, !in.OK && !in.Busy)
 	_, login := w.call.Command.(chat.Login)
 	unknownName := login && w.evidence.Version == 0
-	_, passwd := w.call.Command.(chat.Passwd)
+	passwd := chat.InfoOf(w.call.Command).SetsPassword
 	switch {
 	case m.unfit():
 		m.redirect(&w.call, out)

@@ -30,15 +30,14 @@ const maxBuckets = 1 << 16
 // marksPerSend is how many read marks an account may set for each message that it may send. They have a bucket of their own.
 const marksPerSend = 4
 
-// rateSend says how long a message, an edit, a change of a room or a read mark must wait; 0 lets it pass.
+// rateSend says how long a command must wait for its chat.Rate; 0 lets it pass.
 func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	set := m.chat.Settings()
 	kind, times := writing, 1
-	switch c.Command.(type) {
-	case chat.Send, chat.ChangeRoom, chat.Edit, chat.Unsend:
-	case chat.MarkRead:
+	switch chat.InfoOf(c.Command).Rate {
+	case chat.Marking:
 		kind, times = reading, marksPerSend
-	default:
+	case chat.Unlimited:
 		return 0
 	}
 	if set.SendPerSec == 0 {

@@ -6,7 +6,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/row"
 	"parley/core/session"
 )
 
@@ -34,8 +33,8 @@ type pendingRead struct {
 const askAgain = 20 * time.Millisecond
 
 func (m *Machine) query(now time.Duration, c *Call, out *Output) {
-	if change, ok := c.Query.(Change); ok {
-		m.askChange(c, change, out)
+	if change, ok := c.Query.(Change); ok { // it waits for no read index and no turn
+		change.answer(m, asking{call: c, out: out})
 		return
 	}
 	if m.unfit() {
@@ -163,51 +162,6 @@ func (m *Machine) readDeadline() time.Duration {
 	return d
 }
 
-// evaluate answers a query from the state as it is now.
-func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
-	r := Reply{Class: session.Applied, Pos: m.pos(m.applied)}
-	switch q := c.Query.(type) {
-	case Operate:
-		m.operate(c, q.Command, out)
-		return
-	case Barrier, Require:
-		m.reply(c, r, out)
-		return
-	}
-	if m.sessions.Authenticate(c.Device, c.Token) != session.Known {
-		m.refuse(c, string(session.NoSession), out)
-		return
-	}
-	uid, code := m.chat.Access(chat.DeviceID(c.Device))
-	if code != chat.OK {
-		m.rejectQuery(c, code, out)
-		return
-	}
-	if NeedsRooms(nil, c.Query) && m.modern() {
-		m.readRooms(f, c, uid, out)
-		return
-	}
-	switch q := c.Query.(type) {
-	case List:
-		limit := clampPage(q.Limit, 100, m.chat.Settings().PageAccounts)
-		names, more := m.chat.List(q.Prefix, q.After, limit)
-		r.Page = &Page{Names: names, More: more}
-		m.charge(&m.turns.people[f.place], reading, time.Duration(len(names))*costOfName)
-	case ListBlocked:
-		r.Page = &Page{Names: m.chat.Blocked(uid)}
-	case Search:
-		m.search(f, c, q, uid, out)
-		return
-	case Whoami:
-		id := m.chat.Whoami(chat.DeviceID(c.Device))
-		r.Identity = &id
-	case History:
-		m.thread(f, c, q, uid, out)
-		return
-	}
-	m.reply(c, r, out)
-}
-
 func (m *Machine) rejectQuery(c *Call, code chat.Code, out *Output) {
 	m.reply(c, Reply{Class: session.Rejected, Code: string(code), Pos: m.pos(m.applied)}, out)
 }
@@ -219,81 +173,9 @@ func clampPage(limit, usual, most int) int {
 	return min(limit, most)
 }
 
-// thread begins to answer a History.
-func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output) {
-	members := q.Members
-	if members == ([2]chat.UID{}) {
-		other, ok := m.chat.Lookup(q.With)
-		if !ok {
-			m.rejectQuery(c, chat.NoSuchUser, out)
-			return
-		}
-		members = [2]chat.UID{min(uid, other), max(uid, other)}
-	}
-	if members[0] != uid && members[1] != uid {
-		m.rejectQuery(c, chat.NotMember, out)
-		return
-	}
-	id, last, _ := m.chat.Conversation(members[0], members[1])
-	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
-	m.page(f, c, q, t, out)
-}
-
-// page fetches the messages of t that q asks for. Which they are is fixed here, at this applied index.
-func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
-	id, last := t.Conversation, t.Last
-	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
-	from, to := q.span(last, m.pageLimit(q))
-	from = max(from, t.First)
-	if from > to {
-		m.reply(c, r, out)
-		return
-	}
-	r.Conn, r.ID = c.Conn, c.ID
-	call := *c
-	f.call, f.reply, f.places = &call, &r, m.chat.Places(id, from, to)
-	if stored := to - uint64(len(f.places)); stored >= from {
-		f.from, f.to = from, stored
-		m.fetch(f, []row.Range{chat.ThreadRange(id, from, stored)}, out)
-		return
-	}
-	m.fetchMessages(f, f.places, out)
-}
-
-func (m *Machine) pageLimit(q History) uint64 {
-	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
-}
-
-// span is which messages a History asks for, of a conversation with last messages.
-func (q History) span(last, limit uint64) (from, to uint64) {
-	switch {
-	case q.Before != 0:
-		to = min(last, q.Before-1)
-	case q.Latest:
-		to = last
-	default:
-		if q.After >= last {
-			return 1, 0
-		}
-		return q.After + 1, min(last, q.After+limit)
-	}
-	if to < limit {
-		return 1, to
-	}
-	return to - limit + 1, to
-}
-
 // trueName is what the account is called that a command names, if the command spells it otherwise.
 func (m *Machine) trueName(cmd chat.Command) string {
-	asked := ""
-	switch c := cmd.(type) {
-	case chat.Send:
-		asked = c.To
-	case *chat.Send: // from Decode
-		asked = c.To
-	case chat.Login:
-		asked = c.Name
-	}
+	asked := chat.InfoOf(cmd).Account
 	if uid, ok := m.chat.Lookup(asked); ok {
 		if name, _ := m.chat.Name(uid); name != asked {
 			return name

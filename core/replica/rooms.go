@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/core/session"
 )
 
 type (
@@ -27,9 +26,42 @@ type (
 	ListMembers struct{ Room chat.Where }
 )
 
-func (ListConversations) isQuery() {}
-func (ListRooms) isQuery()         {}
-func (ListMembers) isQuery()       {}
+func (ListConversations) level() uint8 { return chat.Rooms }
+func (ListRooms) level() uint8         { return chat.Rooms }
+func (ListMembers) level() uint8       { return chat.Rooms }
+
+func (ListConversations) price(*Machine) (messages, bytes int) { return 0, longestListing }
+func (ListRooms) price(*Machine) (messages, bytes int)         { return 0, longestListing }
+func (ListMembers) price(*Machine) (messages, bytes int)       { return 0, longestListing }
+
+func (q ListConversations) answer(m *Machine, a asking) {
+	if q.Only != (chat.Where{}) {
+		one, code := m.chat.Find(a.uid, q.Only)
+		m.answerListing(a, Listing{Conversations: []chat.Summary{one}}, code)
+		return
+	}
+	list, more := m.chat.Conversations(a.uid, q.After, clampPage(q.Limit, maxListing, maxListing))
+	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
+}
+
+func (q ListRooms) answer(m *Machine, a asking) {
+	list, more := m.chat.ListRooms(a.uid, q.After, clampPage(q.Limit, maxListing, maxListing))
+	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
+}
+
+func (q ListMembers) answer(m *Machine, a asking) {
+	room, members, code := m.chat.RoomMembers(a.uid, q.Room)
+	m.answerListing(a, Listing{Conversations: []chat.Summary{room}, Members: members}, code)
+}
+
+func (m *Machine) answerListing(a asking, l Listing, code chat.Code) {
+	if code != chat.OK {
+		m.rejectQuery(a.call, code, a.out)
+		return
+	}
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(l.size())*costOfReading)
+	m.answerNow(a, Reply{Listing: &l})
+}
 
 // Listing answers these queries.
 type Listing struct {
@@ -49,8 +81,11 @@ func (t *Thread) Author(i int) string {
 	return t.Names[1]
 }
 
-// maxListing is how many lines a Listing has at most.
-const maxListing = 1000
+// A Listing has at most so many lines, and about so many bytes.
+const (
+	maxListing     = 1000
+	longestListing = maxListing * (perMessage + chat.MaxTopic)
+)
 
 // size is about how many bytes a Listing has.
 func (l *Listing) size() int {
@@ -63,109 +98,19 @@ func (l *Listing) size() int {
 
 // NeedsRooms says whether a command or a query needs feature level chat.Rooms.
 func NeedsRooms(cmd chat.Command, q Query) bool {
-	switch q := q.(type) {
-	case ListConversations, ListRooms, ListMembers:
-		return true
-	case History:
-		return q.Conversation != 0 || chat.IsRoom(q.With)
-	}
-	if send, ok := cmd.(chat.Send); ok {
-		return chat.IsRoom(send.To)
-	}
-	return chat.LevelOf(cmd) == chat.Rooms
-}
-
-// refuseReading answers a query or a MarkRead while rooms are not in force. These do not raise the level: that cannot be
-// undone, and programs give them in the background.
-func (m *Machine) refuseReading(c *Call, out *Output) {
-	why := m.whoIsBehind(chat.Rooms)
-	if why == "" && max(m.cfg.Level, m.levels.asked) >= chat.Rooms {
-		if m.leads() {
-			m.refuseFor(c, Busy, busyAfter, out)
-		} else { // the leader may have heard less: then the level does not come, and it says who is missing
-			m.redirect(c, out)
-		}
-		return
-	}
-	why = cmp.Or(why, "this cluster has no rooms and read marks yet: run parleyd upgrade on one of its servers")
-	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
-}
-
-// readRooms answers a query that needs rooms.
-func (m *Machine) readRooms(f fetch, c *Call, uid chat.UID, out *Output) {
-	if m.chat.Level() < chat.Rooms {
-		m.refuseReading(c, out)
-		return
-	}
-	if q, ok := c.Query.(History); ok {
-		m.roomHistory(f, c, q, uid, out)
-		return
-	}
-	l, code := m.listing(c.Query, uid)
-	if code != chat.OK {
-		m.rejectQuery(c, code, out)
-		return
-	}
-	m.charge(&m.turns.people[f.place], reading, time.Duration(l.size())*costOfReading)
-	m.reply(c, Reply{Class: session.Applied, Pos: m.pos(m.applied), Listing: &l}, out)
-}
-
-func (m *Machine) listing(q Query, uid chat.UID) (l Listing, code chat.Code) {
-	l.Conversations = make([]chat.Summary, 1)
-	switch q := q.(type) {
-	case ListConversations:
-		if q.Only != (chat.Where{}) {
-			l.Conversations[0], code = m.chat.Find(uid, q.Only)
-		} else {
-			l.Conversations, l.More = m.chat.Conversations(uid, q.After, clampPage(q.Limit, maxListing, maxListing))
-		}
-	case ListRooms:
-		l.Conversations, l.More = m.chat.ListRooms(uid, q.After, clampPage(q.Limit, maxListing, maxListing))
-	case ListMembers:
-		l.Conversations[0], l.Members, code = m.chat.RoomMembers(uid, q.Room)
-	}
-	return l, code
-}
-
-// roomHistory begins to answer a History that names a room or an id.
-func (m *Machine) roomHistory(f fetch, c *Call, q History, uid chat.UID, out *Output) {
-	in, code := m.chat.Find(uid, chat.Where{Name: q.With, ID: q.Conversation})
-	switch {
-	case code != chat.OK && q.Conversation == 0:
-		m.rejectQuery(c, code, out)
-	case code != chat.OK: // a catch-up that comes too late is empty
-		m.page(f, c, q, &Thread{Conversation: q.Conversation}, out)
-	case in.Partner != 0:
-		q.Members, _ = m.chat.Members(in.ID)
-		m.thread(f, c, q, uid, out)
-	default:
-		q.After = max(q.After, in.First-1)
-		m.page(f, c, q, &Thread{Conversation: in.ID, Room: in.Name, First: in.First, Last: in.Last}, out)
-	}
+	_, own := q.(shellQuery)
+	return !own && LevelOf(cmd, q) == chat.Rooms
 }
 
 // perEvent is how many bytes of an entry one event of a room counts for, when work is shared out and saves are sized.
 const perEvent = 16
 
 // fanOut is what a command counts for beside its own bytes.
-func (m *Machine) fanOut(uid chat.UID, cmd chat.Command) int {
-	var in chat.Where
-	switch c := cmd.(type) {
-	case chat.Send:
-		in.Name = c.To
-	case chat.Edit:
-		in = c.In
-	case chat.Unsend:
-		in = c.In
-	case chat.ChangeRoom:
-		if c.Op == chat.SetTopic {
-			in = c.Room
-		}
-	}
-	if in.ID == 0 && !chat.IsRoom(in.Name) {
+func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
+	if info.Quiet || info.In.ID == 0 && !chat.IsRoom(info.In.Name) {
 		return 0
 	}
-	room, _ := m.chat.Find(uid, in)
+	room, _ := m.chat.Find(uid, info.In)
 	return perEvent * room.Members
 }
 

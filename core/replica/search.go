@@ -21,7 +21,9 @@ type Search struct {
 	Limit  int
 }
 
-func (Search) isQuery() {}
+func (Search) level() uint8                             { return chat.FirstLevel }
+func (q Search) price(m *Machine) (messages, bytes int) { return 0, q.limit() * m.longestMessage() }
+func (q Search) answer(m *Machine, a asking)            { m.search(a.fetch, a.call, q, a.uid, a.out) }
 
 // Found is a page of what a Search finds.
 type Found struct {

@@ -92,12 +92,5 @@ func (m *Machine) yieldDeadline() time.Duration {
 	return m.room.yieldAt
 }
 
-// wants says that a command needs room that is short. Those that end something may pass: they lead to
-// rows that go.
-func (r *room) wants(cmd chat.Command) bool {
-	switch cmd.(type) {
-	case chat.DeleteAccount, chat.Logout, chat.Void, chat.Suspend:
-		return false
-	}
-	return r.short
-}
+// wants says that a command needs room that is short.
+func (r *room) wants(cmd chat.Command) bool { return r.short && !chat.InfoOf(cmd).WhenDiskIsShort }

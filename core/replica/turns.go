@@ -347,27 +347,18 @@ func (m *Machine) cutIdle(now time.Duration, out *Output) {
 
 // price is about how many messages a read gets from the store next, and the most bytes that its answer may have.
 func (m *Machine) price(r *turn) (messages, bytes int) {
-	each := m.chat.LongestBody() + perMessage
 	switch {
 	case r.rest != nil: // its bytes are counted
 		return min(len(r.rest.left), r.rest.atOnce()), 0
 	case r.load != nil:
 		n := int(r.load.load.To - r.load.load.From + 1)
-		return min(n, loadingEach), n * each
+		return min(n, loadingEach), n * m.longestMessage()
 	}
-	switch q := r.call.Query.(type) {
-	case Search:
-		return 0, q.limit() * each
-	case History:
-		n := clampPage(q.Limit, 50, m.chat.Settings().PageMessages)
-		return min(n, loadingEach), n * each
-	case ListConversations, ListRooms, ListMembers:
-		return 0, maxListing * (perMessage + chat.MaxTopic)
-	case List:
-		return 0, clampPage(q.Limit, 100, m.chat.Settings().PageAccounts) * perName
-	}
-	return 0, 0
+	return r.call.Query.price(m)
 }
+
+// longestMessage is how many bytes one message may take in an answer.
+func (m *Machine) longestMessage() int { return m.chat.LongestBody() + perMessage }
 
 // read does what has its turn.
 func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -130,22 +131,18 @@ func TestStoredFormats(t *testing.T) {
 // What may stand behind an interface is known, and whatever can be reached from there can be written.
 func TestAllIsKnown(t *testing.T) {
 	var names []string
-	for _, set := range []struct{ dir, method string }{
-		{"../../core/replica", "isInput"}, {"../../core/replica", "isQuery"}, {"../../core/chat", "isCommand"},
-	} {
-		files, err := filepath.Glob(set.dir + "/*.go")
+	files, err := filepath.Glob("../../core/replica/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, file := range files {
-			parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, d := range parsed.Decls {
-				if f, ok := d.(*ast.FuncDecl); ok && f.Name.Name == set.method && f.Recv != nil {
-					names = append(names, parsed.Name.Name+"."+f.Recv.List[0].Type.(*ast.Ident).Name)
-				}
+		for _, d := range parsed.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && f.Name.Name == "isInput" && f.Recv != nil {
+				names = append(names, "replica."+f.Recv.List[0].Type.(*ast.Ident).Name)
 			}
 		}
 	}
@@ -154,8 +151,8 @@ func TestAllIsKnown(t *testing.T) {
 			t.Errorf("%s is not in the list of closed", name)
 		}
 	}
-	if len(names) != len(closed)-3 {
-		t.Errorf("%d types in the core, %d in the list", len(names), len(closed)-3)
+	if inputs := len(closed) - 3 - len(chat.Commands()) - len(replica.Queries()); len(names) != inputs {
+		t.Errorf("%d inputs in the core, %d in the list", len(names), inputs)
 	}
 	seen := map[reflect.Type]bool{}
 	for _, v := range append(slices.Clone(closed), replica.Output{}) {

@@ -15,6 +15,7 @@ package diary
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -44,22 +45,20 @@ type did struct{ Sum [8]byte }
 
 // closed are the values that stand behind interfaces; each set is closed, and TestAllIsKnown holds this list
 // to it.
-var closed = []any{
+var closed = slices.Concat(anys(chat.Commands()), anys(replica.Queries()), []any{
 	begin{}, told{}, did{},
 
 	replica.Tick{}, replica.Peer{}, replica.PeerDown{}, replica.Stored{}, replica.Fetched{}, replica.Exported{},
 	replica.Calls{}, replica.Verified{}, replica.Hashed{}, replica.Attach{}, replica.Ack{}, replica.Detach{},
 	replica.Hangup{}, replica.Resign{}, replica.Disk{}, replica.Loaded{}, replica.Staged{}, replica.Scrubbed{},
+	replica.Knows{}, replica.Taken{}, replica.Matched{},
+})
 
-	replica.List{}, replica.History{}, replica.Whoami{}, replica.Barrier{},
-	replica.ListConversations{}, replica.ListRooms{}, replica.ListMembers{}, chat.ChangeRoom{}, chat.Edit{}, chat.Unsend{}, chat.MarkRead{},
-
-	chat.Signup{}, chat.Login{}, chat.Logout{}, chat.Passwd{}, chat.DeleteAccount{}, chat.Send{}, chat.Void{},
-	chat.Heard{}, chat.Expire{}, chat.CloseIdle{},
-
-	replica.Knows{}, replica.Require{}, chat.Raise{}, replica.ListBlocked{}, chat.Block{}, chat.Unblock{}, replica.Taken{},
-	replica.Operate{}, replica.Change{}, chat.ByOperator{}, chat.CreateInvite{}, chat.SetRole{}, chat.Suspend{}, chat.Resume{}, chat.ResetPassword{},
-	chat.Set{}, chat.SetPassword{}, chat.DeleteUser{}, replica.Search{}, replica.Matched{},
+func anys[T any](values []T) (list []any) {
+	for _, v := range values {
+		list = append(list, v)
+	}
+	return list
 }
 
 // tables are compared by pointer, so a diary holds their names.

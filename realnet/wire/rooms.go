@@ -8,82 +8,9 @@ import (
 	"parley/core/replica"
 )
 
-// encodeRoomCall gives nil for all but the commands and queries of rooms.
-func encodeRoomCall(commandOrQuery any) isCall_What {
-	switch c := commandOrQuery.(type) {
-	case chat.ChangeRoom:
-		return &Call_ChangeRoom{&ChangeRoom{
-			Op: RoomOp(c.Op), Room: encodeWhere(c.Room), User: c.User, Topic: []byte(c.Topic), Private: c.Private, Owner: c.Owner,
-		}}
-	case chat.Edit:
-		return &Call_Edit{&Edit{In: encodeWhere(c.In), Seq: c.Seq, Body: []byte(c.Body)}}
-	case chat.Unsend:
-		return &Call_Unsend{&Unsend{In: encodeWhere(c.In), Seq: c.Seq}}
-	case chat.MarkRead:
-		return &Call_MarkRead{&MarkRead{In: encodeWhere(c.In), Seq: c.Seq, Back: c.Back}}
-	case replica.ListConversations:
-		return &Call_ListConversations{&ListConversations{Only: encodeWhere(c.Only), After: uint64(c.After), Limit: uint32(max(c.Limit, 0))}}
-	case replica.ListRooms:
-		return &Call_ListRooms{&ListRooms{After: c.After, Limit: uint32(max(c.Limit, 0))}}
-	case replica.ListMembers:
-		return &Call_ListMembers{&ListMembers{Room: encodeWhere(c.Room)}}
-	}
-	return nil
-}
-
-// decodeRoomCall gives nil twice for all other calls.
-func decodeRoomCall(w *Call) (chat.Command, replica.Query) {
-	switch what := w.GetWhat().(type) {
-	case *Call_ChangeRoom:
-		m := what.ChangeRoom
-		return chat.ChangeRoom{
-			Op: chat.RoomOp(min(uint32(m.GetOp()), 255)), Room: decodeWhere(m.GetRoom()), User: m.GetUser(), Topic: string(m.GetTopic()),
-			Private: m.GetPrivate(), Owner: m.GetOwner(),
-		}, nil
-	case *Call_Edit:
-		return chat.Edit{In: decodeWhere(what.Edit.GetIn()), Seq: what.Edit.GetSeq(), Body: string(what.Edit.GetBody())}, nil
-	case *Call_Unsend:
-		return chat.Unsend{In: decodeWhere(what.Unsend.GetIn()), Seq: what.Unsend.GetSeq()}, nil
-	case *Call_MarkRead:
-		return chat.MarkRead{In: decodeWhere(what.MarkRead.GetIn()), Seq: what.MarkRead.GetSeq(), Back: what.MarkRead.GetBack()}, nil
-	case *Call_ListConversations:
-		m := what.ListConversations
-		return nil, replica.ListConversations{Only: decodeWhere(m.GetOnly()), After: chat.ConversationID(m.GetAfter()), Limit: limit(m.GetLimit())}
-	case *Call_ListRooms:
-		return nil, replica.ListRooms{After: what.ListRooms.GetAfter(), Limit: limit(what.ListRooms.GetLimit())}
-	case *Call_ListMembers:
-		return nil, replica.ListMembers{Room: decodeWhere(what.ListMembers.GetRoom())}
-	}
-	return nil, nil
-}
-
-// checkRoomCall is the part of Check that is about rooms.
-func checkRoomCall(commandOrQuery any) error {
-	switch c := commandOrQuery.(type) {
-	case chat.ChangeRoom:
-		if !c.Op.Known() {
-			return fmt.Errorf("change of a room: operation %d is not known", c.Op)
-		}
-		return errors.Join(text("room", c.Room.Name), text("user", c.User), atMost("bytes of the topic", len(c.Topic), MaxBody))
-	case chat.Edit:
-		return errors.Join(text("conversation", c.In.Name), atMost("bytes of the body", len(c.Body), MaxBody))
-	case chat.Unsend:
-		return text("conversation", c.In.Name)
-	case chat.MarkRead:
-		return text("conversation", c.In.Name)
-	case replica.ListConversations:
-		return text("conversation", c.Only.Name)
-	case replica.ListRooms:
-		return text("after", c.After)
-	case replica.ListMembers:
-		return text("room", c.Room.Name)
-	}
-	return nil
-}
-
 // NeedsRooms is replica.NeedsRooms for a call that is ready to be sent.
 func NeedsRooms(w *Call) bool {
-	cmd, q, _ := decodeWhat(w, chat.Token{})
+	cmd, q, _ := decodeWhat(w)
 	return replica.NeedsRooms(cmd, q) || w.GetSearch() != nil || w.GetSet() != nil // they came with the same version
 }
 

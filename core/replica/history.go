@@ -1,0 +1,122 @@
+package replica
+
+import (
+	"parley/core/chat"
+	"parley/core/row"
+	"parley/core/session"
+)
+
+// History asks for messages of a conversation: with the account now called With, or, if
+// Members is not zero, between these two uids. After: forwards from After+1. Before ≠ 0: the
+// Limit messages before it. Both zero with Latest: the last Limit.
+type History struct {
+	With    string
+	Members [2]chat.UID
+	After   uint64
+	Before  uint64
+	Latest  bool
+	Limit   int
+
+	Conversation chat.ConversationID // instead of With, which may also be "#room"
+}
+
+func (q History) level() uint8 {
+	if q.Conversation != 0 || chat.IsRoom(q.With) {
+		return chat.Rooms
+	}
+	return chat.FirstLevel
+}
+
+func (q History) price(m *Machine) (messages, bytes int) {
+	n := int(m.pageLimit(q))
+	return min(n, loadingEach), n * m.longestMessage()
+}
+
+func (q History) answer(m *Machine, a asking) {
+	if q.level() == chat.Rooms && m.modern() {
+		m.roomHistory(a.fetch, a.call, q, a.uid, a.out)
+		return
+	}
+	m.thread(a.fetch, a.call, q, a.uid, a.out)
+}
+
+// roomHistory begins to answer a History that names a room or an id.
+func (m *Machine) roomHistory(f fetch, c *Call, q History, uid chat.UID, out *Output) {
+	in, code := m.chat.Find(uid, chat.Where{Name: q.With, ID: q.Conversation})
+	switch {
+	case code != chat.OK && q.Conversation == 0:
+		m.rejectQuery(c, code, out)
+	case code != chat.OK: // a catch-up that comes too late is empty
+		m.page(f, c, q, &Thread{Conversation: q.Conversation}, out)
+	case in.Partner != 0:
+		q.Members, _ = m.chat.Members(in.ID)
+		m.thread(f, c, q, uid, out)
+	default:
+		q.After = max(q.After, in.First-1)
+		m.page(f, c, q, &Thread{Conversation: in.ID, Room: in.Name, First: in.First, Last: in.Last}, out)
+	}
+}
+
+// thread begins to answer a History.
+func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output) {
+	members := q.Members
+	if members == ([2]chat.UID{}) {
+		other, ok := m.chat.Lookup(q.With)
+		if !ok {
+			m.rejectQuery(c, chat.NoSuchUser, out)
+			return
+		}
+		members = [2]chat.UID{min(uid, other), max(uid, other)}
+	}
+	if members[0] != uid && members[1] != uid {
+		m.rejectQuery(c, chat.NotMember, out)
+		return
+	}
+	id, last, _ := m.chat.Conversation(members[0], members[1])
+	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
+	m.page(f, c, q, t, out)
+}
+
+// page fetches the messages of t that q asks for. Which they are is fixed here, at this applied index.
+func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
+	id, last := t.Conversation, t.Last
+	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
+	from, to := q.span(last, m.pageLimit(q))
+	from = max(from, t.First)
+	if from > to {
+		m.reply(c, r, out)
+		return
+	}
+	r.Conn, r.ID = c.Conn, c.ID
+	call := *c
+	f.call, f.reply, f.places = &call, &r, m.chat.Places(id, from, to)
+	if stored := to - uint64(len(f.places)); stored >= from {
+		f.from, f.to = from, stored
+		m.fetch(f, []row.Range{chat.ThreadRange(id, from, stored)}, out)
+		return
+	}
+	m.fetchMessages(f, f.places, out)
+}
+
+func (m *Machine) pageLimit(q History) uint64 {
+	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
+}
+
+// span is which messages a History asks for, of a conversation with last messages.
+func (q History) span(last, limit uint64) (from, to uint64) {
+	switch {
+	case q.Before != 0:
+		to = min(last, q.Before-1)
+	case q.Latest:
+		to = last
+	default:
+		if q.After >= last {
+			return 1, 0
+		}
+		return q.After + 1, min(last, q.After+limit)
+	}
+	if to < limit {
+		return 1, to
+	}
+	return to - limit + 1, to
+}

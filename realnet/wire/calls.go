@@ -1,0 +1,320 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// A callRow says how one type of command or query travels in a Call.
+type callRow struct {
+	core, wire reflect.Type // chat.Send and *Call_Send, for example
+	encode     func(any) isCall_What
+	decode     func(*Call) (any, error)
+	check      func(any) error
+}
+
+// call makes the row of the command or query C. check refuses texts that no honest client sends: see Check.
+func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callRow {
+	return &callRow{
+		core: reflect.TypeFor[C](), wire: reflect.TypeFor[W](),
+		encode: func(c any) isCall_What { return encode(c.(C)) },
+		decode: func(w *Call) (any, error) { return decode(w) },
+		check:  func(c any) error { return check(c.(C)) },
+	}
+}
+
+// callRows has a row for each command and query of clients.
+var callRows = []*callRow{
+	// Accounts.
+	call(
+		func(c chat.Signup) *Call_Signup { return &Call_Signup{&Signup{Name: c.Name, Label: c.Label}} },
+		func(w *Call) (chat.Signup, error) {
+			m := w.GetSignup()
+			return chat.Signup{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel()}, nil
+		},
+		func(c chat.Signup) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
+	),
+	call(
+		func(c chat.Login) *Call_Login {
+			return &Call_Login{&Login{Name: c.Name, Label: c.Label, Takeover: c.Takeover}}
+		},
+		func(w *Call) (chat.Login, error) {
+			m := w.GetLogin()
+			return chat.Login{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(), Takeover: m.GetTakeover()}, nil
+		},
+		func(c chat.Login) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
+	),
+	call(
+		func(chat.Logout) *Call_Logout { return &Call_Logout{&Logout{}} },
+		func(*Call) (chat.Logout, error) { return chat.Logout{}, nil },
+		noTexts[chat.Logout],
+	),
+	call(
+		func(c chat.Passwd) *Call_Passwd { return &Call_Passwd{&Passwd{CloseOthers: c.CloseOthers}} },
+		func(w *Call) (chat.Passwd, error) {
+			return chat.Passwd{CloseOthers: w.GetPasswd().GetCloseOthers()}, nil
+		},
+		noTexts[chat.Passwd],
+	),
+	call(
+		func(chat.DeleteAccount) *Call_DeleteAccount { return &Call_DeleteAccount{&DeleteAccount{}} },
+		func(*Call) (chat.DeleteAccount, error) { return chat.DeleteAccount{}, nil },
+		noTexts[chat.DeleteAccount],
+	),
+	call(
+		func(replica.Whoami) *Call_Whoami { return &Call_Whoami{&Whoami{}} },
+		func(*Call) (replica.Whoami, error) { return replica.Whoami{}, nil },
+		noTexts[replica.Whoami],
+	),
+	call(
+		func(q replica.List) *Call_List {
+			return &Call_List{&List{Prefix: q.Prefix, After: q.After, Limit: encodeLimit(q.Limit)}}
+		},
+		func(w *Call) (replica.List, error) {
+			m := w.GetList()
+			return replica.List{Prefix: m.GetPrefix(), After: m.GetAfter(), Limit: limit(m.GetLimit())}, nil
+		},
+		func(q replica.List) error { return errors.Join(text("prefix", q.Prefix), text("after", q.After)) },
+	),
+
+	// Messages.
+	call(
+		func(c chat.Send) *Call_Send {
+			return &Call_Send{&Send{To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo}}
+		},
+		func(w *Call) (chat.Send, error) {
+			m := w.GetSend()
+			return chat.Send{To: m.GetTo(), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()), ReplyTo: m.GetReplyTo()}, nil
+		},
+		func(c chat.Send) error {
+			if len(c.Body) > MaxBody {
+				return fmt.Errorf("body: %d bytes, at most %d", len(c.Body), MaxBody)
+			}
+			return text("recipient", c.To)
+		},
+	),
+	call(
+		func(chat.Void) *Call_Void { return &Call_Void{&Void{}} },
+		func(*Call) (chat.Void, error) { return chat.Void{}, nil },
+		noTexts[chat.Void],
+	),
+	call(
+		func(c chat.Edit) *Call_Edit {
+			return &Call_Edit{&Edit{In: encodeWhere(c.In), Seq: c.Seq, Body: []byte(c.Body)}}
+		},
+		func(w *Call) (chat.Edit, error) {
+			m := w.GetEdit()
+			return chat.Edit{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Body: string(m.GetBody())}, nil
+		},
+		func(c chat.Edit) error {
+			return errors.Join(text("conversation", c.In.Name), atMost("bytes of the body", len(c.Body), MaxBody))
+		},
+	),
+	call(
+		func(c chat.Unsend) *Call_Unsend { return &Call_Unsend{&Unsend{In: encodeWhere(c.In), Seq: c.Seq}} },
+		func(w *Call) (chat.Unsend, error) {
+			m := w.GetUnsend()
+			return chat.Unsend{In: decodeWhere(m.GetIn()), Seq: m.GetSeq()}, nil
+		},
+		func(c chat.Unsend) error { return text("conversation", c.In.Name) },
+	),
+	call(
+		func(c chat.MarkRead) *Call_MarkRead {
+			return &Call_MarkRead{&MarkRead{In: encodeWhere(c.In), Seq: c.Seq, Back: c.Back}}
+		},
+		func(w *Call) (chat.MarkRead, error) {
+			m := w.GetMarkRead()
+			return chat.MarkRead{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Back: m.GetBack()}, nil
+		},
+		func(c chat.MarkRead) error { return text("conversation", c.In.Name) },
+	),
+	call(
+		func(q replica.History) *Call_History {
+			return &Call_History{&History{
+				With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]), Conversation: uint64(q.Conversation),
+				After: q.After, Before: q.Before, Latest: q.Latest, Limit: encodeLimit(q.Limit),
+			}}
+		},
+		func(w *Call) (replica.History, error) {
+			m := w.GetHistory()
+			return replica.History{
+				With: m.GetWith(), Members: members(m.GetMemberA(), m.GetMemberB()), Conversation: chat.ConversationID(m.GetConversation()),
+				After: m.GetAfter(), Before: m.GetBefore(), Latest: m.GetLatest(), Limit: limit(m.GetLimit()),
+			}, nil
+		},
+		func(q replica.History) error { return text("with", q.With) },
+	),
+	call(
+		func(q replica.Search) *Call_Search {
+			return &Call_Search{&Search{Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit)}}
+		},
+		func(w *Call) (replica.Search, error) {
+			m := w.GetSearch()
+			return replica.Search{Words: m.GetWords(), In: m.GetIn(), Before: m.GetBefore(), Limit: limit(m.GetLimit())}, nil
+		},
+		func(q replica.Search) error { return errors.Join(text("words", q.Words), text("in", q.In)) },
+	),
+
+	// Blocking.
+	call(
+		func(c chat.Block) *Call_Block { return &Call_Block{&Block{Name: c.Name}} },
+		func(w *Call) (chat.Block, error) { return chat.Block{Name: w.GetBlock().GetName()}, nil },
+		func(c chat.Block) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.Unblock) *Call_Unblock { return &Call_Unblock{&Unblock{Name: c.Name}} },
+		func(w *Call) (chat.Unblock, error) { return chat.Unblock{Name: w.GetUnblock().GetName()}, nil },
+		func(c chat.Unblock) error { return text("name", c.Name) },
+	),
+	call(
+		func(replica.ListBlocked) *Call_ListBlocked { return &Call_ListBlocked{&ListBlocked{}} },
+		func(*Call) (replica.ListBlocked, error) { return replica.ListBlocked{}, nil },
+		noTexts[replica.ListBlocked],
+	),
+
+	// Rooms.
+	call(
+		func(c chat.ChangeRoom) *Call_ChangeRoom {
+			return &Call_ChangeRoom{&ChangeRoom{
+				Op: RoomOp(c.Op), Room: encodeWhere(c.Room), User: c.User, Topic: []byte(c.Topic), Private: c.Private, Owner: c.Owner,
+			}}
+		},
+		func(w *Call) (chat.ChangeRoom, error) {
+			m := w.GetChangeRoom()
+			return chat.ChangeRoom{
+				Op: chat.RoomOp(min(uint32(m.GetOp()), 255)), Room: decodeWhere(m.GetRoom()), User: m.GetUser(), Topic: string(m.GetTopic()),
+				Private: m.GetPrivate(), Owner: m.GetOwner(),
+			}, nil
+		},
+		func(c chat.ChangeRoom) error {
+			if !c.Op.Known() {
+				return fmt.Errorf("change of a room: operation %d is not known", c.Op)
+			}
+			return errors.Join(text("room", c.Room.Name), text("user", c.User), atMost("bytes of the topic", len(c.Topic), MaxBody))
+		},
+	),
+	call(
+		func(q replica.ListConversations) *Call_ListConversations {
+			return &Call_ListConversations{&ListConversations{Only: encodeWhere(q.Only), After: uint64(q.After), Limit: encodeLimit(q.Limit)}}
+		},
+		func(w *Call) (replica.ListConversations, error) {
+			m := w.GetListConversations()
+			return replica.ListConversations{Only: decodeWhere(m.GetOnly()), After: chat.ConversationID(m.GetAfter()), Limit: limit(m.GetLimit())}, nil
+		},
+		func(q replica.ListConversations) error { return text("conversation", q.Only.Name) },
+	),
+	call(
+		func(q replica.ListRooms) *Call_ListRooms {
+			return &Call_ListRooms{&ListRooms{After: q.After, Limit: encodeLimit(q.Limit)}}
+		},
+		func(w *Call) (replica.ListRooms, error) {
+			m := w.GetListRooms()
+			return replica.ListRooms{After: m.GetAfter(), Limit: limit(m.GetLimit())}, nil
+		},
+		func(q replica.ListRooms) error { return text("after", q.After) },
+	),
+	call(
+		func(q replica.ListMembers) *Call_ListMembers {
+			return &Call_ListMembers{&ListMembers{Room: encodeWhere(q.Room)}}
+		},
+		func(w *Call) (replica.ListMembers, error) {
+			return replica.ListMembers{Room: decodeWhere(w.GetListMembers().GetRoom())}, nil
+		},
+		func(q replica.ListMembers) error { return text("room", q.Room.Name) },
+	),
+
+	// Administrators.
+	call(
+		func(c chat.CreateInvite) *Call_CreateInvite {
+			return &Call_CreateInvite{&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin}}
+		},
+		func(w *Call) (chat.CreateInvite, error) {
+			m := w.GetCreateInvite()
+			c := chat.CreateInvite{Uses: m.GetUses(), LifeNs: m.GetLifeNs(), Admin: m.GetAdmin()}
+			err := fillAll("invite hash", c.Hash[:], m.GetHash())
+			return c, err
+		},
+		noTexts[chat.CreateInvite],
+	),
+	call(
+		func(c chat.SetRole) *Call_SetRole { return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin}} },
+		func(w *Call) (chat.SetRole, error) {
+			m := w.GetSetRole()
+			return chat.SetRole{Name: m.GetName(), Admin: m.GetAdmin()}, nil
+		},
+		func(c chat.SetRole) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.Suspend) *Call_Suspend { return &Call_Suspend{&Suspend{Name: c.Name}} },
+		func(w *Call) (chat.Suspend, error) { return chat.Suspend{Name: w.GetSuspend().GetName()}, nil },
+		func(c chat.Suspend) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.Resume) *Call_Resume { return &Call_Resume{&Resume{Name: c.Name}} },
+		func(w *Call) (chat.Resume, error) { return chat.Resume{Name: w.GetResume().GetName()}, nil },
+		func(c chat.Resume) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.ResetPassword) *Call_ResetPassword {
+			return &Call_ResetPassword{&ResetPassword{Name: c.Name}}
+		},
+		func(w *Call) (chat.ResetPassword, error) {
+			return chat.ResetPassword{Name: w.GetResetPassword().GetName()}, nil
+		},
+		func(c chat.ResetPassword) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.Set) *Call_Set { return &Call_Set{&Set{Name: c.Name, Value: c.Value}} },
+		func(w *Call) (chat.Set, error) {
+			m := w.GetSet()
+			return chat.Set{Name: m.GetName(), Value: m.GetValue()}, nil
+		},
+		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
+	),
+}
+
+// rowsByType finds a row by either of its types.
+var rowsByType = func() map[reflect.Type]*callRow {
+	rows := map[reflect.Type]*callRow{}
+	for _, row := range callRows {
+		rows[row.core], rows[row.wire] = row, row
+	}
+	return rows
+}()
+
+// rowOf gives the command, or else the query, and its row. The row is nil if clients cannot send that.
+func rowOf(cmd chat.Command, q replica.Query) (*callRow, any) {
+	var what any = q
+	if cmd != nil {
+		what = cmd
+	}
+	return rowsByType[reflect.TypeOf(what)], what
+}
+
+// decodeWhat reads the command or the query of a call.
+func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
+	row := rowsByType[reflect.TypeOf(w.GetWhat())]
+	if row == nil {
+		return nil, nil, errors.New("neither a command nor a query that this server knows")
+	}
+	what, err := row.decode(w)
+	if cmd, ok := what.(chat.Command); ok {
+		return cmd, nil, err
+	}
+	return nil, what.(replica.Query), err
+}
+
+func noTexts[C any](C) error { return nil }
+
+// callersToken is the token of the device that calls. DecodeCall checks the length of its secret.
+func callersToken(w *Call) chat.Token {
+	var secret [SecretLen]byte
+	copy(secret[:], w.GetSecret())
+	return chat.Token(TokenOf(secret))
+}
+
+func encodeLimit(n int) uint32 { return uint32(max(n, 0)) }
