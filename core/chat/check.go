@@ -9,6 +9,15 @@ import (
 // Check looks at the whole state and says the first thing that is wrong with it. Each condition is
 // one that Apply keeps; a store may have lost it.
 func (s *State) Check() error {
+	for t := range hotTables {
+		if err := t.check(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *State) checkAccounts() error {
 	if err := s.checkNames(); err != nil {
 		return err
 	}
@@ -25,18 +34,16 @@ func (s *State) Check() error {
 	if len(s.devices) != devices {
 		return fmt.Errorf("%d devices by id, %d with an account", len(s.devices), devices)
 	}
-	if err := s.checkLeases(); err != nil {
-		return err
-	}
+	return nil
+}
+
+func (s *State) checkInvites() error {
 	for i := range s.invites {
 		if err := s.checkInvite(&s.invites[i]); err != nil {
 			return fmt.Errorf("invite %.4x: %w", s.invites[i].hash[:], err)
 		}
 	}
-	if err := s.checkRooms(); err != nil {
-		return err
-	}
-	return s.checkConversations()
+	return nil
 }
 
 func (s *State) checkInvite(v *invite) error {

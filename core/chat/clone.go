@@ -1,46 +1,41 @@
 package chat
 
-import (
-	"slices"
-
-	"parley/core/row"
-)
+import "slices"
 
 // Clone makes a state that is equal to s, with the same changes to flush, and shares nothing with it
 // that changes.
 func (s *State) Clone() *State {
 	c := New(s.settings)
-	c.level, c.longestBody = s.level, s.longestBody
-	c.invites, c.operatorSeq = slices.Clone(s.invites), s.operatorSeq
-	for _, a := range s.accounts {
-		c.cloneAccount(a)
+	for t := range hotTables {
+		t.clone(c, s)
 	}
-	for _, a := range s.byKey {
-		c.byKey = append(c.byKey, c.byUID(a.uid))
-	}
-	for _, a := range s.accounts {
-		for _, other := range a.extras().blocked {
-			c.addBlock(c.byUID(a.uid), c.byUID(other.uid))
-		}
-	}
-	for d := s.leases.first; d != nil; d = d.lease.next {
-		twin := c.devices[d.id]
-		twin.lease.until = d.lease.until
-		c.leases.add(twin)
-	}
-	for _, conv := range s.conversations {
-		twin := *conv
-		twin.places, twin.marks = slices.Clone(conv.places), nil
-		twin.members = [2]*account{c.byUID(conv.members[0].uid), c.byUID(conv.members[1].uid)}
-		c.addConversation(&twin)
-	}
-	s.roomRows(func(r row.Row) {
-		if err := c.loadRoomRow(r.Table, r.Values); err != nil {
-			panic("chat: clone: " + err.Error())
-		}
-	})
-	c.cloneChanges(&s.changed)
+	c.changed.rows = slices.Clone(s.changed.rows)
 	return c
+}
+
+func (s *State) cloneSettings(from *State) {
+	s.level, s.longestBody = from.level, from.longestBody
+	s.invites, s.operatorSeq = slices.Clone(from.invites), from.operatorSeq
+	s.changed.level, s.changed.blocks = from.changed.level, slices.Clone(from.changed.blocks)
+	s.changed.admin = slices.Clone(from.changed.admin)
+}
+
+// cloneAccounts also copies their feeds, devices and blocks.
+func (s *State) cloneAccounts(from *State) {
+	for _, a := range from.accounts {
+		s.cloneAccount(a)
+	}
+	for _, a := range from.byKey {
+		s.byKey = append(s.byKey, s.byUID(a.uid))
+	}
+	for _, a := range from.accounts {
+		for _, other := range a.extras().blocked {
+			s.addBlock(s.byUID(a.uid), s.byUID(other.uid))
+		}
+	}
+	for _, a := range from.changed.accounts {
+		s.changed.accounts = append(s.changed.accounts, s.byUID(a.uid))
+	}
 }
 
 func (s *State) cloneAccount(a *account) {
@@ -62,18 +57,27 @@ func (s *State) cloneAccount(a *account) {
 	}
 }
 
-func (s *State) cloneChanges(of *changes) {
-	s.changed.level, s.changed.blocks = of.level, slices.Clone(of.blocks)
-	s.changed.rooms = slices.Clone(of.rooms)
-	s.changed.admin = slices.Clone(of.admin)
-	for _, a := range of.accounts {
-		s.changed.accounts = append(s.changed.accounts, s.byUID(a.uid))
+func (s *State) cloneMailboxes(from *State) {
+	for d := from.leases.first; d != nil; d = d.lease.next {
+		twin := s.devices[d.id]
+		twin.lease.until = d.lease.until
+		s.leases.add(twin)
 	}
-	for _, a := range of.mailboxes {
+	for _, a := range from.changed.mailboxes {
 		s.changed.mailboxes = append(s.changed.mailboxes, s.byUID(a.uid))
 	}
-	s.changed.devices = slices.Clone(of.devices)
-	for _, c := range of.conversations {
+}
+
+func (s *State) cloneDevices(from *State) { s.changed.devices = slices.Clone(from.changed.devices) }
+
+func (s *State) cloneConversations(from *State) {
+	for _, c := range from.conversations {
+		twin := *c
+		twin.places, twin.marks = slices.Clone(c.places), nil
+		twin.members = [2]*account{s.byUID(c.members[0].uid), s.byUID(c.members[1].uid)}
+		s.addConversation(&twin)
+	}
+	for _, c := range from.changed.conversations {
 		s.changed.conversations = append(s.changed.conversations, s.byID[c.id])
 	}
 }

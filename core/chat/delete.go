@@ -27,16 +27,22 @@ func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {
 	s.endAccount(at, a, out)
 }
 
+// endAccount has each table forget an account, and keeps of it what is shown.
 func (s *State) endAccount(at Stamp, a *account, out *Outcome) {
 	out.Result.Discarded = a.queued()
 	out.Name = a.name
-	s.closeAll(a, nil, AccountDeleted, out)
-	s.discard(at, a, out)
-	s.forget(at, a)
+	for _, t := range tables {
+		t.forget(s, deletion{at, a, out})
+	}
+	*a = account{
+		uid: a.uid, name: a.name, key: a.key, recreated: a.recreated,
+		ended: at.Index, extra: &extras{endedDate: at.Date}, dirty: a.dirty, busy: a.busy,
+	}
 }
 
-// discard empties the feed of a, and tells its partners which messages never reached it.
-func (s *State) discard(at Stamp, a *account, out *Outcome) {
+// tellUndelivered tells the partners of an account which messages never reached it.
+func (s *State) tellUndelivered(d deletion) {
+	a := d.account
 	for _, c := range a.conversations {
 		side := c.side(a)
 		if side.deferred != 0 {
@@ -45,27 +51,18 @@ func (s *State) discard(at Stamp, a *account, out *Outcome) {
 		}
 		if p := c.partner(a); p != a && p.ended == 0 && side.delivered < c.last {
 			s.tell(p, Event{
-				Kind: UndeliverableEvent, Index: at.Index, Conversation: c.id,
+				Kind: UndeliverableEvent, Index: d.at.Index, Conversation: c.id,
 				From: side.delivered + 1, To: c.last,
-			}, out)
+			}, d.out)
 		}
 	}
-	a.cursor = a.length
-	s.drop(a, a.length, out)
 }
 
-// forget frees the name and keeps of the account what is shown of it.
-func (s *State) forget(at Stamp, a *account) {
-	s.setAdmin(a, false)
-	s.forgetBlocks(a)
-	s.leaveAll(a)
+// freeName lets somebody else have the name of an account.
+func (s *State) freeName(d deletion) {
+	a := d.account
 	delete(s.names, a.key)
 	s.removeKey(a.key)
-	s.deleted[a.key] = at.Date
-	*a = account{
-		uid: a.uid, name: a.name, key: a.key, recreated: a.recreated,
-		ended: at.Index, extra: &extras{endedDate: at.Date}, dirty: a.dirty, busy: a.busy,
-	}
+	s.deleted[a.key] = d.at.Date
 	s.touch(a)
-	s.touchMailbox(a)
 }

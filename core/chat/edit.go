@@ -160,6 +160,75 @@ func (s *State) HasEdits(id ConversationID) bool {
 	return t != nil && t.edited
 }
 
+var unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: numberColumns("message", "time")}
+
+var unsentState = &table{
+	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere, // their order, when they are loaded
+	rows: func(s *State, each func(row.Row)) {
+		for _, u := range s.unsent {
+			each(u.row())
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if i, found := slices.BinarySearchFunc(s.unsent, key[0], compareUnsent); found {
+			return s.unsent[i].row(), true
+		}
+		return row.Row{}, false
+	},
+	loadRow: func(s *State, v []row.Value) error {
+		s.unsent = append(s.unsent, unsent{uint64(v[0].Int), v[1].Int})
+		return nil
+	},
+}
+
+func (u unsent) row() row.Row { return numberRow(unsentTable, u.index, uint64(u.time)) }
+
+func (s *State) touchUnsent(index uint64) { s.touchRow(unsentTable, rowKey{index}) }
+
+var (
+	editTable = &row.Table{
+		Name: "edit", Key: 2, Later: true,
+		Columns: append(numberColumns("conversation", "seq", "index", "message"), row.Column{Name: "body", Kind: row.Text}),
+	}
+	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that one is lost.
+	editedTable = &row.Table{Name: "edited", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "index", "message")}
+	// editLogTable lets the search index find what has changed since a position.
+	editLogTable = &row.Table{
+		Name: "edit_log", Key: 1, Sequential: true, Later: true,
+		Columns: numberColumns("index", "message", "conversation", "seq"),
+	}
+
+	editState    = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnRevision, salvage: (*mender).revisions}
+	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnRevision, salvage: (*mender).revisions}
+	editedState  = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // with the edits
+)
+
+func (m *mender) learnRevision(r row.Row) {
+	if rev, err := RevisionOf(r); err == nil {
+		t := m.thread(rev.Conversation)
+		t.edited = true
+		m.note(t, rev.Seq, rev.Message)
+	}
+}
+
+// revisions keeps the rows of edits whose conversations stand.
+func (m *mender) revisions(rows []row.Row) {
+	for _, r := range rows {
+		rev, err := RevisionOf(r)
+		if err != nil || m.s.threadOf(rev.Conversation) == nil {
+			continue
+		}
+		m.s.threadOf(rev.Conversation).edited = true
+		m.cold = append(m.cold, r)
+		if r.Table == editTable { // made anew: one without its edit would stop readers
+			m.cold = append(m.cold, editedRow(r))
+		}
+		if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
+			msg.Body = "" // the log must not bring back what was taken back
+		}
+	}
+}
+
 // Revision is an Edit or Unsend as it is stored.
 type Revision struct {
 	Index        uint64 // its position

@@ -19,7 +19,7 @@ type changes struct {
 	mailboxes     []*account
 	devices       []DeviceID
 	conversations []*conversation
-	rooms         []rowKey // these may be named again
+	rows          []touchedRow // of all other tables; these may be named again
 }
 
 func (s *State) touch(a *account) {
@@ -53,16 +53,20 @@ func (s *State) touchConversation(c *conversation) {
 // Flush appends what makes the hot rows agree with the state again: one effect for each row that
 // changed since the last Flush, table by table, by key.
 func (s *State) Flush(eff []row.Effect) []row.Effect {
+	for t := range hotTables {
+		eff = t.flush(s, eff)
+	}
+	s.changed.rows = nil
+	return eff
+}
+
+func (s *State) flushSettings(eff []row.Effect) []row.Effect {
 	eff = s.flushBlocks(eff)
 	if s.changed.level {
 		s.change(levelRow(s.level))
 		s.changed.level = false
 	}
-	eff = s.flushAdmin(eff)
-	eff = s.flushAccounts(eff)
-	eff = s.flushMailboxes(eff)
-	eff = s.flushDevices(eff)
-	return s.flushRooms(s.flushConversations(eff))
+	return s.flushAdmin(eff)
 }
 
 func (s *State) flushAccounts(eff []row.Effect) []row.Effect {
@@ -171,9 +175,14 @@ func (s *State) conversationRow(c *conversation) row.Row {
 	return row.Row{Table: conversationTable, Values: v}
 }
 
-// hotRows calls f with every hot row, table by table, by key but for the devices, which come by
-// account.
+// hotRows calls f with every hot row, table by table.
 func (s *State) hotRows(f func(row.Row)) {
+	for t := range hotTables {
+		t.rows(s, f)
+	}
+}
+
+func (s *State) settingRows(f func(row.Row)) {
 	for _, r := range append(listedRows(s.settings), s.adminRows()...) {
 		f(r)
 	}
@@ -184,18 +193,35 @@ func (s *State) hotRows(f func(row.Row)) {
 		for _, other := range a.extras().blocked {
 			f(blockRow(a.uid, other.uid))
 		}
+	}
+}
+
+func (s *State) accountRows(f func(row.Row)) {
+	for _, a := range s.accounts {
 		f(s.accountRow(a))
+	}
+}
+
+func (s *State) mailboxRows(f func(row.Row)) {
+	for _, a := range s.accounts {
 		if a.ended == 0 {
 			f(s.mailboxRow(a))
 		}
+	}
+}
+
+func (s *State) deviceRows(f func(row.Row)) {
+	for _, a := range s.accounts {
 		for _, d := range a.devices {
 			f(s.deviceRow(d))
 		}
 	}
+}
+
+func (s *State) conversationRows(f func(row.Row)) {
 	for _, c := range s.conversations {
 		f(s.conversationRow(c))
 	}
-	s.roomRows(f)
 }
 
 // Hash is a digest of all hot state: equal states have equal hashes, however they came about.

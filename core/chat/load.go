@@ -15,57 +15,34 @@ import (
 // store holds nothing yet. After an error the state is of no use.
 func (s *State) Load(rows []row.Row) error {
 	s.empty()
-	settings, rest := split(rows, settingTable)
-	if len(settings) == 0 && s.settings.InviteOnly {
-		settings = Genesis(s.settings)
-	}
-	admin, settings := splitAdmin(settings)
-	blocks, settings := splitBlocks(settings)
-	settings, err := s.loadLevel(settings)
-	if err != nil {
-		return err
-	}
-	if err := s.loadSettings(settings); err != nil {
-		return err
-	}
-	l := loader{s: s}
-	for _, kind := range []struct {
-		table *row.Table
-		load  func(v []row.Value) error
-	}{
-		{accountTable, l.account}, {mailboxTable, l.mailbox}, {deviceTable, l.device},
-		{conversationTable, l.conversation},
-	} {
+	l := &loader{s: s}
+	for t := range hotTables {
 		var these []row.Row
-		these, rest = split(rest, kind.table)
-		if err := loadAll(these, kind.table, kind.load); err != nil {
+		these, rows = split(rows, t.Table)
+		if err := t.load(l, these); err != nil {
 			return err
 		}
 	}
-	if rest, err = s.loadRooms(rest); err != nil {
-		return err
-	}
-	if len(rest) != 0 {
+	if len(rows) != 0 {
 		return fmt.Errorf("%d hot rows that are not the chat's or not in place, the first of %s",
-			len(rest), tableName(rest[0]))
+			len(rows), tableName(rows[0]))
 	}
-	if err := l.settle(); err != nil {
-		return err
-	}
-	if err := s.loadBlocks(blocks); err != nil {
-		return err
-	}
-	if err := s.loadAdmin(admin); err != nil {
-		return err
+	for t := range hotTables {
+		if t.fast != nil && t.fast.finishLoad != nil {
+			if err := t.fast.finishLoad(l); err != nil {
+				return err
+			}
+		}
 	}
 	return s.Check()
 }
 
 // loader holds what waits for rows that come later.
 type loader struct {
-	s         *State
-	mailboxes int
-	leases    []leasesOf
+	s             *State
+	blocks, admin []row.Row
+	mailboxes     int
+	leases        []leasesOf
 }
 
 type leasesOf struct {
@@ -102,6 +79,32 @@ func loadAll(rows []row.Row, t *row.Table, load func([]row.Value) error) error {
 		}
 	}
 	return nil
+}
+
+func (l *loader) settings(rows []row.Row) error {
+	if len(rows) == 0 && l.s.settings.InviteOnly {
+		rows = Genesis(l.s.settings)
+	}
+	l.admin, rows = splitAdmin(rows)
+	l.blocks, rows = splitBlocks(rows)
+	rows, err := l.s.loadLevel(rows)
+	if err != nil {
+		return err
+	}
+	return l.s.loadSettings(rows)
+}
+
+func (l *loader) blocksAndRoles() error {
+	if err := l.s.loadBlocks(l.blocks); err != nil {
+		return err
+	}
+	return l.s.loadAdmin(l.admin)
+}
+
+func (l *loader) accounts(rows []row.Row) error {
+	err := loadAll(rows, accountTable, l.account)
+	slices.SortFunc(l.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
+	return err
 }
 
 func (l *loader) account(v []row.Value) error {
@@ -195,10 +198,9 @@ func (l *loader) conversation(v []row.Value) error {
 	return c.loadPlaces(v[9].Str)
 }
 
-// settle brings in what needed all the rows.
+// settle brings in the leases, which need their devices.
 func (l *loader) settle() error {
 	s := l.s
-	slices.SortFunc(s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
 	if l.mailboxes != len(s.byKey) {
 		return fmt.Errorf("%d mailboxes for %d accounts", l.mailboxes, len(s.byKey))
 	}

@@ -1,133 +1,64 @@
 package chat
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"parley/core/row"
 )
 
-// The tables of feature level Rooms: how their rows are written, loaded and checked.
-var (
-	roomTable = &row.Table{
-		Name: "room", Key: 1, Hot: true, Later: true,
-		Columns: append(numberColumns("id", "last", "private", "archived", "edited"),
-			row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "topic", Kind: row.Text},
-			row.Column{Name: "chain", Kind: row.Blob}, row.Column{Name: "places", Kind: row.Blob}),
-	}
-	membershipTable = &row.Table{
-		Name: "membership", Key: 2, Hot: true, Later: true,
-		Columns: numberColumns("room", "account", "joined", "deferred", "unannounced", "owner"),
-	}
-	// readMarkTable has no row for a member whose mark is as it was at the join. A direct conversation has rows for all of
-	// its members, or for none.
-	readMarkTable = &row.Table{
-		Name: "read_mark", Key: 2, Hot: true, Later: true,
-		Columns: append(numberColumns("account", "conversation", "read"),
-			row.Column{Name: "own", Kind: row.Blob}, row.Column{Name: "mentions", Kind: row.Blob}),
-	}
-	unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: numberColumns("message", "time")}
-	editTable   = &row.Table{
-		Name: "edit", Key: 2, Later: true,
-		Columns: append(numberColumns("conversation", "seq", "index", "message"), row.Column{Name: "body", Kind: row.Text}),
-	}
-	// editedTable repeats the keys of editTable. Most messages have no edit, so a reader could not tell otherwise that one is lost.
-	editedTable = &row.Table{Name: "edited", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "index", "message")}
-	// editLogTable lets the search index find what has changed since a position.
-	editLogTable = &row.Table{
-		Name: "edit_log", Key: 1, Sequential: true, Later: true,
-		Columns: numberColumns("index", "message", "conversation", "seq"),
-	}
-)
-
-// hotRoomTables are in the order in which they are loaded.
-func hotRoomTables() []*row.Table {
-	return []*row.Table{roomTable, membershipTable, readMarkTable, unsentTable}
+var roomTable = &row.Table{
+	Name: "room", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("id", "last", "private", "archived", "edited"),
+		row.Column{Name: "name", Kind: row.Text}, row.Column{Name: "topic", Kind: row.Text},
+		row.Column{Name: "chain", Kind: row.Blob}, row.Column{Name: "places", Kind: row.Blob}),
 }
 
-func numberColumns(names ...string) (list []row.Column) {
-	for _, name := range names {
-		list = append(list, row.Column{Name: name, Kind: row.Int})
-	}
-	return list
+var roomState = &table{
+	Table: roomTable, rows: (*State).roomRows, rowAt: (*State).roomAt, loadRow: (*State).loadRoom,
+	check: (*State).checkRooms, forget: outlivesAccounts,
+	learn: (*mender).learnRoom, salvage: salvagedElsewhere, // with the conversations
 }
 
-// numberRow makes a row that begins with these numbers.
-func numberRow(t *row.Table, numbers ...uint64) row.Row {
-	r := row.Row{Table: t, Values: make([]row.Value, len(t.Columns))}
-	for i, n := range numbers {
-		r.Values[i].Int = int64(n)
-	}
-	return r
+var membershipTable = &row.Table{
+	Name: "membership", Key: 2, Hot: true, Later: true,
+	Columns: numberColumns("room", "account", "joined", "deferred", "unannounced", "owner"),
 }
 
-func bit(set bool) uint64 {
-	if set {
-		return 1
-	}
-	return 0
+var membershipState = &table{
+	Table: membershipTable, rows: (*State).membershipRows, rowAt: (*State).membershipAt, loadRow: (*State).loadMembership,
+	check:  checkedElsewhere, // with their rooms
+	learn:  (*mender).learnMembership,
+	forget: func(s *State, d deletion) { s.leaveAll(d.account) },
 }
 
-// rowKey names a row of one of the hotRoomTables.
-type rowKey struct {
-	table *row.Table
-	key   [2]uint64
-}
-
-func (s *State) touchRow(t *row.Table, a, b uint64) {
-	s.changed.rooms = append(s.changed.rooms, rowKey{t, [2]uint64{a, b}})
-}
-
-func (s *State) touchRoom(r *room)        { s.touchRow(roomTable, uint64(r.thread.id), 0) }
-func (s *State) touchUnsent(index uint64) { s.touchRow(unsentTable, index, 0) }
+func (s *State) touchRoom(r *room) { s.touchRow(roomTable, rowKey{uint64(r.thread.id)}) }
 
 func (s *State) touchMembership(m *membership) {
-	s.touchRow(membershipTable, uint64(m.room.thread.id), uint64(m.account.uid))
+	s.touchRow(membershipTable, rowKey{uint64(m.room.thread.id), uint64(m.account.uid)})
 }
 
-func (s *State) touchMark(a *account, id ConversationID) {
-	s.touchRow(readMarkTable, uint64(a.uid), uint64(id))
+func (s *State) roomRows(each func(row.Row)) {
+	for _, r := range s.rooms.all {
+		each(r.row())
+	}
 }
 
-func (s *State) flushRooms(eff []row.Effect) []row.Effect {
-	tables := hotRoomTables()
-	slices.SortFunc(s.changed.rooms, func(a, b rowKey) int {
-		return cmp.Or(slices.Index(tables, a.table)-slices.Index(tables, b.table), slices.Compare(a.key[:], b.key[:]))
-	})
-	for _, k := range slices.Compact(s.changed.rooms) {
-		if r, ok := s.rowAt(k); ok {
-			eff = append(eff, row.Effect{Op: row.Put, Row: r})
-		} else {
-			eff = append(eff, row.Effect{Op: row.Delete, Row: row.Row{Table: k.table, Values: numberRow(k.table, k.key[:]...).Key()}})
+func (s *State) membershipRows(each func(row.Row)) {
+	for _, r := range s.rooms.all {
+		for _, m := range r.members {
+			each(m.row())
 		}
 	}
-	s.changed.rooms = nil
-	return eff
 }
 
-// rowAt gives the row that belongs under a key, if one does.
-func (s *State) rowAt(k rowKey) (row.Row, bool) {
-	switch k.table {
-	case roomTable:
-		return s.roomByID(ConversationID(k.key[0])).row(), true
-	case membershipTable:
-		if m := lookup(s.byUID(UID(k.key[1])).rooms, ConversationID(k.key[0]), compareJoined); m != nil {
-			return m.row(), true
-		}
-	case readMarkTable:
-		a, id := s.byUID(UID(k.key[0])), ConversationID(k.key[1])
-		if c := s.byID[id]; c != nil {
-			return markRow(a, id, c.marks[c.sideOf(a)]), true
-		}
-		if m := lookup(a.rooms, id, compareJoined); m != nil && m.hasMarkRow() {
-			return markRow(a, id, m.readMark), true
-		}
-	case unsentTable:
-		if i, found := slices.BinarySearchFunc(s.unsent, k.key[0], compareUnsent); found {
-			return s.unsent[i].row(), true
-		}
+func (s *State) roomAt(key rowKey) (row.Row, bool) {
+	return s.roomByID(ConversationID(key[0])).row(), true
+}
+
+func (s *State) membershipAt(key rowKey) (row.Row, bool) {
+	if m := lookup(s.byUID(UID(key[1])).rooms, ConversationID(key[0]), compareJoined); m != nil {
+		return m.row(), true
 	}
 	return row.Row{}, false
 }
@@ -144,73 +75,12 @@ func (m *membership) row() row.Row {
 	return numberRow(membershipTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.deferred, bit(m.unannounced), bit(m.owner))
 }
 
-func (m *membership) hasMarkRow() bool { return m.readMark != readMark{read: m.joined} }
-
-func markRow(a *account, id ConversationID, m readMark) row.Row {
-	r := numberRow(readMarkTable, uint64(a.uid), uint64(id), m.read)
-	r.Values[3].Str, r.Values[4].Str = string(m.own), string(m.mentions)
-	return r
-}
-
-func (u unsent) row() row.Row { return numberRow(unsentTable, u.index, uint64(u.time)) }
-
-// roomRows calls f with every row of the hotRoomTables, each after those that it refers to.
-func (s *State) roomRows(f func(row.Row)) {
-	for _, r := range s.rooms.all {
-		f(r.row())
-		for _, m := range r.members {
-			if f(m.row()); m.hasMarkRow() {
-				f(markRow(m.account, r.thread.id, m.readMark))
-			}
-		}
+func (s *State) loadRoom(v []row.Value) error {
+	r := roomOf(v)
+	if err := r.check(); err != nil {
+		return err
 	}
-	for _, c := range s.conversations {
-		for i, a := range c.members {
-			if c.marks != nil && c.sideOf(a) == i {
-				f(markRow(a, c.id, c.marks[i]))
-			}
-		}
-	}
-	for _, u := range s.unsent {
-		f(u.row())
-	}
-}
-
-// loadRooms takes the rows of the hotRoomTables off the front.
-func (s *State) loadRooms(rows []row.Row) (rest []row.Row, err error) {
-	var differ row.Digest
-	for _, t := range hotRoomTables() {
-		var these []row.Row
-		these, rows = split(rows, t)
-		if err := loadAll(these, t, func(v []row.Value) error {
-			differ.Add(row.Row{Table: t, Values: v})
-			return s.loadRoomRow(t, v)
-		}); err != nil {
-			return nil, err
-		}
-	}
-	if s.roomRows(differ.Remove); differ != (row.Digest{}) {
-		return nil, errors.New("the rows of rooms and read marks are incomplete, or not in their form")
-	}
-	return rows, nil
-}
-
-// loadRoomRow takes in a row of one of the hotRoomTables. After an error the state is as before.
-func (s *State) loadRoomRow(t *row.Table, v []row.Value) error {
-	switch t {
-	case roomTable:
-		r := roomOf(v)
-		if err := r.check(); err != nil {
-			return err
-		}
-		s.addRoom(r)
-	case membershipTable:
-		return s.loadMembership(v)
-	case readMarkTable:
-		return s.loadMark(v)
-	case unsentTable:
-		s.unsent = append(s.unsent, unsent{uint64(v[0].Int), v[1].Int})
-	}
+	s.addRoom(r)
 	return nil
 }
 
@@ -231,30 +101,6 @@ func (s *State) loadMembership(v []row.Value) error {
 	m := s.addMembership(r, a, uint64(v[2].Int))
 	m.deferFrom(uint64(v[3].Int))
 	m.unannounced, m.owner = v[4].Int != 0, v[5].Int != 0
-	return nil
-}
-
-func (s *State) loadMark(v []row.Value) error {
-	a, id := s.byUID(UID(v[0].Int)), ConversationID(v[1].Int)
-	if a == nil {
-		return fmt.Errorf("no account %d", v[0].Int)
-	}
-	in, code := s.memberView(a, Where{ID: id})
-	if code != OK {
-		return fmt.Errorf("account %d is no member of conversation %d", a.uid, id)
-	}
-	m, t := readMark{uint64(v[2].Int), numberSet(v[3].Str), numberSet(v[4].Str)}, in.thread
-	if err := m.check(in.first(), t.last-t.notedAuthors()); err != nil {
-		return err
-	}
-	if in.room != nil {
-		in.member.readMark = m
-		return nil
-	}
-	if t.marks == nil {
-		t.marks = new([2]readMark)
-	}
-	t.marks[t.sideOf(a)] = m
 	return nil
 }
 
@@ -319,20 +165,4 @@ func (m *membership) check() error {
 		return fmt.Errorf("joined at %d, deferred from %d, last %d", m.joined, m.deferred, t.last)
 	}
 	return m.readMark.check(m.first(), t.last)
-}
-
-func (m *readMark) check(first, last uint64) error {
-	if m.read < first-1 || m.read > last {
-		return fmt.Errorf("read mark %d, messages %d to %d", m.read, first, last)
-	}
-	for _, set := range []numberSet{m.own, m.mentions} {
-		if set == "" {
-			continue
-		}
-		list := slices.Compact(set.list())
-		if setOf(list) != set || !slices.IsSorted(list) || list[0] < first || list[len(list)-1] > last {
-			return fmt.Errorf("kept numbers %x, messages %d to %d", string(set), first, last)
-		}
-	}
-	return nil
 }

@@ -7,35 +7,26 @@ import (
 	"parley/core/row"
 )
 
-// The part of Sound that is about rooms, read marks and edits.
+// The part of Sound that is about rooms.
 
-// learnRooms notes what the rows of level Rooms say of conversations, and which of them are rooms.
-func (m *mender) learnRooms(by map[*row.Table][]row.Row) {
-	for _, stored := range by[roomTable] {
-		r := roomOf(stored.Values)
-		t := m.thread(r.thread.id)
-		if t.isRoom = true; r.check() != nil {
-			continue
-		}
-		t.room = r
-		places, _ := r.thread.decodePlaces() // check has read them
-		for i, index := range places {
-			m.note(t, placesStart(r.thread.last)+uint64(i)+1, index)
-		}
+func (m *mender) learnRoom(stored row.Row) {
+	r := roomOf(stored.Values)
+	t := m.thread(r.thread.id)
+	if t.isRoom = true; r.check() != nil {
+		return
 	}
-	for _, r := range by[membershipTable] {
-		v := r.Values
-		t := m.thread(ConversationID(v[0].Int))
-		t.isRoom, t.members = true, append(t.members, UID(v[1].Int))
-		m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0) // an unannounced join defers a message that is yet to come
+	t.room = r
+	places, _ := r.thread.decodePlaces() // check has read them
+	for i, index := range places {
+		m.note(t, placesStart(r.thread.last)+uint64(i)+1, index)
 	}
-	for _, r := range slices.Concat(by[editTable], by[editLogTable]) {
-		if rev, err := RevisionOf(r); err == nil {
-			t := m.thread(rev.Conversation)
-			t.edited = true
-			m.note(t, rev.Seq, rev.Message)
-		}
-	}
+}
+
+func (m *mender) learnMembership(r row.Row) {
+	v := r.Values
+	t := m.thread(ConversationID(v[0].Int))
+	t.isRoom, t.members = true, append(t.members, UID(v[1].Int))
+	m.note(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0) // an unannounced join defers a message that is yet to come
 }
 
 // isRoom says whether a conversation is known to be a room, or cannot stand as a direct one.
@@ -73,25 +64,6 @@ func (m *mender) room(id ConversationID, t *remainder) {
 	}
 	m.s.addRoom(r)
 	m.s.level = max(m.s.level, Rooms)
-}
-
-// roomRows brings in the rows that refer to conversations, as far as they fit.
-func (m *mender) roomRows(by map[*row.Table][]row.Row) {
-	for _, r := range slices.Concat(by[membershipTable], by[readMarkTable], by[unsentTable]) {
-		_ = m.s.loadRoomRow(r.Table, r.Values) // an account that is gone is no member, and has read nothing
-	}
-	for _, r := range slices.Concat(by[editTable], by[editLogTable]) {
-		if rev, err := RevisionOf(r); err == nil && m.s.threadOf(rev.Conversation) != nil {
-			m.s.threadOf(rev.Conversation).edited = true
-			m.cold = append(m.cold, r)
-			if r.Table == editTable { // made anew: one without its edit would stop readers
-				m.cold = append(m.cold, editedRow(r))
-			}
-			if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
-				msg.Body = "" // the log must not bring back what was taken back
-			}
-		}
-	}
 }
 
 // announceRooms tells an account whose feed begins anew what it has not read.

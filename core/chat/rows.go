@@ -98,3 +98,26 @@ func MessageAt(index uint64) row.Range {
 	id := int64(index << placeBits)
 	return row.Range{Table: messageTable, From: id, To: id + 1<<placeBits - 1}
 }
+
+func numberColumns(names ...string) (list []row.Column) {
+	for _, name := range names {
+		list = append(list, row.Column{Name: name, Kind: row.Int})
+	}
+	return list
+}
+
+// numberRow makes a row that begins with these numbers.
+func numberRow(t *row.Table, numbers ...uint64) row.Row {
+	r := row.Row{Table: t, Values: make([]row.Value, len(t.Columns))}
+	for i, n := range numbers {
+		r.Values[i].Int = int64(n)
+	}
+	return r
+}
+
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
+}

@@ -74,45 +74,28 @@ const lostBody = "[This message was lost: the server's disk was damaged.]"
 // is among them as it was. What others point at is made up: accounts, conversations, and messages, so that the
 // numbers of a conversation stay dense. A feed stands only if it is whole.
 func Sound(left Remains) ([]row.Row, []Lost) {
-	m, by := gathered(left)
-	blocks, settings := splitBlocks(by[settingTable])
-	admin, settings := splitAdmin(settings)
-	settings, err := m.s.loadLevel(settings)
-	if err != nil || len(settings) == 0 || m.s.loadSettings(settings) != nil {
-		m.lose(Lost{What: LostSettings})
+	m := gathered(left)
+	for _, t := range tables {
+		t.keepSound(m, m.by[t.Table])
 	}
-	if left.Level > m.s.Level() {
-		m.s.level = left.Level
+	for t := range hotTables {
+		if t.fast != nil && t.fast.finishSalvage != nil {
+			t.fast.finishSalvage(m)
+		}
 	}
-	m.order = slices.Sorted(maps.Keys(m.threads))
-	m.accounts(by)
-	m.mailboxes(by[mailboxTable])
-	m.devices(by[deviceTable])
-	for _, r := range blocks {
-		_ = m.s.loadBlocks([]row.Row{r}) // one of an account that is gone needs no block
-	}
-	m.s.settings.InviteOnly = left.Settings.InviteOnly && !m.s.settings.ClosedRegistration // a lost row must not open the cluster
-	_ = m.s.loadAdmin(admin)                                                               // an account that is gone has no role and no invites
-	if len(admin) > 0 {
-		m.s.level = max(m.s.level, Administrators)
-	}
-	for _, id := range m.order {
-		m.conversation(id, m.threads[id])
-	}
-	m.roomRows(by)
-	m.announce()
 	return m.rows(), m.lost
 }
 
 // Reached is an entry that rows have surely been applied up to: each message and each account is an entry of its own. It is for a
 // store that has lost its own word on that.
 func Reached(rows []row.Row) (at uint64) {
-	m, by := gathered(Remains{Rows: rows})
+	m := gathered(Remains{Rows: rows})
+	by := m.by
 	for _, index := range slices.Sorted(maps.Keys(m.made)) {
 		at = max(at, index)
 	}
 	messages := uint64(0)
-	for _, id := range slices.Sorted(maps.Keys(m.threads)) {
+	for _, id := range m.order {
 		t := m.threads[id]
 		messages += t.last
 		at = max(at, uint64(id))
@@ -131,25 +114,28 @@ func Reached(rows []row.Row) (at uint64) {
 }
 
 // gathered sorts the remains, and notes what they say of conversations.
-func gathered(left Remains) (*mender, map[*row.Table][]row.Row) {
+func gathered(left Remains) *mender {
 	m := &mender{s: New(left.Settings), left: left, threads: map[ConversationID]*remainder{}, messages: map[uint64]*Message{}, made: map[uint64]bool{},
-		feeds: map[UID]map[uint64]row.Row{}}
-	by := map[*row.Table][]row.Row{}
+		feeds: map[UID]map[uint64]row.Row{}, by: map[*row.Table][]row.Row{}}
 	for _, r := range left.Rows {
-		by[r.Table] = append(by[r.Table], r)
+		m.by[r.Table] = append(m.by[r.Table], r)
 	}
-	for _, t := range Tables() {
-		slices.SortFunc(by[t], func(a, b row.Row) int { return row.CompareKeys(t, a.Key(), b.Key()) })
+	for _, t := range tables {
+		rows := m.by[t.Table]
+		slices.SortFunc(rows, func(a, b row.Row) int { return row.CompareKeys(t.Table, a.Key(), b.Key()) })
+		for i := 0; i < len(rows) && t.learn != nil; i++ {
+			t.learn(m, rows[i])
+		}
 	}
-	m.learn(by)
-	m.learnRooms(by)
-	return m, by
+	m.order = slices.Sorted(maps.Keys(m.threads))
+	return m
 }
 
 // mender puts a state together.
 type mender struct {
 	s        *State
 	left     Remains
+	by       map[*row.Table][]row.Row // the rows that are left, by key
 	lost     []Lost
 	threads  map[ConversationID]*remainder
 	order    []ConversationID    // of threads
@@ -190,66 +176,95 @@ func (m *mender) note(t *remainder, seq, index uint64) {
 	}
 }
 
-// learn gathers what rows say of conversations: their own rows, blocks of places, messages and events.
-func (m *mender) learn(by map[*row.Table][]row.Row) {
-	for _, r := range by[conversationTable] {
-		v, id := r.Values, ConversationID(r.Values[0].Int)
-		t, last := m.thread(id), uint64(v[3].Int)
-		t.row = v
-		m.note(t, last, 0)
-		start := placesStart(last)
-		c := conversation{id: id, last: last}
-		if c.loadPlaces(v[9].Str) == nil {
-			t.authors, t.edited = c.authors, c.edited
-		}
-		places, err := c.decodePlaces()
-		for i := 0; i < len(places) && err == nil; i++ {
-			m.note(t, start+uint64(i)+1, places[i])
-		}
+func (m *mender) learnConversation(r row.Row) {
+	v, id := r.Values, ConversationID(r.Values[0].Int)
+	t, last := m.thread(id), uint64(v[3].Int)
+	t.row = v
+	m.note(t, last, 0)
+	start := placesStart(last)
+	c := conversation{id: id, last: last}
+	if c.loadPlaces(v[9].Str) == nil {
+		t.authors, t.edited = c.authors, c.edited
 	}
-	for _, r := range by[threadTable] {
-		id := ConversationID(r.Values[0].Int)
-		places, err := decodePlaces(id, threadBlock, []byte(r.Values[2].Str))
-		for i := 0; i < len(places) && err == nil; i++ {
-			m.note(m.thread(id), uint64(r.Values[1].Int)*threadBlock+uint64(i)+1, places[i])
-		}
+	places, err := c.decodePlaces()
+	for i := 0; i < len(places) && err == nil; i++ {
+		m.note(t, start+uint64(i)+1, places[i])
 	}
-	for _, r := range by[messageTable] {
-		if msg, err := MessageOf(r); err == nil {
-			m.messages[msg.Index] = &msg
-			t := m.thread(msg.Conversation)
-			m.note(t, msg.Seq, msg.Index)
-			t.isRoom = t.isRoom || msg.Notice
-			if msg.Author != 0 {
-				t.members = append(t.members, msg.Author)
-			}
-		}
+}
+
+func (m *mender) learnPlaces(r row.Row) {
+	id := ConversationID(r.Values[0].Int)
+	places, err := decodePlaces(id, threadBlock, []byte(r.Values[2].Str))
+	for i := 0; i < len(places) && err == nil; i++ {
+		m.note(m.thread(id), uint64(r.Values[1].Int)*threadBlock+uint64(i)+1, places[i])
 	}
-	for _, r := range slices.Concat(by[feedTable], by[mailboxTable]) {
-		events, err := EventsOf(r)
-		if err != nil {
-			continue
+}
+
+func (m *mender) learnMessage(r row.Row) {
+	msg, err := MessageOf(r)
+	if err != nil {
+		return
+	}
+	m.messages[msg.Index] = &msg
+	t := m.thread(msg.Conversation)
+	m.note(t, msg.Seq, msg.Index)
+	t.isRoom = t.isRoom || msg.Notice
+	if msg.Author != 0 {
+		t.members = append(t.members, msg.Author)
+	}
+}
+
+// learnEvents reads a block of a feed, or the tail in a mailbox.
+func (m *mender) learnEvents(r row.Row) {
+	events, err := EventsOf(r)
+	if err != nil {
+		return
+	}
+	uid := UID(r.Values[0].Int)
+	if r.Table == feedTable {
+		if m.feeds[uid] == nil {
+			m.feeds[uid] = map[uint64]row.Row{}
 		}
-		uid := UID(r.Values[0].Int)
-		if r.Table == feedTable {
-			if m.feeds[uid] == nil {
-				m.feeds[uid] = map[uint64]row.Row{}
-			}
-			m.feeds[uid][uint64(r.Values[1].Int)] = r
-		}
-		for _, e := range events {
-			t := m.thread(e.Conversation)
-			t.members = append(t.members, uid)
-			t.isRoom = t.isRoom || e.Kind >= JoinedEvent
-			m.note(t, e.To, e.MessageIndex())
-		}
+		m.feeds[uid][uint64(r.Values[1].Int)] = r
+	}
+	for _, e := range events {
+		t := m.thread(e.Conversation)
+		t.members = append(t.members, uid)
+		t.isRoom = t.isRoom || e.Kind >= JoinedEvent
+		m.note(t, e.To, e.MessageIndex())
+	}
+}
+
+// settings brings in the settings and the level. Blocks and roles wait for their accounts.
+func (m *mender) settings(rows []row.Row) {
+	_, rows = splitBlocks(rows)
+	_, rows = splitAdmin(rows)
+	rows, err := m.s.loadLevel(rows)
+	if err != nil || len(rows) == 0 || m.s.loadSettings(rows) != nil {
+		m.lose(Lost{What: LostSettings})
+	}
+	if m.left.Level > m.s.Level() {
+		m.s.level = m.left.Level
+	}
+}
+
+func (m *mender) blocksAndRoles() {
+	blocks, rest := splitBlocks(m.by[settingTable])
+	admin, _ := splitAdmin(rest)
+	for _, r := range blocks {
+		_ = m.s.loadBlocks([]row.Row{r}) // one of an account that is gone needs no block
+	}
+	m.s.settings.InviteOnly = m.left.Settings.InviteOnly && !m.s.settings.ClosedRegistration // a lost row must not open the cluster
+	_ = m.s.loadAdmin(admin)                                                                 // an account that is gone has no role and no invites
+	if len(admin) > 0 {
+		m.s.level = max(m.s.level, Administrators)
 	}
 }
 
 // accounts are those that have a row, and those that others point at.
-func (m *mender) accounts(by map[*row.Table][]row.Row) {
+func (m *mender) accounts(rows []row.Row) {
 	l := loader{s: m.s}
-	for _, r := range slices.Backward(by[accountTable]) { // of two with one name the later one lives
+	for _, r := range slices.Backward(rows) { // of two with one name the later one lives
 		if l.account(r.Values) != nil {
 			v := slices.Clone(r.Values)
 			v[3], v[4], v[5], v[6] = row.I(0), row.I(0), row.S(""), row.I(int64(m.left.Applied))
@@ -270,10 +285,10 @@ func (m *mender) accounts(by map[*row.Table][]row.Row) {
 			m.pointed(uid)
 		}
 	}
-	for _, r := range by[mailboxTable] {
+	for _, r := range m.by[mailboxTable] {
 		m.pointed(UID(r.Values[0].Int))
 	}
-	for _, r := range by[deviceTable] {
+	for _, r := range m.by[deviceTable] {
 		m.pointed(UID(r.Values[1].Int))
 	}
 }
@@ -364,6 +379,13 @@ func (m *mender) devices(rows []row.Row) {
 	})
 	for _, d := range held {
 		s.leases.add(d)
+	}
+}
+
+// conversations puts all of them together, rooms too, whether they have a row or not.
+func (m *mender) conversations([]row.Row) {
+	for _, id := range m.order {
+		m.conversation(id, m.threads[id])
 	}
 }
 
@@ -504,10 +526,10 @@ func (m *mender) rows() []row.Row {
 			rows = append(rows, MessageRow(*msg))
 		}
 	}
-	tables := Tables()
+	order := Tables()
 	slices.SortFunc(rows, func(a, b row.Row) int {
 		if a.Table != b.Table {
-			return cmp.Compare(slices.Index(tables, a.Table), slices.Index(tables, b.Table))
+			return cmp.Compare(slices.Index(order, a.Table), slices.Index(order, b.Table))
 		}
 		return row.CompareKeys(a.Table, a.Key(), b.Key())
 	})

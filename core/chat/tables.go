@@ -1,98 +1,162 @@
 package chat
 
-import "parley/core/row"
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// tables lists every kind of stored state. Flush, Load, Clone, Check, Hash, Sound and the deletion of an account all loop over it.
+// Snapshots and digests have the same order, so a new table comes last. Its rows may refer to those of earlier tables.
+var tables = []*table{
+	settingState, accountState, mailboxState, deviceState, conversationState,
+	messageState, threadState, feedState,
+	roomState, membershipState, readMarkState, unsentState, editState, editLogState, editedState,
+}
 
 // Tables lists the row kinds of the chat.
 func Tables() []*row.Table {
-	return []*row.Table{
-		settingTable, accountTable, mailboxTable, deviceTable, conversationTable,
-		messageTable, threadTable, feedTable,
-		roomTable, membershipTable, readMarkTable, unsentTable, editTable, editLogTable, editedTable,
+	list := make([]*row.Table, len(tables))
+	for i, t := range tables {
+		list[i] = t.Table
+	}
+	return list
+}
+
+// A table is one kind of stored state, with all that is done to it. TestTablesAreComplete says which fields must be set.
+type table struct {
+	*row.Table
+
+	// forget does what the deletion of an account means for these rows. The account is still whole.
+	forget func(s *State, d deletion)
+	// salvage takes the rows of a damaged store that can stand, once the earlier tables have theirs: see Sound.
+	salvage func(m *mender, rows []row.Row)
+	// learn, if set, comes before any salvage. It notes the conversations and messages that a row proves to exist.
+	learn func(m *mender, r row.Row)
+
+	// The rest is for hot tables.
+
+	rows  func(s *State, each func(row.Row)) // gives all of them
+	check func(s *State) error
+	// rowAt gives the row that belongs under a key, if one does. Flush asks it for each key that was given to touchRow.
+	rowAt func(s *State, key rowKey) (row.Row, bool)
+	// loadRow takes in one row. After an error the state is as before. It also serves Clone, and Sound if salvage is nil.
+	loadRow func(s *State, v []row.Value) error
+	// fast takes the place of rowAt and loadRow in the five oldest tables, which every message touches.
+	fast *fastPath
+}
+
+// A fastPath handles all rows of a table at once.
+type fastPath struct {
+	flush func(s *State, eff []row.Effect) []row.Effect
+	load  func(l *loader, rows []row.Row) error
+	clone func(s, from *State)
+
+	// These may be nil. They come after all tables, for rows that refer to later ones.
+	finishLoad    func(l *loader) error
+	finishSalvage func(m *mender)
+}
+
+// A deletion is the end of an account.
+type deletion struct {
+	at      Stamp
+	account *account
+	out     *Outcome
+}
+
+// outlivesAccounts is the forget of rows that stay when an account goes.
+func outlivesAccounts(*State, deletion) {}
+
+// salvagedElsewhere is the salvage of rows that are made anew with those of another table.
+func salvagedElsewhere(*mender, []row.Row) {}
+
+// checkedElsewhere is the check of rows that the check of another table covers.
+func checkedElsewhere(*State) error { return nil }
+
+// rowKey is the key of a row whose key columns are one or two numbers.
+type rowKey [2]uint64
+
+// touchedRow is a row that differs from what was flushed last.
+type touchedRow struct {
+	table *row.Table
+	key   rowKey
+}
+
+// touchRow notes for the next Flush that a row was made, changed or removed.
+func (s *State) touchRow(t *row.Table, key rowKey) {
+	s.changed.rows = append(s.changed.rows, touchedRow{t, key})
+}
+
+// flush appends an effect for each changed row of a hot table, by key.
+func (t *table) flush(s *State, eff []row.Effect) []row.Effect {
+	if t.fast != nil {
+		return t.fast.flush(s, eff)
+	}
+	var keys []rowKey
+	for _, touched := range s.changed.rows {
+		if touched.table == t.Table {
+			keys = append(keys, touched.key)
+		}
+	}
+	slices.SortFunc(keys, func(a, b rowKey) int { return slices.Compare(a[:], b[:]) })
+	for _, key := range slices.Compact(keys) {
+		if r, ok := t.rowAt(s, key); ok {
+			eff = append(eff, row.Effect{Op: row.Put, Row: r})
+		} else {
+			eff = append(eff, row.Effect{Op: row.Delete, Row: row.Row{Table: t.Table, Values: numberRow(t.Table, key[:t.Key]...).Key()}})
+		}
+	}
+	return eff
+}
+
+// load takes in all rows of a hot table. The state must give the same rows back.
+func (t *table) load(l *loader, rows []row.Row) error {
+	if t.fast != nil {
+		return t.fast.load(l, rows)
+	}
+	var differ row.Digest
+	if err := loadAll(rows, t.Table, func(v []row.Value) error {
+		differ.Add(row.Row{Table: t.Table, Values: v})
+		return t.loadRow(l.s, v)
+	}); err != nil {
+		return err
+	}
+	if t.rows(l.s, differ.Remove); differ != (row.Digest{}) {
+		return fmt.Errorf("the rows of %s are incomplete, or not in their form", t.Name)
+	}
+	return nil
+}
+
+// clone gives s what another state has of a hot table.
+func (t *table) clone(s, from *State) {
+	if t.fast != nil {
+		t.fast.clone(s, from)
+		return
+	}
+	t.rows(from, func(r row.Row) {
+		if err := t.loadRow(s, r.Values); err != nil {
+			panic(fmt.Sprintf("chat: clone a row of %s: %v", t.Name, err))
+		}
+	})
+}
+
+// keepSound takes those rows of a damaged store that can stand.
+func (t *table) keepSound(m *mender, rows []row.Row) {
+	if t.salvage != nil {
+		t.salvage(m, rows)
+		return
+	}
+	for _, r := range rows {
+		_ = t.loadRow(m.s, r.Values) // a row that refers to what is gone goes too
 	}
 }
 
-// settingTable is written at the birth of a cluster: see Genesis.
-var settingTable = &row.Table{
-	Name:    "setting",
-	Columns: []row.Column{{Name: "name", Kind: row.Text}, {Name: "value", Kind: row.Int}},
-	Key:     1, Hot: true,
-}
-
-// accountTable is what seldom changes about an account. Rows of deleted ones stay: ended is the index
-// of the entry that deleted it, and says until when the name was its own.
-var accountTable = &row.Table{
-	Name: "account",
-	Columns: []row.Column{
-		{Name: "uid", Kind: row.Int}, {Name: "name", Kind: row.Text}, {Name: "recreated", Kind: row.Int},
-		{Name: "epoch", Kind: row.Int}, {Name: "version", Kind: row.Int}, {Name: "hash", Kind: row.Blob},
-		{Name: "ended", Kind: row.Int}, {Name: "ended_date", Kind: row.Int},
-	},
-	Key: 1, Hot: true,
-}
-
-// mailboxTable is what changes with every message, and so is kept short. leases is 24 bytes for each
-// device that holds one, by device: its id, and until when (big-endian). tail is the feed's last events:
-// see block.go. Deleted accounts have no row.
-var mailboxTable = &row.Table{
-	Name: "mailbox",
-	Columns: []row.Column{
-		{Name: "account", Kind: row.Int}, {Name: "length", Kind: row.Int}, {Name: "cursor", Kind: row.Int},
-		{Name: "floor", Kind: row.Int}, {Name: "leases", Kind: row.Blob}, {Name: "tail", Kind: row.Blob},
-	},
-	Key: 1, Hot: true,
-}
-
-// deviceTable has the open devices. cursor counts under the policy multi only.
-var deviceTable = &row.Table{
-	Name: "device",
-	Columns: []row.Column{
-		{Name: "device", Kind: row.Blob}, {Name: "account", Kind: row.Int}, {Name: "label", Kind: row.Text},
-		{Name: "epoch", Kind: row.Int}, {Name: "since", Kind: row.Int}, {Name: "cursor", Kind: row.Int},
-		{Name: "seen", Kind: row.Int},
-	},
-	Key: 1, Hot: true,
-}
-
-// conversationTable: low and high are the members' uids, sorted. places says where its last messages
-// are: see thread.go.
-var conversationTable = &row.Table{
-	Name: "conversation",
-	Columns: []row.Column{
-		{Name: "id", Kind: row.Int}, {Name: "low", Kind: row.Int}, {Name: "high", Kind: row.Int},
-		{Name: "last", Kind: row.Int}, {Name: "chain", Kind: row.Blob},
-		{Name: "low_delivered", Kind: row.Int}, {Name: "high_delivered", Kind: row.Int},
-		{Name: "low_deferred", Kind: row.Int}, {Name: "high_deferred", Kind: row.Int},
-		{Name: "places", Kind: row.Blob},
-	},
-	Key: 1, Hot: true,
-}
-
-// messageTable is in log order: id is index<<16 | place among that entry's messages.
-var messageTable = &row.Table{
-	Name: "message",
-	Columns: []row.Column{
-		{Name: "id", Kind: row.Int}, {Name: "conversation", Kind: row.Int}, {Name: "seq", Kind: row.Int},
-		{Name: "author", Kind: row.Int}, {Name: "time", Kind: row.Int}, {Name: "date", Kind: row.Int},
-		{Name: "body", Kind: row.Text}, {Name: "reply_to", Kind: row.Int}, {Name: "chain", Kind: row.Blob},
-	},
-	Key: 1, Sequential: true,
-}
-
-// threadTable says where the older messages of a conversation are, a block of them in a row: see
-// thread.go.
-var threadTable = &row.Table{
-	Name: "thread",
-	Columns: []row.Column{
-		{Name: "conversation", Kind: row.Int}, {Name: "block", Kind: row.Int}, {Name: "places", Kind: row.Blob},
-	},
-	Key: 2,
-}
-
-// feedTable has the events of feeds, a block of them in a row: see block.go.
-var feedTable = &row.Table{
-	Name: "feed",
-	Columns: []row.Column{
-		{Name: "account", Kind: row.Int}, {Name: "block", Kind: row.Int}, {Name: "events", Kind: row.Blob},
-	},
-	Key: 2,
+// hotTables gives the tables whose rows are in memory.
+func hotTables(yield func(*table) bool) {
+	for _, t := range tables {
+		if t.Hot && !yield(t) {
+			return
+		}
+	}
 }

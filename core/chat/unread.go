@@ -1,9 +1,12 @@
 package chat
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
 	"strings"
+
+	"parley/core/row"
 )
 
 // readMark says how far an account has read a conversation. The last KeptNumbers own messages and mentions are kept on both
@@ -186,4 +189,98 @@ func (s *State) forgetMention(m *membership, seq uint64) {
 		m.mentions = setOf(slices.Delete(list, i, i+1))
 		s.touchMark(m.account, m.room.thread.id)
 	}
+}
+
+// readMarkTable has no row for a member whose mark is as it was at the join. A direct conversation has rows for all of
+// its members, or for none.
+var readMarkTable = &row.Table{
+	Name: "read_mark", Key: 2, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "conversation", "read"),
+		row.Column{Name: "own", Kind: row.Blob}, row.Column{Name: "mentions", Kind: row.Blob}),
+}
+
+var readMarkState = &table{
+	Table: readMarkTable, rows: (*State).markRows, rowAt: (*State).markAt, loadRow: (*State).loadMark,
+	check:  checkedElsewhere, // with their memberships, and when they are loaded
+	forget: outlivesAccounts, // in direct conversations; in rooms they go with the membership
+}
+
+func (s *State) touchMark(a *account, id ConversationID) {
+	s.touchRow(readMarkTable, rowKey{uint64(a.uid), uint64(id)})
+}
+
+func (s *State) markRows(each func(row.Row)) {
+	for _, r := range s.rooms.all {
+		for _, m := range r.members {
+			if m.hasMarkRow() {
+				each(markRow(m.account, r.thread.id, m.readMark))
+			}
+		}
+	}
+	for _, c := range s.conversations {
+		for i, a := range c.members {
+			if c.marks != nil && c.sideOf(a) == i {
+				each(markRow(a, c.id, c.marks[i]))
+			}
+		}
+	}
+}
+
+func (s *State) markAt(key rowKey) (row.Row, bool) {
+	a, id := s.byUID(UID(key[0])), ConversationID(key[1])
+	if c := s.byID[id]; c != nil {
+		return markRow(a, id, c.marks[c.sideOf(a)]), true
+	}
+	if m := lookup(a.rooms, id, compareJoined); m != nil && m.hasMarkRow() {
+		return markRow(a, id, m.readMark), true
+	}
+	return row.Row{}, false
+}
+
+func (m *membership) hasMarkRow() bool { return m.readMark != readMark{read: m.joined} }
+
+func markRow(a *account, id ConversationID, m readMark) row.Row {
+	r := numberRow(readMarkTable, uint64(a.uid), uint64(id), m.read)
+	r.Values[3].Str, r.Values[4].Str = string(m.own), string(m.mentions)
+	return r
+}
+
+func (s *State) loadMark(v []row.Value) error {
+	a, id := s.byUID(UID(v[0].Int)), ConversationID(v[1].Int)
+	if a == nil {
+		return fmt.Errorf("no account %d", v[0].Int)
+	}
+	in, code := s.memberView(a, Where{ID: id})
+	if code != OK {
+		return fmt.Errorf("account %d is no member of conversation %d", a.uid, id)
+	}
+	m, t := readMark{uint64(v[2].Int), numberSet(v[3].Str), numberSet(v[4].Str)}, in.thread
+	if err := m.check(in.first(), t.last-t.notedAuthors()); err != nil {
+		return err
+	}
+	if in.room != nil {
+		in.member.readMark = m
+		return nil
+	}
+	if t.marks == nil {
+		t.marks = new([2]readMark)
+	}
+	t.marks[t.sideOf(a)] = m
+	return nil
+}
+
+func (m *readMark) check(first, last uint64) error {
+	if m.read < first-1 || m.read > last {
+		return fmt.Errorf("read mark %d, messages %d to %d", m.read, first, last)
+	}
+	for _, set := range []numberSet{m.own, m.mentions} {
+		if set == "" {
+			continue
+		}
+		list := slices.Compact(set.list())
+		if setOf(list) != set || !slices.IsSorted(list) || list[0] < first || list[len(list)-1] > last {
+			return fmt.Errorf("kept numbers %x, messages %d to %d", string(set), first, last)
+		}
+	}
+	return nil
 }

@@ -1,0 +1,156 @@
+package chat
+
+import "parley/core/row"
+
+// The tables of the first feature level. Later ones stand in the files of their features.
+
+// settingTable is written at the birth of a cluster: see Genesis. It also holds blocks, invites and roles; new state gets a
+// table of its own.
+var settingTable = &row.Table{
+	Name:    "setting",
+	Columns: []row.Column{{Name: "name", Kind: row.Text}, {Name: "value", Kind: row.Int}},
+	Key:     1, Hot: true,
+}
+
+var settingState = &table{
+	Table: settingTable, rows: (*State).settingRows, check: (*State).checkInvites,
+	salvage: (*mender).settings,
+	forget: func(s *State, d deletion) {
+		s.setAdmin(d.account, false)
+		s.forgetBlocks(d.account)
+	},
+	fast: &fastPath{
+		flush: (*State).flushSettings, load: (*loader).settings, clone: (*State).cloneSettings,
+		finishLoad: (*loader).blocksAndRoles, finishSalvage: (*mender).blocksAndRoles,
+	},
+}
+
+// accountTable is what seldom changes about an account. Rows of deleted ones stay: ended is the index
+// of the entry that deleted it, and says until when the name was its own.
+var accountTable = &row.Table{
+	Name: "account",
+	Columns: []row.Column{
+		{Name: "uid", Kind: row.Int}, {Name: "name", Kind: row.Text}, {Name: "recreated", Kind: row.Int},
+		{Name: "epoch", Kind: row.Int}, {Name: "version", Kind: row.Int}, {Name: "hash", Kind: row.Blob},
+		{Name: "ended", Kind: row.Int}, {Name: "ended_date", Kind: row.Int},
+	},
+	Key: 1, Hot: true,
+}
+
+var accountState = &table{
+	Table: accountTable, rows: (*State).accountRows, check: (*State).checkAccounts,
+	salvage: (*mender).accounts, forget: (*State).freeName,
+	fast: &fastPath{flush: (*State).flushAccounts, load: (*loader).accounts, clone: (*State).cloneAccounts},
+}
+
+// mailboxTable is what changes with every message, and so is kept short. leases is 24 bytes for each
+// device that holds one, by device: its id, and until when (big-endian). tail is the feed's last events:
+// see block.go. Deleted accounts have no row.
+var mailboxTable = &row.Table{
+	Name: "mailbox",
+	Columns: []row.Column{
+		{Name: "account", Kind: row.Int}, {Name: "length", Kind: row.Int}, {Name: "cursor", Kind: row.Int},
+		{Name: "floor", Kind: row.Int}, {Name: "leases", Kind: row.Blob}, {Name: "tail", Kind: row.Blob},
+	},
+	Key: 1, Hot: true,
+}
+
+var mailboxState = &table{
+	Table: mailboxTable, rows: (*State).mailboxRows, check: (*State).checkLeases,
+	learn: (*mender).learnEvents, salvage: (*mender).mailboxes,
+	forget: func(s *State, d deletion) { s.touchMailbox(d.account) },
+	fast: &fastPath{
+		flush: (*State).flushMailboxes, clone: (*State).cloneMailboxes,
+		load:       func(l *loader, rows []row.Row) error { return loadAll(rows, mailboxTable, l.mailbox) },
+		finishLoad: (*loader).settle, finishSalvage: (*mender).announce,
+	},
+}
+
+// deviceTable has the open devices. cursor counts under the policy multi only.
+var deviceTable = &row.Table{
+	Name: "device",
+	Columns: []row.Column{
+		{Name: "device", Kind: row.Blob}, {Name: "account", Kind: row.Int}, {Name: "label", Kind: row.Text},
+		{Name: "epoch", Kind: row.Int}, {Name: "since", Kind: row.Int}, {Name: "cursor", Kind: row.Int},
+		{Name: "seen", Kind: row.Int},
+	},
+	Key: 1, Hot: true,
+}
+
+var deviceState = &table{
+	Table: deviceTable, rows: (*State).deviceRows, check: checkedElsewhere, // with their accounts
+	salvage: (*mender).devices,
+	forget:  func(s *State, d deletion) { s.closeAll(d.account, nil, AccountDeleted, d.out) },
+	fast: &fastPath{
+		flush: (*State).flushDevices, clone: (*State).cloneDevices,
+		load: func(l *loader, rows []row.Row) error { return loadAll(rows, deviceTable, l.device) },
+	},
+}
+
+// conversationTable: low and high are the members' uids, sorted. places says where its last messages
+// are: see thread.go.
+var conversationTable = &row.Table{
+	Name: "conversation",
+	Columns: []row.Column{
+		{Name: "id", Kind: row.Int}, {Name: "low", Kind: row.Int}, {Name: "high", Kind: row.Int},
+		{Name: "last", Kind: row.Int}, {Name: "chain", Kind: row.Blob},
+		{Name: "low_delivered", Kind: row.Int}, {Name: "high_delivered", Kind: row.Int},
+		{Name: "low_deferred", Kind: row.Int}, {Name: "high_deferred", Kind: row.Int},
+		{Name: "places", Kind: row.Blob},
+	},
+	Key: 1, Hot: true,
+}
+
+var conversationState = &table{
+	Table: conversationTable, rows: (*State).conversationRows, check: (*State).checkConversations,
+	learn: (*mender).learnConversation, salvage: (*mender).conversations, forget: (*State).tellUndelivered,
+	fast: &fastPath{
+		flush: (*State).flushConversations, clone: (*State).cloneConversations,
+		load: func(l *loader, rows []row.Row) error { return loadAll(rows, conversationTable, l.conversation) },
+	},
+}
+
+// messageTable is in log order: id is index<<16 | place among that entry's messages.
+var messageTable = &row.Table{
+	Name: "message",
+	Columns: []row.Column{
+		{Name: "id", Kind: row.Int}, {Name: "conversation", Kind: row.Int}, {Name: "seq", Kind: row.Int},
+		{Name: "author", Kind: row.Int}, {Name: "time", Kind: row.Int}, {Name: "date", Kind: row.Int},
+		{Name: "body", Kind: row.Text}, {Name: "reply_to", Kind: row.Int}, {Name: "chain", Kind: row.Blob},
+	},
+	Key: 1, Sequential: true,
+}
+
+var messageState = &table{
+	Table: messageTable, forget: outlivesAccounts,
+	learn: (*mender).learnMessage, salvage: salvagedElsewhere, // with their conversations
+}
+
+// threadTable says where the older messages of a conversation are, a block of them in a row: see
+// thread.go.
+var threadTable = &row.Table{
+	Name: "thread",
+	Columns: []row.Column{
+		{Name: "conversation", Kind: row.Int}, {Name: "block", Kind: row.Int}, {Name: "places", Kind: row.Blob},
+	},
+	Key: 2,
+}
+
+var threadState = &table{
+	Table: threadTable, forget: outlivesAccounts,
+	learn: (*mender).learnPlaces, salvage: salvagedElsewhere, // with their conversations
+}
+
+// feedTable has the events of feeds, a block of them in a row: see block.go.
+var feedTable = &row.Table{
+	Name: "feed",
+	Columns: []row.Column{
+		{Name: "account", Kind: row.Int}, {Name: "block", Kind: row.Int}, {Name: "events", Kind: row.Blob},
+	},
+	Key: 2,
+}
+
+var feedState = &table{
+	Table: feedTable, forget: func(s *State, d deletion) { s.drop(d.account, d.account.length, d.out) },
+	learn: (*mender).learnEvents, salvage: salvagedElsewhere, // with their mailboxes
+}
