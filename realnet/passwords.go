@@ -74,13 +74,11 @@ func parseHash(encoded string) (a Argon, salt, key []byte, err error) {
 
 // tooShort says whether a command would set a password of fewer characters than least.
 func tooShort(cmd chat.Command, s *wire.Secrets, least int) bool {
-	switch cmd.(type) {
-	case chat.Signup:
-		return utf8.RuneCountInString(s.Password) < least
-	case chat.Passwd, chat.ResetPassword:
-		return utf8.RuneCountInString(s.NewPassword) < least
+	info, password := chat.InfoOf(cmd), s.NewPassword
+	if info.FirstContact { // it has no present password, and gives the new one in its place
+		password = s.Password
 	}
-	return false
+	return info.SetsPassword && utf8.RuneCountInString(password) < least
 }
 
 // passwordJob is a password to be checked against a hash, or to be hashed.

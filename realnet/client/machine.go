@@ -165,18 +165,11 @@ func (c *Client) submit(id uint64, o *op) session.Submit {
 		ID: id, Command: o.command, Timeout: r.Timeout, Patient: r.Patient, Persist: c.cfg.Store != nil,
 		Secret: r.Password != "" || r.NewPassword != "" || len(r.Invite) > 0,
 	}
-	switch r.Command.(type) {
-	case chat.Signup:
-		in.First, in.Alone, in.Again = true, true, true
-	case chat.Login:
-		in.First, in.Alone, in.Again, in.Ahead = !c.opened, true, true, true
-	case chat.Passwd, chat.DeleteAccount:
-		in.Alone, in.Again = true, true
-	case chat.ResetPassword:
-		in.Alone = true
-	case chat.Logout:
-		in.Ahead = true
-	}
+	info := chat.InfoOf(r.Command)
+	in.First = info.FirstContact && !(c.opened && info.WhenFenced) // a device that is open logs in again under its next number
+	in.Alone = info.ChecksPassword || info.SetsPassword
+	in.Again = info.ChecksPassword || info.FirstContact
+	in.Ahead = info.WhenFenced
 	return in
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
@@ -226,8 +227,7 @@ func (t *trunk) flush() error {
 func (t *trunk) ready() (n int) {
 	most := min(len(t.calls), wire.MaxItems, transport.MaxOpenCalls-t.open)
 	for size := 0; n < most && size < maxCallBytes && !t.awaitsHello(t.calls[n]); n++ {
-		size += 128 + len(t.calls[n].GetPassword()) + len(t.calls[n].GetSend().GetBody()) +
-			len(t.calls[n].GetEdit().GetBody()) + len(t.calls[n].GetChangeRoom().GetTopic())
+		size += proto.Size(t.calls[n])
 	}
 	return n
 }

@@ -338,9 +338,7 @@ func (p *Person) askOnce(ctx context.Context, call replica.Call) (replica.Reply,
 		}
 	}
 	secrets := p.Secrets
-	switch call.Command.(type) {
-	case chat.Signup, chat.Login, chat.DeleteAccount, chat.Passwd:
-	default:
+	if info := chat.InfoOf(call.Command); !info.ChecksPassword && !info.FirstContact {
 		secrets.Password = ""
 	}
 	return p.puppet.Ask(ctx, call, secrets)

@@ -1,0 +1,314 @@
+package realnet_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+	"parley/realnet/diary"
+	"parley/realnet/realnettest"
+	"parley/realnet/wire"
+)
+
+var rewrite = flag.Bool("rewrite", false, "rewrite testdata/commands.golden")
+
+// TestEveryCommand takes each command and each query through all layers, and says which part of a new one is missing.
+// CONTRIBUTING.md has the recipe.
+func TestEveryCommand(t *testing.T) {
+	t.Run("is listed", func(t *testing.T) {
+		wantListed(t, "../core/chat", `info\(\) Info`, chat.Commands(), "commands in core/chat/command.go")
+		wantListed(t, "../core/replica", `answer\(\w* ?\*Machine, \w* ?asking\)`, replica.Queries(), "queries in core/replica/query.go")
+	})
+	for _, cmd := range examples(chat.Commands()) {
+		t.Run(typeName(cmd), func(t *testing.T) {
+			wantInfo(t, cmd)
+			wantBytes(t, cmd)
+			if !chat.InfoOf(cmd).From.Any(chat.FromClients) {
+				if _, err := wire.EncodeCall(&replica.Call{Command: cmd}, &wire.Secrets{}); err == nil {
+					t.Error("it has a row in realnet/wire/calls.go, but Info.From names no client")
+				}
+				return
+			}
+			wantWire(t, cmd)
+			if transcribe.Command(cmd).Op == "" {
+				t.Error("histories have no word for it: add it to linearizability/transcribe, and teach the judge")
+			}
+		})
+	}
+	for _, q := range clientQueries() {
+		t.Run(typeName(q), func(t *testing.T) { wantWire(t, q) })
+	}
+	if !t.Failed() { // these would only repeat what is missing
+		t.Run("is decided by a real server", wantDecided)
+		t.Run("keeps its bytes", wantGolden)
+	}
+}
+
+// released are the commands and queries of version 0.2. Its servers cannot read any other.
+var released = strings.Fields(`Signup Login Logout Passwd DeleteAccount Send Void Heard Expire CloseIdle List History Whoami
+	Block Unblock ListBlocked CreateInvite SetRole Suspend Resume ResetPassword Set SetPassword DeleteUser Raise ByOperator
+	ChangeRoom Edit Unsend MarkRead ListConversations ListRooms ListMembers Search`)
+
+func typeName(v any) string { return reflect.TypeOf(v).Name() }
+
+// clientQueries gives an example of each query but those that only the server's shell asks.
+func clientQueries() []replica.Query {
+	return slices.DeleteFunc(examples(replica.Queries()), func(q replica.Query) bool {
+		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change"}, typeName(q))
+	})
+}
+
+// wantListed demands that each type of a package that has a method is in a list.
+func wantListed[T any](t *testing.T, dir, method string, list []T, where string) {
+	declares := regexp.MustCompile(`(?m)^func \((?:\w+ )?(\w+)\) ` + method)
+	files, _ := filepath.Glob(filepath.Join(dir, "*.go"))
+	declared := 0
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range declares.FindAllStringSubmatch(string(source), -1) {
+			if declared++; !slices.ContainsFunc(list, func(v T) bool { return typeName(v) == m[1] }) {
+				t.Errorf("%s is declared in %s, but is missing from the list of %s", m[1], filepath.Base(file), where)
+			}
+		}
+	}
+	if declared < len(list) {
+		t.Errorf("found only %d of the %d %s in the source", declared, len(list), where)
+	}
+}
+
+func wantInfo(t *testing.T, cmd chat.Command) {
+	info := chat.InfoOf(cmd)
+	for _, field := range []string{"Kind", "Name", "Level", "From", "Rate"} {
+		if reflect.ValueOf(info).FieldByName(field).IsZero() {
+			t.Errorf("Info.%s is not set", field)
+		}
+	}
+	if info.Name != "" && info.Name != strings.ToLower(typeName(cmd)) {
+		t.Errorf("Info.Name is %q, want the name of the type in lower case", info.Name)
+	}
+	if info.Level > chat.NewestLevel || info.Level <= chat.Rooms && !slices.Contains(released, typeName(cmd)) {
+		t.Errorf("Info.Level is %d: a new command needs a level above %d, which released servers know, and at most NewestLevel", info.Level, chat.Rooms)
+	}
+	if info.Kind != 0 && (info.Kind >= 64) != (info.From == chat.FromLeader) {
+		t.Errorf("Info.Kind is %d: kinds from 64 on are the leader's, and only these", info.Kind)
+	}
+	for _, field := range reflect.ValueOf(cmd).Fields() {
+		if where, ok := field.Interface().(chat.Where); ok && info.In != where {
+			t.Error("Info.In is not set, so the events that it makes in a room would not be counted")
+		}
+	}
+	if info.NeedsMessage && (info.Seq == 0 || info.In == chat.Where{}) {
+		t.Error("Info.NeedsMessage is set without In and Seq")
+	}
+	if info.From.Any(chat.FromAdmins|chat.FromOperators) && chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
+		t.Error("it has no method audit, so the server's log would not tell of it")
+	}
+	if info.FirstContact && (info.Token == chat.Token{} || !bytes.HasSuffix(chat.EncodeCommand(cmd), info.Token[:])) {
+		t.Error("Info.Token is not set, or is not the last of its bytes")
+	}
+}
+
+func wantBytes(t *testing.T, cmd chat.Command) {
+	got, err := chat.DecodeCommand(chat.EncodeCommand(cmd))
+	if err != nil {
+		t.Errorf("decode does not read what appendTo wrote: %v", err)
+	} else if diff := cmp.Diff(cmd, got); diff != "" {
+		t.Errorf("appendTo or decode leaves out a field (-sent +read):\n%s", diff)
+	}
+}
+
+// exampleSecrets are those of the device that sends the examples.
+var exampleSecrets = wire.Secrets{Device: [wire.SecretLen]byte{7}}
+
+func callOf(what any) *replica.Call {
+	if cmd, ok := what.(chat.Command); ok {
+		return &replica.Call{DSeq: 1, Command: cmd}
+	}
+	return &replica.Call{Query: what.(replica.Query)}
+}
+
+// wantWire demands that a command or a query arrives as it was sent, and that each of its texts is bounded and counted.
+func wantWire(t *testing.T, what any) {
+	sent := callOf(what)
+	w, err := wire.EncodeCall(sent, &exampleSecrets)
+	if err != nil {
+		t.Errorf("it has no row in realnet/wire/calls.go: %v", err)
+		return
+	}
+	got, _, err := wire.DecodeCall(w)
+	if diff := cmp.Diff(sent.Command, got.Command) + cmp.Diff(sent.Query, got.Query); err != nil || diff != "" {
+		t.Errorf("its row in realnet/wire/calls.go leaves out a field (error: %v; -sent +read):\n%s", err, diff)
+	}
+	value := reflect.New(reflect.TypeOf(what)).Elem()
+	value.Set(reflect.ValueOf(what))
+	eachText(value, "", func(name string, text reflect.Value) {
+		defer text.SetString(text.String())
+		passes := func(bytes int) bool {
+			text.SetString(strings.Repeat("x", bytes))
+			c := callOf(value.Interface())
+			return wire.Check(c.Command, c.Query, &exampleSecrets) == nil
+		}
+		switch {
+		case passes(wire.MaxBody + 1):
+			t.Errorf("its row in realnet/wire/calls.go does not check the length of %s", name)
+		case passes(wire.MaxText+1) && chat.InfoOf(callOf(value.Interface()).Command).Bytes <= wire.MaxText:
+			t.Errorf("%s may be longer than a name, but Info.Bytes does not count it", name)
+		}
+	})
+}
+
+func eachText(v reflect.Value, name string, visit func(string, reflect.Value)) {
+	switch v.Kind() {
+	case reflect.String:
+		visit(strings.TrimPrefix(name, "."), v)
+	case reflect.Slice:
+		eachText(v.Index(0), name, visit)
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			eachText(value, name+"."+field.Name, visit)
+		}
+	}
+}
+
+// wantDecided gives each example to a server, from each of its senders. The server's input log must replay all that.
+func wantDecided(t *testing.T) {
+	logs := t.TempDir()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Diary: func(int) realnet.Diary { return diary.New(logs) }})
+	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
+	defer cancel()
+	person := func(name string) *realnettest.Person {
+		p := realnettest.NewPerson(name, "secret", c.Addresses())
+		t.Cleanup(p.Close)
+		p.Signup(t)
+		return p
+	}
+	decided := func(what any, r replica.Reply, err error) {
+		if err != nil || r.Class != session.Applied && r.Class != session.Rejected {
+			t.Fatalf("%T is not decided: %s %s, %v", what, r.Code, r.Why, err)
+		}
+	}
+	for _, cmd := range examples(chat.Commands()) {
+		info := chat.InfoOf(cmd)
+		if info.From.Any(chat.FromOperators) {
+			if _, err := realnet.Operate(ctx, c.Dir(0), cmd); err != nil && !errors.As(err, new(*realnet.RefusedError)) {
+				t.Errorf("%T of an operator is not decided: %v", cmd, err)
+			}
+		}
+		if !info.From.Any(chat.FromClients) {
+			continue
+		}
+		member := person(info.Name)
+		if info.SetsPassword {
+			member.Secrets.NewPassword = "another"
+		}
+		r, err := member.Command(ctx, cmd)
+		decided(cmd, r, err)
+		if refused := r.Result.Code == chat.NotAdmin; refused == info.From.Any(chat.FromAccounts) {
+			t.Errorf("%T of a member is answered with %q", cmd, r.Code)
+		}
+	}
+	reader := person("reader")
+	for _, q := range clientQueries() {
+		r, err := reader.Query(ctx, q)
+		decided(q, r, err)
+	}
+	c.Close()
+	wantReplayed(t, logs)
+}
+
+func wantReplayed(t *testing.T, dir string) {
+	names, _ := filepath.Glob(filepath.Join(dir, "*.diary"))
+	if len(names) != 1 {
+		t.Fatalf("the input logs are %q, want one", names)
+	}
+	file, err := os.ReadFile(names[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := diary.Play(bytes.NewReader(file))
+	for err == nil {
+		_, err = p.Next()
+	}
+	if err != io.EOF {
+		t.Errorf("replay the input log: %v", err)
+	}
+}
+
+// wantGolden holds each command to its level, senders, rate and bytes: old logs must stay readable.
+func wantGolden(t *testing.T) {
+	const path = "testdata/commands.golden"
+	var lines []string
+	for _, cmd := range examples(chat.Commands()) {
+		info := chat.InfoOf(cmd)
+		lines = append(lines, fmt.Sprintf("%s level %d from %04b rate %d bytes %x\n", info.Name, info.Level, info.From, info.Rate, chat.EncodeCommand(cmd)))
+	}
+	slices.Sort(lines)
+	got := strings.Join(lines, "")
+	if *rewrite {
+		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if diff := cmp.Diff(string(want), got); err != nil || diff != "" {
+		t.Errorf("%s differs (error: %v). If lines are only added, run go test ./realnet -run TestEveryCommand -rewrite\n%s", path, err, diff)
+	}
+}
+
+// examples gives a value of each type in which no field is zero, and no two numbers or texts are equal.
+func examples[T any](zeros []T) (list []T) {
+	for _, zero := range zeros {
+		v := reflect.New(reflect.TypeOf(zero)).Elem()
+		fill(v, new(0))
+		list = append(list, v.Interface().(T))
+	}
+	return list
+}
+
+func fill(v reflect.Value, n *int) {
+	switch {
+	case v.Type() == reflect.TypeFor[chat.Token](): // the wire puts the caller's there
+		v.Set(reflect.ValueOf(chat.Token(wire.TokenOf(exampleSecrets.Device))))
+	case v.Type() == reflect.TypeFor[chat.Command]():
+		v.Set(reflect.ValueOf(chat.SetRole{Name: "ada"}))
+	case v.Kind() == reflect.Struct:
+		for _, field := range v.Fields() {
+			fill(field, n)
+		}
+	case v.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fill(v.Index(0), n)
+	case v.Kind() == reflect.Array:
+		for i := range v.Len() {
+			fill(v.Index(i), n)
+		}
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.Kind() == reflect.String:
+		*n++
+		v.SetString(fmt.Sprint("text", *n))
+	default:
+		*n++
+		v.Set(reflect.ValueOf(*n).Convert(v.Type()))
+	}
+}
