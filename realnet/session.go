@@ -333,7 +333,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 	h := happening{calls: make([]replica.Call, len(list))}
 	for i, w := range list {
 		call, secrets, err := wire.DecodeCall(w)
-		if err != nil {
+		if err != nil && !errors.Is(err, wire.ErrUnknown) { // the replica refuses that one alone
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 		call.Conn, call.Origin = c.conn, c.origin

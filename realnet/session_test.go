@@ -132,8 +132,6 @@ func TestHostileSessions(t *testing.T) {
 		"second hello": {[]*wire.ClientFrame{{Hello: hello}, {Hello: hello}}, codes.InvalidArgument, "second hello"},
 		"short device": {[]*wire.ClientFrame{{Hello: hello, Calls: []*wire.Call{call(func(w *wire.Call) { w.Device = w.Device[1:] })}}},
 			codes.InvalidArgument, "device: 15 bytes"},
-		"unknown call": {[]*wire.ClientFrame{{Hello: hello, Calls: []*wire.Call{call(func(w *wire.Call) { w.What = nil })}}},
-			codes.InvalidArgument, "neither a command nor a query"},
 		"too many items": {[]*wire.ClientFrame{{Hello: hello, Detaches: make([]*wire.Detach, wire.MaxItems+1)}},
 			codes.InvalidArgument, "at most 4096"},
 		"one feed twice": {[]*wire.ClientFrame{{Hello: hello, Attaches: attaches(1, 1)}}, codes.InvalidArgument, "feed 1 is open"},

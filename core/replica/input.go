@@ -151,7 +151,8 @@ func (Knows) isInput()    {}
 func (Taken) isInput()    {}
 func (Scrubbed) isInput() {} // answers a Scrub
 
-// Call is one attempt of a client: a Command under a number, or a Query.
+// Call is one attempt of a client: a Command under a number, or a Query. One with neither is of a kind that the shell does not
+// know, and is refused with E_OLDER_SERVER.
 type Call struct {
 	Conn    Conn
 	ID      uint64 // the reply carries it; the client's, unique per connection

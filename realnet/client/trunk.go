@@ -206,7 +206,7 @@ func (t *trunk) flush() error {
 		t.greeted = true
 		t.next.Hello = &wire.ClientHello{Protocol: wire.Protocol, Agent: t.key.agent, Cluster: []byte(t.cluster), FollowMembers: true}
 	}
-	t.refuseRoomCalls()
+	t.refuseUnknownCalls()
 	for t.unwritten.Unwritten() < wire.AtOnce { // if not, it tells us when
 		n := t.ready()
 		f := &t.next

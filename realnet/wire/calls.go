@@ -15,6 +15,7 @@ type callRow struct {
 	encode     func(any) isCall_What
 	decode     func(*Call) (any, error)
 	check      func(any) error
+	level      uint8 // see since
 }
 
 // call makes the row of the command or query C. check refuses texts that no honest client sends: see Check.
@@ -25,6 +26,12 @@ func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error),
 		decode: func(w *Call) (any, error) { return decode(w) },
 		check:  func(c any) error { return check(c.(C)) },
 	}
+}
+
+// since names the level that brought a query which is answered whatever level is in force.
+func (r *callRow) since(level uint8) *callRow {
+	r.level = level
+	return r
 }
 
 // callRows has a row for each command and query of clients.
@@ -157,7 +164,7 @@ var callRows = []*callRow{
 			return replica.Search{Words: m.GetWords(), In: m.GetIn(), Before: m.GetBefore(), Limit: limit(m.GetLimit())}, nil
 		},
 		func(q replica.Search) error { return errors.Join(text("words", q.Words), text("in", q.In)) },
-	),
+	).since(chat.Rooms),
 
 	// Blocking.
 	call(
@@ -174,7 +181,7 @@ var callRows = []*callRow{
 		func(replica.ListBlocked) *Call_ListBlocked { return &Call_ListBlocked{&ListBlocked{}} },
 		func(*Call) (replica.ListBlocked, error) { return replica.ListBlocked{}, nil },
 		noTexts[replica.ListBlocked],
-	),
+	).since(chat.InboxIsKept),
 
 	// Rooms.
 	call(
@@ -192,7 +199,7 @@ var callRows = []*callRow{
 		},
 		func(c chat.ChangeRoom) error {
 			if !c.Op.Known() {
-				return fmt.Errorf("change of a room: operation %d is not known", c.Op)
+				return unknown("change of a room: operation %d is not known", c.Op)
 			}
 			return errors.Join(text("room", c.Room.Name), text("user", c.User), atMost("bytes of the topic", len(c.Topic), MaxBody))
 		},
@@ -299,13 +306,24 @@ func rowOf(cmd chat.Command, q replica.Query) (*callRow, any) {
 func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 	row := rowsByType[reflect.TypeOf(w.GetWhat())]
 	if row == nil {
-		return nil, nil, errors.New("neither a command nor a query that this server knows")
+		return nil, nil, unknown("neither a command nor a query that this server knows")
 	}
 	what, err := row.decode(w)
 	if cmd, ok := what.(chat.Command); ok {
 		return cmd, nil, err
 	}
 	return nil, what.(replica.Query), err
+}
+
+// LevelOf is the feature level that a server must know to read a call. The servers of versions 0.1 and 0.2 end the stream at a
+// call that they cannot read, so a client compares this with ServerHello.Level first.
+func LevelOf(w *Call) uint8 {
+	cmd, q, _ := decodeWhat(w)
+	level := replica.LevelOf(cmd, q)
+	if row, _ := rowOf(cmd, q); row != nil {
+		return max(level, row.level)
+	}
+	return level
 }
 
 func noTexts[C any](C) error { return nil }

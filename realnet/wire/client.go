@@ -54,7 +54,8 @@ func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	return w, nil
 }
 
-// DecodeCall reads a client's call and what it must keep to itself.
+// DecodeCall reads a client's call and what it must keep to itself. With ErrUnknown it gives a call without a command or a
+// query, which a replica refuses.
 func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 	c.ID, c.DSeq, c.Through, c.Stale = w.GetId(), w.GetDseq(), w.GetThrough(), w.GetStale()
 	c.Pos = pos(w.GetEpoch(), w.GetIndex())
@@ -70,10 +71,14 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 	if err == nil {
 		err = errors.Join(Check(c.Command, c.Query, &s), checkNumbers(&c))
 	}
-	if err != nil {
-		return replica.Call{}, Secrets{}, fmt.Errorf("call %d: %w", w.GetId(), err)
+	if err == nil {
+		return c, s, nil
 	}
-	return c, s, nil
+	rest := replica.Call{}
+	if errors.Is(err, ErrUnknown) {
+		rest = replica.Call{ID: c.ID, Device: c.Device, Token: c.Token}
+	}
+	return rest, Secrets{}, fmt.Errorf("call %d: %w", w.GetId(), err)
 }
 
 func decodeSecrets(w *Call) (s Secrets, err error) {

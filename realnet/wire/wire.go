@@ -40,6 +40,18 @@ const (
 
 var errNil = errors.New("missing")
 
+// ErrUnknown marks a call, an event or the end of a feed that is well formed, but of a kind that this version does not know.
+// A later version sends such things, so they never end a stream. The Decode function gives what it could read beside the error.
+var ErrUnknown = errors.New("of a later version")
+
+// unknownError is an ErrUnknown with words of its own.
+type unknownError string
+
+func (e unknownError) Error() string { return string(e) }
+func (unknownError) Unwrap() error   { return ErrUnknown }
+
+func unknown(format string, args ...any) error { return unknownError(fmt.Sprintf(format, args...)) }
+
 // fill copies src to dst, which must have its length. Nothing at all stands for zeros.
 func fill(what string, dst, src []byte) error {
 	if len(src) == 0 {

@@ -1,0 +1,56 @@
+package client
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// A server of version 0.1 or 0.2 ends the stream at a call that it does not know, again at every reconnect. So calls of a later
+// level than the first wait for the server's hello, and are answered here if it is too old.
+
+// awaitsHello says whether a call must not leave yet.
+func (t *trunk) awaitsHello(w *wire.Call) bool {
+	return t.hello == nil && wire.LevelOf(w) > chat.FirstLevel
+}
+
+// refuseUnknownCalls answers the waiting calls that the server would not understand.
+func (t *trunk) refuseUnknownCalls() {
+	knows := max(t.hello.GetLevel(), uint32(chat.FirstLevel)) // version 0.1 says none
+	if t.hello == nil || knows >= uint32(chat.NewestLevel) {
+		return
+	}
+	t.calls = slices.DeleteFunc(t.calls, func(w *wire.Call) bool {
+		l := t.link(w.GetId())
+		if l == nil || uint32(wire.LevelOf(w)) <= knows {
+			return false
+		}
+		lacks := ""
+		if wire.NeedsRooms(w) {
+			lacks = ", without rooms, edits, read marks, search and settings"
+		}
+		t.owner.post(l.client, refusedHere{l, &wire.Reply{
+			Id: w.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer),
+			Why: fmt.Sprintf("n%d runs an older version%s: upgrade it first", t.hello.GetId(), lacks),
+		}})
+		return true
+	})
+}
+
+// refusedHere is the answer to a call that never left.
+type refusedHere struct {
+	link  *clientLink
+	reply *wire.Reply
+}
+
+func (e refusedHere) happen(c *Client) {
+	if e.link.closed {
+		return
+	}
+	if err := c.answer(e.link, e.reply); err != nil {
+		c.dropLink(e.link, err)
+	}
+}
