@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"parley/core/chat"
 	"parley/core/feed"
 	"parley/core/replica"
 )
@@ -36,7 +37,10 @@ func (c *client) beginSecond(place int, after uint64) {
 	c.seconds++
 	t := c.stream(place)
 	c.second = secondFeed{stream: t, sub: secondFrom + c.seconds, reader: feed.Reader{Cursor: after}}
-	in := replica.Attach{Conn: t.id, Sub: c.second.sub, Device: c.dev.id, Token: c.dev.token, After: after, Rooms: c.knowsRooms()}
+	in := replica.Attach{Conn: t.id, Sub: c.second.sub, Device: c.dev.id, Token: c.dev.token, After: after}
+	if c.knowsRooms() { // the first feed says so as version 0.2 does
+		in.Level = chat.NewestLevel
+	}
 	t.toServer(func() replica.Input { return in })
 }
 

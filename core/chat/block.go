@@ -40,7 +40,7 @@ func decodeEvents(uid UID, after uint64, n int, bytes string) ([]Event, error) {
 		if e.Kind == EditEvent {
 			e.Said = r.number()
 		}
-		if e.Kind < MessageEvent || e.Kind > MemberEvent {
+		if e.Kind.Level() == 0 {
 			r.fail(errKind)
 		}
 	}

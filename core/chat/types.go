@@ -108,6 +108,17 @@ const (
 	CatchUpEvent                            // messages From…To of Conversation were deferred while the queue was full
 )
 
+// Level is the feature level that brought events of this kind. It is 0 for a kind that this version does not know.
+func (k EventKind) Level() uint8 {
+	switch {
+	case MessageEvent <= k && k <= CatchUpEvent:
+		return FirstLevel
+	case EditEvent <= k && k <= MemberEvent:
+		return Rooms
+	}
+	return 0
+}
+
 // Event is one place in an account's feed, as it is stored: it points at messages, it does not
 // repeat them.
 type Event struct {

@@ -77,6 +77,32 @@ func TestASubscriptionGetsEveryEventOnceInOrder(t *testing.T) {
 	})
 }
 
+// Whichever events a client skips, it acknowledges none that its program has yet to store, and all of them once that has.
+func TestSkippedEventsAreAcknowledged(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var s Skips
+		var unstored []uint64
+		var last, acked uint64
+		for range rapid.IntRange(1, 100).Draw(t, "steps") {
+			switch what := rapid.SampledFrom([]string{"show", "skip", "store"}).Draw(t, "what"); {
+			case what == "show":
+				last++
+				s.Shown(last)
+				unstored = append(unstored, last)
+			case what == "skip":
+				last++
+				s.Skipped(last)
+				acked = s.Extend(acked)
+			case len(unstored) > 0:
+				acked, unstored = s.Extend(unstored[0]), unstored[1:]
+			}
+			if len(unstored) > 0 && acked >= unstored[0] || len(unstored) == 0 && acked != last {
+				t.Fatalf("acknowledged %d of %d events, and %v are not stored", acked, last, unstored)
+			}
+		}
+	})
+}
+
 // A reader that claims more than it was given is believed only as far as it can be true.
 func TestAnAcknowledgementCannotRunAhead(t *testing.T) {
 	var h Hub

@@ -29,3 +29,22 @@ func (r *Reader) Take(n uint64) (fresh bool, err error) {
 	r.Cursor = n
 	return true, nil
 }
+
+// Skips acknowledges events that a client took but did not show to its program, because it does not know their kind. Without
+// that a Window of them would stop the feed. The zero value has seen no event.
+type Skips struct{ shown, skipped uint64 } // the last of each
+
+// Shown notes that event n went to the program.
+func (s *Skips) Shown(n uint64) { s.shown = n }
+
+// Skipped notes that event n did not.
+func (s *Skips) Skipped(n uint64) { s.skipped = n }
+
+// Extend gives what to acknowledge when the program has stored everything up to event n. That includes the skipped events behind
+// n, unless a shown one is among them.
+func (s *Skips) Extend(n uint64) uint64 {
+	if n < s.shown {
+		return n
+	}
+	return max(n, s.skipped)
+}

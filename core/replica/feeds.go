@@ -38,8 +38,9 @@ type subscription struct {
 	risen  bool          // some of them are not told
 	waits  bool          // the reader waits until all is decided
 
-	rooms, reads bool // see Attach
-	roomEvents   int  // pushed since an acknowledgement was last hurried
+	level      uint8 // that the client knows
+	reads      bool  // see Attach
+	roomEvents int   // pushed since an acknowledgement was last hurried
 }
 
 type attaching struct {
@@ -107,7 +108,7 @@ func (m *Machine) decline(in Attach, why Why, out *Output) {
 func (m *Machine) subscribe(now time.Duration, in Attach, a chat.Attachment, after uint64, out *Output) {
 	f := &m.feeds
 	f.lastSub++
-	s := subscription{sub: f.lastSub, conn: in.Conn, client: in.Sub, device: chat.DeviceID(in.Device), rooms: in.Rooms, reads: in.Reads}
+	s := subscription{sub: f.lastSub, conn: in.Conn, client: in.Sub, device: chat.DeviceID(in.Device), level: in.knows(), reads: in.Reads}
 	f.anyReads = f.anyReads || in.Reads
 	f.subs = append(f.subs, s)
 	if f.byConn == nil {
@@ -163,12 +164,10 @@ func (m *Machine) stepHub(in feed.Input, atHand []Push, out *Output) {
 		i := slices.IndexFunc(atHand, func(h Push) bool { return h.Event.N == p.N })
 		invariant(i >= 0, "event %d of subscription %d is not at hand", p.N, p.Sub)
 		s := f.find(p.Sub)
-		push := atHand[i]
-		if push.Room != "" || push.Event.Kind == chat.EditEvent {
-			if s.roomEvents++; !s.rooms {
-				push = m.asDirectMessage(push)
-			}
+		if atHand[i].level() >= chat.Rooms {
+			s.roomEvents++
 		}
+		push := m.forClient(atHand[i], s.level)
 		push.Conn, push.Sub = s.conn, s.client
 		out.Pushes = append(out.Pushes, push)
 	}

@@ -86,8 +86,11 @@ type (
 		FromCursor bool
 		Pos        Pos // serve only once applied this far: what the client has seen elsewhere
 
-		Rooms bool // the device knows the events of rooms and edits; else they come as messages that say to upgrade
+		Rooms bool // it knows level chat.Rooms. Clients of version 0.2 say only this
 		Reads bool // it wants Push.Read
+
+		// Level is the newest feature level whose events the device knows. Later ones come as messages that say to upgrade.
+		Level uint8
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.

@@ -1,9 +1,6 @@
 package replica
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -140,53 +137,4 @@ func (m *Machine) pushRead(uid chat.UID, id chat.ConversationID, out *Output) {
 			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), Read: &state})
 		}
 	}
-}
-
-// asDirectMessage is the event of a room or an edit for a device that knows neither. Such a device ends its stream at an
-// unknown kind, and takes a missing number for a gap.
-func (m *Machine) asDirectMessage(p Push) Push {
-	e := p.Event
-	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
-	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date,
-		Body: m.inWords(&p) + " [upgrade parley to use rooms and edits]"}
-	if p.Message != nil {
-		msg.Time, msg.Date = p.Message.Time, p.Message.Date
-		if p.Message.Author == e.Account { // else a program that answers each message would answer itself
-			msg.Author = e.Account
-		}
-	}
-	old := Push{
-		Event: chat.Event{Account: e.Account, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
-		Pos:   p.Pos, Message: &msg, Members: [2]chat.UID{from, e.Account}, Names: [2]string{name, m.chat.ShownName(e.Account)},
-	}
-	if from > e.Account {
-		slices.Reverse(old.Members[:])
-		slices.Reverse(old.Names[:])
-	}
-	return old
-}
-
-func (m *Machine) inWords(p *Push) string {
-	switch e := p.Event; e.Kind {
-	case chat.CatchUpEvent:
-		return fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
-	case chat.JoinedEvent:
-		return "you are a member now"
-	case chat.LeftEvent, chat.RemovedEvent:
-		return "you are no longer a member"
-	case chat.OwnerEvent:
-		return "you are an owner now"
-	case chat.MemberEvent:
-		return "you are no longer an owner"
-	}
-	msg, author := p.Message, m.chat.ShownName(p.Message.Author)
-	switch {
-	case msg.Unsent():
-		return author + " took back a message"
-	case p.Event.Kind == chat.EditEvent:
-		return author + " edited a message: " + msg.Body
-	case msg.Notice:
-		return author + " " + msg.Body
-	}
-	return author + ": " + msg.Body
 }

@@ -151,6 +151,26 @@ func TestOlderDevicesGetRoomsAsMessages(t *testing.T) {
 	}
 }
 
+// A device gets the events of the level that it names, in the words of any version, also of a later one.
+func TestDevicesGetTheEventsOfTheirLevel(t *testing.T) {
+	for _, c := range []struct {
+		attach replica.Attach
+		want   chat.EventKind
+	}{
+		{replica.Attach{Level: chat.Rooms - 1}, chat.MessageEvent},
+		{replica.Attach{Level: chat.Rooms}, chat.JoinedEvent},
+		{replica.Attach{Level: chat.NewestLevel + 1}, chat.JoinedEvent},
+		{replica.Attach{Rooms: true}, chat.JoinedEvent},
+	} {
+		a, _, bob := inRoom(t, nil)
+		in := c.attach
+		in.Conn, in.Sub, in.Device, in.Token = 9, 1, bob.dev, bob.tok
+		if a.step(in); len(a.pushes) != 1 || a.pushes[0].Event.Kind != c.want {
+			t.Errorf("level %d, rooms %t: pushed %+v, want one event of kind %d", in.Level, in.Rooms, a.pushes, c.want)
+		}
+	}
+}
+
 // A reader that keeps up gets a burst as single events, without waiting for the next report of acknowledgements.
 func TestBusyRoomDefersNothingForAFastReader(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/feed"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -80,7 +81,7 @@ func (f *Feed) otherEpoch(cl replica.Closing) bool {
 // cross attaches anew, where the restored cluster believes that the device stands. Events have other numbers there.
 func (f *Feed) cross(pos replica.Pos) {
 	f.pos, f.crossed, f.everAt, f.from.Cursor, f.acked = pos, true, false, true, replica.Ack{}
-	f.reader.Cursor = 0
+	f.reader.Cursor, f.skips = 0, feed.Skips{}
 	f.elsewhere("restored")
 }
 

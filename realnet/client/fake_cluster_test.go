@@ -36,6 +36,8 @@ type fakeCluster struct {
 	feeds   []*fakeFeed
 	streams map[*fakeStream]*fakeServer
 	moves   uint64
+	acked   uint64 // the highest acknowledgement
+	level   uint8  // of the last attach
 	// fault says what happens to a call, before anything else does.
 	fault func(server int, c *replica.Call) fakeFault
 }
@@ -200,6 +202,11 @@ func (s *fakeServer) frame(stream *fakeStream, f *wire.ClientFrame) error {
 		}
 		s.cluster.attach(s, stream, &a)
 	}
+	for _, w := range f.GetAcks() {
+		s.cluster.mu.Lock()
+		s.cluster.acked = max(s.cluster.acked, w.GetN())
+		s.cluster.mu.Unlock()
+	}
 	for _, w := range f.GetDetaches() {
 		s.cluster.detach(stream, w.GetSub())
 	}
@@ -314,7 +321,7 @@ func (c *fakeCluster) attach(s *fakeServer, stream *fakeStream, a *replica.Attac
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := &fakeFeed{server: s, sub: a.Sub, stream: stream, next: a.After + 1}
-	c.feeds = append(c.feeds, f)
+	c.feeds, c.level = append(c.feeds, f), a.Level
 	stream.send(&wire.ServerFrame{Attached: []*wire.Attached{
 		wire.EncodeAttached(&replica.Attached{Sub: a.Sub, UID: 7, After: a.After, Pos: a.Pos}),
 	}})

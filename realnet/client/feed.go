@@ -28,6 +28,11 @@ type WatchFrom struct {
 	Reads bool
 
 	Epoch uint64 // of event After, for Config.FollowRestore; 0: that of the client
+
+	// Level is the newest feature level whose events the reader knows; chat.Rooms says the same as Rooms. Events of later levels come
+	// as messages that say to upgrade. If a server sends a kind that this package does not know, a reader that names a level gets
+	// an event of kind 0, and stores and acknowledges its number like any other. For other readers the feed skips and acknowledges it.
+	Level uint8
 }
 
 // GapError says that a feed left out an event: the one thing a feed never does. (Exit code 70.)
@@ -45,6 +50,8 @@ func (e *FeedEndedError) Error() string { return "feed ended: " + WhyText(e.Why,
 // WhyText says in words why a feed ended.
 func WhyText(why replica.Why, by string) string {
 	switch why {
+	case 0:
+		return "for a reason that this version does not know"
 	case replica.Resume:
 		return "resume"
 	case replica.LoggedOut:
@@ -81,6 +88,7 @@ type Feed struct {
 	// What follows belongs to the owner.
 	from     WatchFrom
 	reader   feed.Reader
+	skips    feed.Skips
 	server   int
 	sub      uint64 // 0: not attached nor asking; on the link of server
 	granted  bool
@@ -248,14 +256,19 @@ func (e feedStopped) happen(c *Client) {
 	f.end(context.Canceled)
 }
 
-func (e feedAcked) happen(c *Client) {
+func (e feedAcked) happen(*Client) {
 	f := e.feed
 	if f.ended || f.ofOlderEpoch(e.ack.N) {
 		return
 	}
-	f.acked.N = max(f.acked.N, e.ack.N)
 	f.acked.Marks = mergeMarks(f.acked.Marks, e.ack.Marks)
-	c.record(Observation{Kind: Acked, Feed: f.id, N: e.ack.N})
+	f.acknowledge(f.skips.Extend(e.ack.N))
+}
+
+// acknowledge notes that everything up to event n is stored or skipped, and tells the server.
+func (f *Feed) acknowledge(n uint64) {
+	f.acked.N = max(f.acked.N, n)
+	f.client.record(Observation{Kind: Acked, Feed: f.id, N: n})
 	if f.granted {
 		f.sendAck()
 	}
@@ -308,7 +321,8 @@ func (f *Feed) attach() {
 	if !c.cfg.FollowRestore || f.pos.Epoch == 0 || f.pos.Epoch == c.pos.Epoch && f.pos.Index < c.pos.Index {
 		f.pos = c.pos
 	}
-	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos, Rooms: f.from.Rooms, Reads: f.from.Reads}
+	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos,
+		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level}
 	if f.from.Cursor && !f.everAt {
 		a.FromCursor, a.After = true, 0
 	}
@@ -345,7 +359,7 @@ func (f *Feed) attached(a replica.Attached) {
 	}
 }
 
-// push is an event: new, or seen before on another server.
+// push is an event: new, or seen before on another server. An unknown push that is no event has the number 0, and is never new.
 func (f *Feed) push(p replica.Push) {
 	if p.Read != nil {
 		f.client.saw(p.Pos)
@@ -361,7 +375,20 @@ func (f *Feed) push(p replica.Push) {
 		f.client.saw(p.Pos)
 		f.pos.Index = max(f.pos.Index, p.Pos.Index)
 		f.client.record(Observation{Kind: Pushed, Feed: f.id, N: p.Event.N, Push: &p})
+		f.pass(p)
+	}
+}
+
+// pass gives a new event to the reader, or skips it: see WatchFrom.Level.
+func (f *Feed) pass(p replica.Push) {
+	if p.Event.Kind != 0 || f.from.Level != 0 {
+		f.skips.Shown(p.Event.N)
 		f.hand(p)
+		return
+	}
+	f.skips.Skipped(p.Event.N)
+	if n := f.skips.Extend(f.acked.N); n > f.acked.N {
+		f.acknowledge(n)
 	}
 }
 

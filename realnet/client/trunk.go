@@ -269,7 +269,7 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 			continue
 		}
 		p, err := wire.DecodePush(w)
-		if err != nil {
+		if err != nil && !errors.Is(err, wire.ErrUnknown) {
 			return err
 		}
 		feed.push(p)
@@ -287,7 +287,7 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 	}
 	for _, w := range f.Closings {
 		cl, err := wire.DecodeClosing(w)
-		if err != nil {
+		if err != nil && !errors.Is(err, wire.ErrUnknown) { // that ends its feed alone
 			return err
 		}
 		if feed := t.feed(cl.Sub); feed != nil {

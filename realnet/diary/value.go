@@ -30,7 +30,7 @@ var (
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
 
-const newest format = 4
+const newest format = 5
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
 var formerly = map[reflect.Type][]int{
@@ -46,7 +46,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Identity]():       {6, 6},
 	reflect.TypeFor[replica.Reply]():       {13, 16},
 	reflect.TypeFor[replica.Config]():      {12, 15, 21},
-	reflect.TypeFor[replica.Attach]():      {7, 7},
+	reflect.TypeFor[replica.Attach]():      {7, 7, 9, 9},
 	reflect.TypeFor[replica.History]():     {6, 6},
 	reflect.TypeFor[replica.Thread]():      {5, 5},
 	reflect.TypeFor[replica.Push]():        {8, 8},

@@ -123,6 +123,7 @@ func EncodeAttach(a *replica.Attach, secret [SecretLen]byte) *Attach {
 	return &Attach{
 		Sub: a.Sub, Device: clone(a.Device[:]), Secret: secret[:], After: a.After,
 		FromCursor: a.FromCursor, Epoch: a.Pos.Epoch, Index: uint64(a.Pos.Index), Rooms: a.Rooms, Reads: a.Reads,
+		Level: uint32(a.Level),
 	}
 }
 
@@ -130,7 +131,7 @@ func EncodeAttach(a *replica.Attach, secret [SecretLen]byte) *Attach {
 func DecodeAttach(w *Attach) (replica.Attach, error) {
 	a := replica.Attach{
 		Sub: w.GetSub(), After: w.GetAfter(), FromCursor: w.GetFromCursor(), Rooms: w.GetRooms(), Reads: w.GetReads(),
-		Pos: pos(w.GetEpoch(), w.GetIndex()),
+		Pos: pos(w.GetEpoch(), w.GetIndex()), Level: uint8(min(w.GetLevel(), 255)),
 	}
 	var secret [SecretLen]byte
 	err := errors.Join(

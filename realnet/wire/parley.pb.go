@@ -5387,8 +5387,9 @@ type Attach struct {
 	FromCursor    bool                   `protobuf:"varint,5,opt,name=from_cursor,json=fromCursor,proto3" json:"from_cursor,omitempty"` // or where the device's cursor stands
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                             // epoch and index: serve only once applied this far
 	Index         uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
-	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"` // the client knows the events of rooms and edits; else they come as messages
-	Reads         bool                   `protobuf:"varint,9,opt,name=reads,proto3" json:"reads,omitempty"` // it wants pushes with read
+	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"`  // the client knows feature level 6. Servers of version 0.2 read only this
+	Reads         bool                   `protobuf:"varint,9,opt,name=reads,proto3" json:"reads,omitempty"`  // it wants pushes with read
+	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"` // the newest feature level whose events the client knows; later ones come as messages
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5484,6 +5485,13 @@ func (x *Attach) GetReads() bool {
 		return x.Reads
 	}
 	return false
+}
+
+func (x *Attach) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
 }
 
 // Ack says that the device has stored its feed up to n, and the messages named by the marks.
@@ -8338,7 +8346,7 @@ const file_parley_proto_rawDesc = "" +
 	"\aListing\x128\n" +
 	"\rconversations\x18\x01 \x03(\v2\x12.parley.v1.SummaryR\rconversations\x12/\n" +
 	"\amembers\x18\x02 \x03(\v2\x15.parley.v1.RoomMemberR\amembers\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"\xd9\x01\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\xef\x01\n" +
 	"\x06Attach\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -8349,7 +8357,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05epoch\x18\x06 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\a \x01(\x04R\x05index\x12\x14\n" +
 	"\x05rooms\x18\b \x01(\bR\x05rooms\x12\x14\n" +
-	"\x05reads\x18\t \x01(\bR\x05reads\"^\n" +
+	"\x05reads\x18\t \x01(\bR\x05reads\x12\x14\n" +
+	"\x05level\x18\n" +
+	" \x01(\rR\x05level\"^\n" +
 	"\x03Ack\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12%\n" +

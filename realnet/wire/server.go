@@ -266,7 +266,8 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 	return w
 }
 
-// DecodePush reads an event of a feed.
+// DecodePush reads an event of a feed. With ErrUnknown it gives only its place: an event of kind 0, whose number is 0 too if the
+// push is no event.
 func DecodePush(w *Push) (replica.Push, error) {
 	if w.GetRead() != nil {
 		read, err := decodeSummary(w.Read)
@@ -283,7 +284,11 @@ func DecodePush(w *Push) (replica.Push, error) {
 		},
 	}
 	if err := checkPush(w); err != nil {
-		return replica.Push{}, fmt.Errorf("event %d of feed %d: %w", e.GetN(), w.GetSub(), err)
+		place := replica.Push{}
+		if errors.Is(err, ErrUnknown) {
+			place = replica.Push{Sub: p.Sub, Pos: p.Pos, Event: chat.Event{Account: p.Event.Account, N: p.Event.N, Index: p.Event.Index}}
+		}
+		return place, fmt.Errorf("event %d of feed %d: %w", e.GetN(), w.GetSub(), err)
 	}
 	if w.Message != nil {
 		m, err := decodeMessage(w.Message)
@@ -298,8 +303,8 @@ func DecodePush(w *Push) (replica.Push, error) {
 func checkPush(w *Push) error {
 	kind := w.GetEvent().GetKind()
 	switch {
-	case kind <= EventKind_EVENT_KIND_UNSPECIFIED || kind > EventKind_EVENT_KIND_MEMBER:
-		return fmt.Errorf("kind %d is not known", kind)
+	case uint32(kind) > 255 || chat.EventKind(kind).Level() == 0:
+		return unknown("kind %d is not known", kind)
 	case (kind == EventKind_EVENT_KIND_MESSAGE || kind == EventKind_EVENT_KIND_EDIT) != (w.Message != nil):
 		return fmt.Errorf("kind %d with a message: %t", kind, w.Message != nil)
 	}
@@ -313,10 +318,10 @@ func EncodeClosing(c *replica.Closing) *Closing {
 	}
 }
 
-// DecodeClosing reads the end of a feed.
+// DecodeClosing reads the end of a feed. With ErrUnknown it gives one whose reason is 0.
 func DecodeClosing(w *Closing) (replica.Closing, error) {
 	if w.GetWhy() <= Why_WHY_UNSPECIFIED || w.GetWhy() > Why_WHY_OTHER_HISTORY {
-		return replica.Closing{}, fmt.Errorf("end of feed %d: reason %d is not known", w.GetSub(), w.GetWhy())
+		return replica.Closing{Sub: w.GetSub()}, unknown("end of feed %d: reason %d is not known", w.GetSub(), w.GetWhy())
 	}
 	c := replica.Closing{
 		Sub: w.GetSub(), Why: replica.Why(w.GetWhy()), By: w.GetBy(), Pos: pos(w.GetEpoch(), w.GetIndex()),

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -173,6 +174,21 @@ func TestHostileCalls(t *testing.T) {
 	}
 }
 
+// The .proto and chat.EventKind.Level know the same kinds of events. Any other is read as its place alone, also if its low byte is
+// that of a known one.
+func TestUnknownEvents(t *testing.T) {
+	for kind := EventKind(-1); kind < 300; kind++ {
+		_, named := EventKind_name[int32(kind)]
+		p, err := DecodePush(&Push{Sub: 3, Room: "#ops", Event: &Event{N: 5, Kind: kind, Conversation: 7}})
+		switch unknown := errors.Is(err, ErrUnknown); {
+		case unknown == (named && kind != 0):
+			t.Errorf("kind %d: in the .proto: %t, known to chat.EventKind.Level: %t", kind, named, !unknown)
+		case unknown && !cmp.Equal(p, replica.Push{Sub: 3, Event: chat.Event{N: 5}}):
+			t.Errorf("kind %d is read as %+v", kind, p)
+		}
+	}
+}
+
 // A part that is named but empty is no reason to fall over.
 func TestEmptyParts(t *testing.T) {
 	for _, w := range []*Call{
@@ -193,7 +209,7 @@ func TestEmptyParts(t *testing.T) {
 // Feeds are asked for, acknowledged, granted, filled and ended as meant.
 func TestFeedRoundTrip(t *testing.T) {
 	at := replica.Pos{Epoch: 1, Index: 9}
-	attach := replica.Attach{Sub: 1, Device: session.DeviceID{3}, Token: TokenOf(secrets.Device), After: 4, Pos: at}
+	attach := replica.Attach{Sub: 1, Device: session.DeviceID{3}, Token: TokenOf(secrets.Device), After: 4, Pos: at, Level: 7}
 	ack := replica.Ack{Sub: 1, N: 5, Marks: []chat.Mark{{Conversation: 1, Seq: 2}}}
 	attached := replica.Attached{Sub: 1, UID: 2, Epoch: 3, After: 4, Pos: at}
 	closing := replica.Closing{Sub: 1, Why: replica.TakenOver, By: "phone", Pos: at}

@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+)
+
+// knows is the newest feature level whose events a client knows.
+func (a *Attach) knows() uint8 {
+	if a.Rooms {
+		return max(a.Level, chat.Rooms)
+	}
+	return max(a.Level, chat.FirstLevel)
+}
+
+// level is what a client must know to read an event.
+func (p *Push) level() uint8 {
+	if p.Room != "" {
+		return max(p.Event.Kind.Level(), chat.Rooms)
+	}
+	return p.Event.Kind.Level()
+}
+
+// forClient decides what a client that knows a level gets for an event. It always gets something under the event's number,
+// because it takes a missing number for a gap. Clients of versions 0.1 and 0.2 also end their stream at an unknown kind.
+func (m *Machine) forClient(p Push, knows uint8) Push {
+	if p.level() <= knows {
+		return p
+	}
+	return m.asDirectMessage(p)
+}
+
+// asDirectMessage puts an event into words, as a message that every client can show.
+func (m *Machine) asDirectMessage(p Push) Push {
+	e := p.Event
+	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
+	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date,
+		Body: m.inWords(&p) + " [upgrade parley to use rooms and edits]"}
+	if p.Message != nil {
+		msg.Time, msg.Date = p.Message.Time, p.Message.Date
+		if p.Message.Author == e.Account { // else a program that answers each message would answer itself
+			msg.Author = e.Account
+		}
+	}
+	old := Push{
+		Event: chat.Event{Account: e.Account, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
+		Pos:   p.Pos, Message: &msg, Members: [2]chat.UID{from, e.Account}, Names: [2]string{name, m.chat.ShownName(e.Account)},
+	}
+	if from > e.Account {
+		slices.Reverse(old.Members[:])
+		slices.Reverse(old.Names[:])
+	}
+	return old
+}
+
+func (m *Machine) inWords(p *Push) string {
+	switch e := p.Event; e.Kind {
+	case chat.CatchUpEvent:
+		return fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
+	case chat.JoinedEvent:
+		return "you are a member now"
+	case chat.LeftEvent, chat.RemovedEvent:
+		return "you are no longer a member"
+	case chat.OwnerEvent:
+		return "you are an owner now"
+	case chat.MemberEvent:
+		return "you are no longer an owner"
+	}
+	if p.Message == nil {
+		return "something happened that this program cannot show"
+	}
+	msg, author := p.Message, m.chat.ShownName(p.Message.Author)
+	switch {
+	case msg.Unsent():
+		return author + " took back a message"
+	case p.Event.Kind == chat.EditEvent:
+		return author + " edited a message: " + msg.Body
+	case msg.Notice:
+		return author + " " + msg.Body
+	}
+	return author + ": " + msg.Body
+}
