@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // 1,000 messages for an offline user, two failovers by kill -9, login: exactly 1,000, in order (T4,
@@ -138,20 +138,20 @@ func TestT7OneNameOneWinner(t *testing.T) {
 	t.Cleanup(s.stop)
 	appliedNow(t, s.visitor(t))
 	const n = 1000
-	pool := realnet.NewClientPool(2, 250)
+	pool := client.NewPool(2, 250)
 	defer pool.Close()
-	outcomes := make(chan realnet.Outcome, n)
+	outcomes := make(chan client.Outcome, n)
 	for range n {
-		cfg := realnet.ClientConfig{Servers: s.addresses(), Pool: pool}
+		cfg := client.Config{Servers: s.addresses(), Pool: pool}
 		rand.Read(cfg.Device[:])
 		rand.Read(cfg.Secret[:])
-		c, err := realnet.NewClient(cfg)
+		c, err := client.New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		c.Start(realnet.Request{Command: chat.Signup{Name: "ada", Token: sha256.Sum256(cfg.Secret[:])},
-			Done: func(o realnet.Outcome) { outcomes <- o }})
+		c.Start(client.Request{Command: chat.Signup{Name: "ada", Token: sha256.Sum256(cfg.Secret[:])},
+			Done: func(o client.Outcome) { outcomes <- o }})
 	}
 	answers := map[string]int{}
 	for range n {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/render"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // cutCase is a command of the tests of cuts: what it looks like on the wire, what it prints, and how
@@ -97,7 +97,7 @@ type cuts struct {
 	*testing.T
 	net     *proxy
 	servers *servers
-	visitor *realnet.Client
+	visitor *client.Client
 	dir     string
 }
 
@@ -142,7 +142,7 @@ func (c *cuts) begin(what cutCase, home string, before bool) (*exec.Cmd, *bytes.
 	}
 	<-cut
 	if !before {
-		until(c.T, c.visitor, "the command is applied", func(list []realnet.ServerStatus) bool {
+		until(c.T, c.visitor, "the command is applied", func(list []client.ServerStatus) bool {
 			lead, ok := leads(list)
 			return ok && lead.Applied > applied
 		})
@@ -257,7 +257,7 @@ func TestT10DeleteDuringFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	io.WriteString(in, "1|ada\n")
-	until(t, visitor, "ada is there", func(list []realnet.ServerStatus) bool {
+	until(t, visitor, "ada is there", func(list []client.ServerStatus) bool {
 		l, ok := leads(list)
 		return ok && l.Accounts == 1 && l.Applied > applied
 	})
@@ -277,7 +277,7 @@ func TestT10DeleteDuringFailover(t *testing.T) {
 	for _, net := range nets {
 		net.disarm()
 	}
-	until(t, visitor, "the deletion is applied", func(list []realnet.ServerStatus) bool {
+	until(t, visitor, "the deletion is applied", func(list []client.ServerStatus) bool {
 		l, ok := leads(list)
 		return ok && l.Accounts == 0
 	})

@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // remote is a cluster that parley takes for one on other machines, and people who were told no address.
@@ -52,13 +53,13 @@ func (r *remote) ends(s *sitter, exit int) {
 }
 
 // invitation names the first server only.
-func (r *remote) invitation() realnet.Invitation {
+func (r *remote) invitation() trust.Invitation {
 	r.Helper()
 	keys, err := realnet.ReadKeys(r.nodes[0].home)
 	if err != nil {
 		r.Fatal(err)
 	}
-	return realnet.Invitation{Servers: r.addresses()[:1], Keys: []realnet.Key{keys.Servers[r.addresses()[0]]}}
+	return trust.Invitation{Servers: r.addresses()[:1], Keys: []trust.Key{keys.Servers[r.addresses()[0]]}}
 }
 
 // One string is all that people need, also when the only server that it names is gone later.

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // inProcess runs commands against a server of its own, without a process for each.
@@ -44,7 +44,7 @@ func (p *inProcess) as(name string, exit int, line string) (stdout, stderr strin
 	var out, errs strings.Builder
 	env := map[string]string{"PARLEY_HOME": filepath.Join(p.dir, name), "PARLEY_SERVER": joinServers(p.servers.addresses())}
 	a := &app.App{Stdin: strings.NewReader(p.stdin), Stdout: &out, Stderr: &errs, Getenv: func(key string) string { return env[key] },
-		Dial: func(cfg realnet.ClientConfig) (app.Link, error) {
+		Dial: func(cfg client.Config) (app.Link, error) {
 			c, err := app.Dial(cfg)
 			return p.wrap(c), err
 		}}
@@ -135,14 +135,14 @@ func TestArchivedRoomKeepsItsMessages(t *testing.T) {
 // refusedFeeds are servers that refuse the feed until the time is over.
 type refusedFeeds struct {
 	app.Link
-	notes chan realnet.Note
+	notes chan client.Note
 }
 
-func (c refusedFeeds) Events() <-chan realnet.Note { return c.notes }
+func (c refusedFeeds) Events() <-chan client.Note { return c.notes }
 
-func (c refusedFeeds) Watch(context.Context, realnet.WatchFrom) (app.Feed, error) {
+func (c refusedFeeds) Watch(context.Context, client.WatchFrom) (app.Feed, error) {
 	for range 3 {
-		c.notes <- realnet.Note{Kind: realnet.FeedRefused, Cause: &realnet.LimitError{Server: "n1", Reason: "too many feeds"}}
+		c.notes <- client.Note{Kind: client.FeedRefused, Cause: &client.LimitError{Server: "n1", Reason: "too many feeds"}}
 	}
 	return nil, context.DeadlineExceeded
 }
@@ -150,7 +150,7 @@ func (c refusedFeeds) Watch(context.Context, realnet.WatchFrom) (app.Feed, error
 // A refused feed is told at once, and again as the reason for the failure.
 func TestRefusedFeedIsTold(t *testing.T) {
 	p := newInProcess(t)
-	p.wrap = func(c app.Link) app.Link { return refusedFeeds{c, make(chan realnet.Note)} }
+	p.wrap = func(c app.Link) app.Link { return refusedFeeds{c, make(chan client.Note)} }
 	if _, said := p.as("bob", exit.NotApplied, "read"); strings.Count(said, "n1: too many feeds") != 2 {
 		t.Errorf("parley read says %q", said)
 	}

@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -108,13 +109,13 @@ func (s *servers) addresses() []string {
 func joinServers(list []string) string { return strings.Join(list, ",") }
 
 // visitor asks the servers directly, past any proxy.
-func (s *servers) visitor(t *testing.T) *realnet.Client {
+func (s *servers) visitor(t *testing.T) *client.Client {
 	t.Helper()
 	var list []string
 	for _, n := range s.nodes {
 		list = append(list, n.listen)
 	}
-	c, err := realnet.NewClient(realnet.ClientConfig{Servers: list})
+	c, err := client.New(client.Config{Servers: list})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +124,7 @@ func (s *servers) visitor(t *testing.T) *realnet.Client {
 }
 
 // until waits for a fact about the servers.
-func until(t *testing.T, c *realnet.Client, what string, good func([]realnet.ServerStatus) bool) {
+func until(t *testing.T, c *client.Client, what string, good func([]client.ServerStatus) bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -136,19 +137,19 @@ func until(t *testing.T, c *realnet.Client, what string, good func([]realnet.Ser
 }
 
 // leads gives the leader.
-func leads(list []realnet.ServerStatus) (realnet.ServerStatus, bool) {
+func leads(list []client.ServerStatus) (client.ServerStatus, bool) {
 	for _, s := range list {
 		if s.Err == nil && s.Role == "leader" {
 			return s, true
 		}
 	}
-	return realnet.ServerStatus{}, false
+	return client.ServerStatus{}, false
 }
 
 // appliedNow is what the leader has applied.
-func appliedNow(t *testing.T, c *realnet.Client) (n uint64) {
+func appliedNow(t *testing.T, c *client.Client) (n uint64) {
 	t.Helper()
-	until(t, c, "a leader", func(list []realnet.ServerStatus) bool {
+	until(t, c, "a leader", func(list []client.ServerStatus) bool {
 		lead, ok := leads(list)
 		n = lead.Applied
 		return ok

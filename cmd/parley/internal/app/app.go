@@ -20,8 +20,9 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/recording"
+	"parley/realnet/trust"
 )
 
 // App is what every command needs of the world, so that a test can give it another one.
@@ -34,10 +35,10 @@ type App struct {
 
 	Settings Settings
 	Dirs     profile.Dirs
-	Keyring  *realnet.Keyring                   // of the servers in Settings
-	Started  bool                               // a command has begun: errors from here on are not about usage
-	Decided  atomic.Bool                        // the cluster has decided a command: no trouble here changes that
-	noFeed   atomic.Pointer[realnet.LimitError] // why a server refused the feed
+	Keyring  *trust.Keyring                    // of the servers in Settings
+	Started  bool                              // a command has begun: errors from here on are not about usage
+	Decided  atomic.Bool                       // the cluster has decided a command: no trouble here changes that
+	noFeed   atomic.Pointer[client.LimitError] // why a server refused the feed
 	recorder *recording.Recorder
 	input    *textinput.Reader // of stdin, once somebody reads text from it
 }

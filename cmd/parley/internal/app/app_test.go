@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/recording"
 )
 
@@ -38,11 +38,11 @@ type slowly struct {
 	rounds int
 }
 
-func (s *slowly) Status(context.Context) []realnet.ServerStatus {
+func (s *slowly) Status(context.Context) []client.ServerStatus {
 	if s.rounds++; s.rounds == 1 {
-		return []realnet.ServerStatus{{Err: context.DeadlineExceeded}}
+		return []client.ServerStatus{{Err: context.DeadlineExceeded}}
 	}
-	return []realnet.ServerStatus{{Cluster: "far"}}
+	return []client.ServerStatus{{Cluster: "far"}}
 }
 
 // The first question to a cluster may take as long as --timeout says, like every other.

@@ -9,13 +9,13 @@ import (
 
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
-	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // knownKeys is the file PROFILE/keys: the keys of each cluster that the profile has spoken to.
 type knownKeys struct {
-	V        int                   `json:"v"`
-	Clusters []realnet.ClusterKeys `json:"clusters"`
+	V        int                 `json:"v"`
+	Clusters []trust.ClusterKeys `json:"clusters"`
 }
 
 func (a *App) keysPath() string {
@@ -34,7 +34,7 @@ func (a *App) readKeys() (k knownKeys, err error) {
 }
 
 // ours says whether keys are those of the servers that are asked.
-func (a *App) ours(k realnet.ClusterKeys) bool {
+func (a *App) ours(k trust.ClusterKeys) bool {
 	return slices.ContainsFunc(a.Settings.Servers, func(address string) bool {
 		_, ok := k.Servers[address]
 		return ok
@@ -44,7 +44,7 @@ func (a *App) ours(k realnet.ClusterKeys) bool {
 // recallKeys takes the keys that the profile has for its servers.
 func (a *App) recallKeys() error {
 	known, err := a.readKeys()
-	var keys realnet.ClusterKeys
+	var keys trust.ClusterKeys
 	if i := slices.IndexFunc(known.Clusters, a.ours); i >= 0 {
 		keys = known.Clusters[i]
 	}
@@ -53,10 +53,10 @@ func (a *App) recallKeys() error {
 }
 
 // Trust has these keys accepted. They are saved once a server has shown one of them.
-func (a *App) Trust(keys realnet.ClusterKeys) {
-	a.Keyring = realnet.NewKeyring(keys, func(keys realnet.ClusterKeys) {
+func (a *App) Trust(keys trust.ClusterKeys) {
+	a.Keyring = trust.NewKeyring(keys, func(keys trust.ClusterKeys) {
 		known, _ := a.readKeys() // it could be read at the start
-		same := func(k realnet.ClusterKeys) bool { return a.ours(k) || k.Cluster == keys.Cluster }
+		same := func(k trust.ClusterKeys) bool { return a.ours(k) || k.Cluster == keys.Cluster }
 		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, same), keys)})
 		if err := profile.ReplaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) { // parley status makes no profile
 			a.Warn("the servers' keys cannot be remembered", err)

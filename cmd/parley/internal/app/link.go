@@ -10,23 +10,24 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
-// Link is what the commands need of a realnet.Client: one device, talking to the servers.
+// Link is what the commands need of a client.Client: one device, talking to the servers.
 type Link interface {
-	Start(realnet.Request)
+	Start(client.Request)
 	Do(ctx context.Context, cmd chat.Command, passwords ...string) (replica.Reply, error)
 	Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error)
 	Void(ctx context.Context, dseq uint64) (replica.Reply, error)
 	Retry(ctx context.Context, dseq uint64, passwords ...string) (replica.Reply, error)
-	Watch(ctx context.Context, from realnet.WatchFrom) (Feed, error)
-	Pending() []realnet.PendingLine
+	Watch(ctx context.Context, from client.WatchFrom) (Feed, error)
+	Pending() []client.PendingLine
 	Members() []string
 	Pos() replica.Pos
 	Kept(epoch uint64) uint64
 	Resume()
-	Events() <-chan realnet.Note
-	Status(ctx context.Context) []realnet.ServerStatus
+	Events() <-chan client.Note
+	Status(ctx context.Context) []client.ServerStatus
 	Close() error
 }
 
@@ -40,20 +41,20 @@ type Feed interface {
 }
 
 // dialer makes a cluster out of what a client is told to be.
-type dialer func(realnet.ClientConfig) (Link, error)
+type dialer func(client.Config) (Link, error)
 
 // Dial is the dialer of the real thing.
-func Dial(cfg realnet.ClientConfig) (Link, error) {
-	c, err := realnet.NewClient(cfg)
+func Dial(cfg client.Config) (Link, error) {
+	c, err := client.New(cfg)
 	if err != nil {
 		return nil, err
 	}
 	return realCluster{c}, nil
 }
 
-type realCluster struct{ *realnet.Client }
+type realCluster struct{ *client.Client }
 
-func (c realCluster) Watch(ctx context.Context, from realnet.WatchFrom) (Feed, error) {
+func (c realCluster) Watch(ctx context.Context, from client.WatchFrom) (Feed, error) {
 	f, err := c.Client.Watch(ctx, from)
 	if err != nil {
 		return nil, err
@@ -62,8 +63,8 @@ func (c realCluster) Watch(ctx context.Context, from realnet.WatchFrom) (Feed, e
 }
 
 // ClientConfig is the configuration of a client without a device.
-func (a *App) ClientConfig() realnet.ClientConfig {
-	cfg := realnet.ClientConfig{
+func (a *App) ClientConfig() client.Config {
+	cfg := client.Config{
 		Servers: a.Settings.Servers, Timeout: a.Settings.Timeout, Insecure: a.Settings.Insecure,
 		Agent: "parley " + realnet.BuildVersion(), Keys: a.Keyring,
 	}
@@ -74,10 +75,10 @@ func (a *App) ClientConfig() realnet.ClientConfig {
 }
 
 // AnyServer is what some server says, without a device.
-func (a *App) AnyServer(ctx context.Context) (realnet.ServerStatus, error) {
+func (a *App) AnyServer(ctx context.Context) (client.ServerStatus, error) {
 	visitor, err := a.Dial(a.ClientConfig())
 	if err != nil {
-		return realnet.ServerStatus{}, err
+		return client.ServerStatus{}, err
 	}
 	defer visitor.Close()
 	return a.AnyServerOf(ctx, visitor)
@@ -85,19 +86,19 @@ func (a *App) AnyServer(ctx context.Context) (realnet.ServerStatus, error) {
 
 // AnyServerOf is what some server says. A round of Status gives each of them a second; those that are slow get another one,
 // for as long as an answer may take.
-func (a *App) AnyServerOf(ctx context.Context, link Link) (realnet.ServerStatus, error) {
+func (a *App) AnyServerOf(ctx context.Context, link Link) (client.ServerStatus, error) {
 	for late := time.Now().Add(a.Settings.Timeout); ; {
-		var none []realnet.Unreachable
+		var none []client.Unreachable
 		slow := false
 		for _, server := range link.Status(ctx) {
 			if server.Err == nil {
 				return server, nil
 			}
-			none = append(none, realnet.Unreachable{Server: server.Address, Err: server.Err})
+			none = append(none, client.Unreachable{Server: server.Address, Err: server.Err})
 			slow = slow || problem.Reason(server.Err) == problem.NoAnswer
 		}
 		if !slow || ctx.Err() != nil || time.Now().After(late) {
-			return realnet.ServerStatus{}, problem.NoServer(none)
+			return client.ServerStatus{}, problem.NoServer(none)
 		}
 		time.Sleep(BetweenRounds)
 	}
@@ -109,8 +110,8 @@ const BetweenRounds = 100 * time.Millisecond
 const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise --feeds"
 
 // FeedRefused says, once, why no messages come.
-func (a *App) FeedRefused(n realnet.Note) {
-	var limit *realnet.LimitError
+func (a *App) FeedRefused(n client.Note) {
+	var limit *client.LimitError
 	if errors.As(n.Cause, &limit) && a.noFeed.Swap(limit) == nil {
 		a.Note("%s; trying on. If no messages come, %s", safe.Text(limit.Error()), fewerFeeds)
 	}

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/textinput"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Settings are the global flags. A flag beats the environment, the environment the config file (one
@@ -35,7 +35,7 @@ type Settings struct {
 
 // Flags defines the global flags.
 func (s *Settings) Flags(f *pflag.FlagSet) {
-	f.StringSliceVar(&s.Servers, "server", realnet.DefaultServers, "servers, as `H:P[,H:P…]`")
+	f.StringSliceVar(&s.Servers, "server", client.DefaultServers, "servers, as `H:P[,H:P…]`")
 	f.StringVar(&s.Profile, "profile", "default", "the `NAME` of the profile; each has its own login")
 	f.DurationVar(&s.Timeout, "timeout", usualTimeout, "how long to wait for an answer")
 	f.BoolVar(&s.Stale, "stale", false, "read from any server, however old its answer")
@@ -105,7 +105,7 @@ func (s *Settings) check() error {
 		return problem.BadConfig("for example 10s", "--timeout %v: it must be above 0", s.Timeout)
 	}
 	var err error
-	if s.Servers, err = realnet.ServerAddresses(s.Servers); err != nil {
+	if s.Servers, err = client.ServerAddresses(s.Servers); err != nil {
 		return problem.BadConfig("--server HOST:PORT[,HOST:PORT…], or PARLEY_SERVER", "--server: %v", err)
 	}
 	return nil

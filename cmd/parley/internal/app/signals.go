@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // signalled is why a command was cancelled.
@@ -45,7 +45,7 @@ func stopped(by signalled, err error) *problem.Error {
 
 // Unsettled says that a command was stopped while the outbox holds something without an answer.
 type Unsettled struct {
-	Lines []realnet.PendingLine
+	Lines []client.PendingLine
 	Cause error
 }
 

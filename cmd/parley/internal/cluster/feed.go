@@ -14,14 +14,14 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Reader is the one process of a profile that reads its feed: what comes is stored, then
 // acknowledged, then shown.
 type Reader struct {
 	session *Session
-	lock    *realnet.FileLock
+	lock    *client.FileLock
 	Inbox   *profile.Inbox
 	Feed    app.Feed
 	Pushes  chan Push
@@ -82,7 +82,7 @@ func (r *Reader) Attach(ctx context.Context) error {
 }
 
 // Open asks for the feed.
-func (r *Reader) Open(ctx context.Context) (app.Feed, realnet.WatchFrom, error) {
+func (r *Reader) Open(ctx context.Context) (app.Feed, client.WatchFrom, error) {
 	from := r.Inbox.Start(r.session.Profile.Device, r.session.Link.Pos().Epoch)
 	from.Rooms = true
 	f, err := r.session.Link.Watch(ctx, from)
@@ -90,7 +90,7 @@ func (r *Reader) Open(ctx context.Context) (app.Feed, realnet.WatchFrom, error) 
 }
 
 // Begin takes the feed that was granted.
-func (r *Reader) Begin(ctx context.Context, f app.Feed, from realnet.WatchFrom) error {
+func (r *Reader) Begin(ctx context.Context, f app.Feed, from client.WatchFrom) error {
 	after, epoch := from.After, f.Attached().Pos.Epoch
 	if from.Cursor || epoch > from.Epoch {
 		after = f.Attached().After

@@ -8,7 +8,7 @@ import (
 
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
-	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 // ConfirmKey shows the key of a server on another machine that the profile has never spoken to, and asks whether it is right.
@@ -18,7 +18,7 @@ func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) 
 		return nil
 	}
 	var p *problem.Error
-	if _, err := s.AnyServer(ctx); !errors.As(err, &p) || p.TLS == nil || p.TLS.Problem != realnet.UnknownKey {
+	if _, err := s.AnyServer(ctx); !errors.As(err, &p) || p.TLS == nil || p.TLS.Problem != trust.UnknownKey {
 		return nil // whatever else is wrong is told by what follows
 	}
 	if !s.StdinIsTerminal() {

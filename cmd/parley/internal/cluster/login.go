@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Login is a first contact, or a login that takes the device up again.
@@ -42,7 +42,7 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 	for range 3 {
 		reply, done, err := s.PrepareLogin(ctx, c)
 		if !done && err == nil {
-			reply, err = s.Await(ctx, realnet.Request{Command: c.command(s.Profile.Device), Invite: c.Invite}, problem.Details{Name: c.Name}, []string{c.Password})
+			reply, err = s.Await(ctx, client.Request{Command: c.command(s.Profile.Device), Invite: c.Invite}, problem.Details{Name: c.Name}, []string{c.Password})
 		}
 		again, err := s.entered(c, reply, err)
 		if !again {
@@ -71,7 +71,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 		return reply, false, nil
 	}
 	for _, line := range s.Link.Pending() {
-		if _, err := s.Await(ctx, realnet.Request{Retry: line.DSeq, Invite: c.Invite}, problem.Details{Name: d.Account}, []string{c.Password}); err != nil {
+		if _, err := s.Await(ctx, client.Request{Retry: line.DSeq, Invite: c.Invite}, problem.Details{Name: d.Account}, []string{c.Password}); err != nil {
 			return reply, false, err
 		}
 	}
@@ -103,7 +103,7 @@ func (s *Session) newDevice(c Login) error {
 // entered keeps or forgets the device, by what became of it. again: with a new device it may go
 // better.
 func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, _ error) {
-	var unknown *realnet.UnknownError
+	var unknown *client.UnknownError
 	var p *problem.Error
 	d := s.Profile.Device
 	switch {

@@ -10,11 +10,11 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // EachPending yields the lines of the outbox. It begins anew if a restore changes their numbers meanwhile.
-func (s *Session) EachPending(yield func(realnet.PendingLine) bool) {
+func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 	epoch := s.Link.Pos().Epoch
 	for _, line := range s.Link.Pending() {
 		if epoch != 0 && s.Link.Pos().Epoch != epoch {
@@ -28,7 +28,7 @@ func (s *Session) EachPending(yield func(realnet.PendingLine) bool) {
 }
 
 // ShowSettled does what a late answer asks for, and tells it.
-func (s *Session) ShowSettled(line realnet.PendingLine, reply replica.Reply, err error) error {
+func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err error) error {
 	if err != nil {
 		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(problem.From(err).Text))
 		return err
@@ -84,7 +84,7 @@ func (s *Session) Stopped(ctx context.Context) error {
 }
 
 // IsReadMark reports whether a line of the outbox only notes what was read. Nobody is told what becomes of it.
-func IsReadMark(line realnet.PendingLine) bool {
+func IsReadMark(line client.PendingLine) bool {
 	c, ok := line.Command.(chat.MarkRead)
 	return ok && !c.Back
 }

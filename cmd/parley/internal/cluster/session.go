@@ -22,15 +22,16 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/trust"
 )
 
 // Session is a profile at the cluster: who asks, and whom.
 type Session struct {
 	*app.App
 	Profile *profile.Profile
-	Link    app.Link            // nil until Connect
-	outbox  *realnet.OutboxFile // of Link
+	Link    app.Link           // nil until Connect
+	outbox  *client.OutboxFile // of Link
 	// Timeout is how long a command may take to be decided; 0: as long as it needs.
 	Timeout    time.Duration
 	served     atomic.Bool // the cluster knows this device
@@ -39,9 +40,9 @@ type Session struct {
 	ComparesReceipts atomic.Bool // the command compares the receipts itself
 	auditing         sync.Mutex  // held by restoreNews
 
-	earlier []realnet.PendingLine // what the outbox had at first
-	leaving chan struct{}         // closed when hear is to end; nil: it did not begin
-	heard   chan struct{}         // closed when it has
+	earlier []client.PendingLine // what the outbox had at first
+	leaving chan struct{}        // closed when hear is to end; nil: it did not begin
+	heard   chan struct{}        // closed when it has
 }
 
 // Open opens the profile. It does not connect yet.
@@ -56,7 +57,7 @@ func Open(a *app.App) (*Session, error) {
 // OpenLoggedIn opens the profile of somebody who is logged in, and connects. Commands of earlier
 // lives go before those of this one; one that needs a password stands in the way of all. What is
 // heard of the connection goes to news, if that is not nil.
-func OpenLoggedIn(a *app.App, news func(realnet.Note)) (*Session, error) {
+func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 	s, err := Open(a)
 	if err != nil {
 		return nil, err
@@ -83,14 +84,14 @@ func OpenLoggedIn(a *app.App, news func(realnet.Note)) (*Session, error) {
 // late tells of an answer for which the command that asked did not wait.
 func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 	send, isSend := cmd.(chat.Send)
-	i := slices.IndexFunc(s.earlier, func(line realnet.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) }) // a restore changes numbers
+	i := slices.IndexFunc(s.earlier, func(line client.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) }) // a restore changes numbers
 	switch {
 	case i >= 0 && IsReadMark(s.earlier[i]):
 	case r.Code == "" && isSend:
 		s.Note("an earlier message was acknowledged: number %d of its conversation", r.Result.Seq)
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send.To, send.Body, *r))
 	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
-		what, p := "an earlier command has no effect:", problem.OfOutcome(realnet.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
+		what, p := "an earlier command has no effect:", problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
 		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
 			what, p = "an earlier command:", problem.Refusal(session.Unknown, string(session.SeqReused), problem.Details{})
 		}
@@ -99,10 +100,10 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 }
 
 // hear tells what becomes of the commands of earlier lives, and keeps their receipts.
-func (s *Session) hear(events <-chan realnet.Note, news func(realnet.Note)) {
+func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 	defer close(s.heard)
 	for {
-		var n realnet.Note
+		var n client.Note
 		select {
 		case n = <-events:
 		case <-s.leaving:
@@ -112,20 +113,20 @@ func (s *Session) hear(events <-chan realnet.Note, news func(realnet.Note)) {
 				return
 			}
 		}
-		if n.Kind == realnet.Settled && n.Reply != nil {
+		if n.Kind == client.Settled && n.Reply != nil {
 			s.late(n.Command, n.Reply)
 		}
-		if n.Kind == realnet.Restored {
+		if n.Kind == client.Restored {
 			s.tellOfRestore()
 		}
 		switch {
-		case n.Kind == realnet.FeedRefused:
+		case n.Kind == client.FeedRefused:
 			s.FeedRefused(n)
 		case news != nil:
 			news(n)
 		case len(n.Unreachable) > 0:
 			s.Note("%s; trying for %v", safe.Text(problem.Reasons(n.Unreachable)), s.Settings.Timeout)
-		case errors.As(n.Cause, new(*realnet.TLSError)):
+		case errors.As(n.Cause, new(*trust.TLSError)):
 			s.Note("%s; trying for %v", safe.Text(problem.Obstacle(n.Cause).Text), s.Settings.Timeout)
 		}
 	}
@@ -174,7 +175,7 @@ func (s *Session) Close() {
 }
 
 // Policy asks the servers what a client should know before it asks a person.
-func (s *Session) Policy(ctx context.Context) (realnet.ServerPolicy, error) {
+func (s *Session) Policy(ctx context.Context) (client.ServerPolicy, error) {
 	if s.Link == nil {
 		server, err := s.AnyServer(ctx)
 		return server.Policy, err
@@ -185,14 +186,14 @@ func (s *Session) Policy(ctx context.Context) (realnet.ServerPolicy, error) {
 
 // Decide has the cluster decide a command. A refusal is a problem; d names what it may mention.
 func (s *Session) Decide(ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string) (replica.Reply, error) {
-	return s.Await(ctx, realnet.Request{Command: cmd}, d, passwords)
+	return s.Await(ctx, client.Request{Command: cmd}, d, passwords)
 }
 
 // Await is Decide for any request, such as a retry or a command with a key.
-func (s *Session) Await(ctx context.Context, r realnet.Request, d problem.Details, passwords []string) (replica.Reply, error) {
-	done := make(chan realnet.Outcome, 1)
+func (s *Session) Await(ctx context.Context, r client.Request, d problem.Details, passwords []string) (replica.Reply, error) {
+	done := make(chan client.Outcome, 1)
 	r.Timeout = s.Timeout
-	r.Done = func(o realnet.Outcome) { done <- o }
+	r.Done = func(o client.Outcome) { done <- o }
 	if len(passwords) > 0 {
 		r.Password = passwords[0]
 	}
@@ -227,11 +228,11 @@ func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, erro
 	if h, ok := q.(replica.History); ok {
 		d.Name = h.With
 	}
-	var unknown *realnet.UnknownError
+	var unknown *client.UnknownError
 	if errors.As(err, &unknown) { // a read leaves no trace
 		err = problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{Name: d.Name, Why: unknown.Cause})
 	}
-	err = problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, d)
+	err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, d)
 	if err != nil {
 		return reply, err
 	}

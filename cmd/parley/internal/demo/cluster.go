@@ -15,6 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/loopback"
 )
 
@@ -39,8 +40,8 @@ func ServeReplica(ctx context.Context, a *app.App, dir string) error {
 type Cluster struct {
 	Dir     string
 	nodes   []*Node
-	visitor *realnet.Client // asks them how they are
-	release func()          // their ports
+	visitor *client.Client // asks them how they are
+	release func()         // their ports
 
 	started    time.Time
 	killed     time.Time
@@ -89,7 +90,7 @@ func NewCluster(dir string) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
-	c.visitor, err = realnet.NewClient(realnet.ClientConfig{Servers: c.Servers(), Agent: "parley demo"})
+	c.visitor, err = client.New(client.Config{Servers: c.Servers(), Agent: "parley demo"})
 	return c, err
 }
 
@@ -198,7 +199,7 @@ type Leader struct {
 
 // Leader waits until one server leads, in a term after the given one.
 func (c *Cluster) Leader(ctx context.Context, after uint64) (lead Leader, err error) {
-	err = c.until(ctx, "nobody leads", func(list []realnet.ServerStatus) bool {
+	err = c.until(ctx, "nobody leads", func(list []client.ServerStatus) bool {
 		for _, s := range list {
 			if s.Err == nil && s.Role == "leader" && s.Term > after {
 				n := c.nodes[s.Node-1]
@@ -213,8 +214,8 @@ func (c *Cluster) Leader(ctx context.Context, after uint64) (lead Leader, err er
 
 // digest waits until the given number of servers hold the same, saved, and nothing is under way.
 func (c *Cluster) digest(ctx context.Context, servers int) (digest string, err error) {
-	err = c.until(ctx, "the servers do not reach the same state", func(list []realnet.ServerStatus) bool {
-		var up []realnet.ServerStatus
+	err = c.until(ctx, "the servers do not reach the same state", func(list []client.ServerStatus) bool {
+		var up []client.ServerStatus
 		for _, s := range list {
 			if s.Err == nil {
 				up = append(up, s)
@@ -235,7 +236,7 @@ func (c *Cluster) digest(ctx context.Context, servers int) (digest string, err e
 }
 
 // until asks all servers how they are until it is as it should be.
-func (c *Cluster) until(ctx context.Context, otherwise string, good func([]realnet.ServerStatus) bool) error {
+func (c *Cluster) until(ctx context.Context, otherwise string, good func([]client.ServerStatus) bool) error {
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for {

@@ -33,8 +33,8 @@ type demo struct {
 	begun   time.Time
 	cluster *Cluster
 	record  *recording.Recorder
-	ada     *client
-	bob     *client
+	ada     *chatter
+	bob     *chatter
 }
 
 // limit is how long one line may take: one that takes longer has failed.
@@ -103,7 +103,7 @@ func (d *demo) step(ctx context.Context, name string, run func(context.Context) 
 }
 
 func (d *demo) close() {
-	for _, c := range []*client{d.ada, d.bob} {
+	for _, c := range []*chatter{d.ada, d.bob} {
 		if c != nil {
 			c.close()
 		}
@@ -141,10 +141,10 @@ func (d *demo) leader(ctx context.Context) (render.DemoJSON, error) {
 
 func (d *demo) accounts(ctx context.Context) (render.DemoJSON, error) {
 	var err error
-	if d.ada, err = newClient(ctx, d.cluster, d.record, "ada"); err != nil {
+	if d.ada, err = newChatter(ctx, d.cluster, d.record, "ada"); err != nil {
 		return render.DemoJSON{}, err
 	}
-	if d.bob, err = newClient(ctx, d.cluster, d.record, "bob"); err != nil {
+	if d.bob, err = newChatter(ctx, d.cluster, d.record, "bob"); err != nil {
 		return render.DemoJSON{}, err
 	}
 	return render.DemoJSON{Text: "ada and bob signed up"}, d.bob.listen(ctx)

@@ -17,7 +17,7 @@ import (
 	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/profile"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // desk is line mode at a terminal of the test's own, and without servers.
@@ -114,7 +114,7 @@ func TestConsoleSessionEndsDuringLookUp(t *testing.T) {
 		uid <- uint64(m.Profile.Device.UID)
 		return workDone{}
 	})
-	m.feedFailed(&realnet.FeedEndedError{Why: replica.NoSession})
+	m.feedFailed(&client.FeedEndedError{Why: replica.NoSession})
 	close(release)
 	if <-uid != 1 {
 		t.Error("the device was forgotten while it was in use")
@@ -136,7 +136,7 @@ type slowFeed struct {
 
 func (*slowFeed) Pos() replica.Pos { return replica.Pos{} }
 
-func (s *slowFeed) Watch(ctx context.Context, _ realnet.WatchFrom) (app.Feed, error) {
+func (s *slowFeed) Watch(ctx context.Context, _ client.WatchFrom) (app.Feed, error) {
 	<-ctx.Done()
 	time.Sleep(time.Second)
 	s.returned = true

@@ -13,7 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // AllVerbs is the table of package verbs, which imports this one. verbs_test.go sets it.
@@ -272,7 +272,7 @@ func TestDialogueRefusedMessage(t *testing.T) {
 		{sendDone{2, replica.Reply{}, no("E_QUEUE_FULL", problem.Details{Name: "bob"})},
 			"-- the queue of \"bob\" is full\n-- not sent to bob: two", "[@bob] "},
 		{typed{"three"}, `<send bob "three">`, "[@bob] "},
-		{sendDone{3, replica.Reply{}, realnet.ErrClosed}, "-- no answer any more for bob: three", "[@bob] "},
+		{sendDone{3, replica.Reply{}, client.ErrClosed}, "-- no answer any more for bob: three", "[@bob] "},
 	})
 }
 

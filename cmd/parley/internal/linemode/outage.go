@@ -3,7 +3,7 @@ package linemode
 import (
 	"time"
 
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // outage decides what people at a terminal are told of the connection. A client that knows one server, and
@@ -17,12 +17,12 @@ type outage struct {
 const outageLasts = 500 * time.Millisecond
 
 // heard gives what to say now. wait: ask lasts in a moment.
-func (o *outage) heard(n realnet.Note, text string) (say []string, wait bool) {
+func (o *outage) heard(n client.Note, text string) (say []string, wait bool) {
 	switch {
-	case n.Kind == realnet.ServerBack && !o.told:
+	case n.Kind == client.ServerBack && !o.told:
 		o.held = nil
 		return nil, false
-	case n.Kind == realnet.ServerBack:
+	case n.Kind == client.ServerBack:
 		*o = outage{}
 	case !o.told && len(n.Trying) == 0:
 		o.held = append(o.held, text)

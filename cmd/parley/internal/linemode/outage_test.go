@@ -4,17 +4,17 @@ import (
 	"slices"
 	"testing"
 
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // A lost server is told at once; a client that is sent on by the only server it knows tells nothing, unless it
 // finds no other.
 func TestOnlyOutagesThatLastAreTold(t *testing.T) {
-	lost, alone := realnet.Note{Kind: realnet.ServerLost, Trying: []string{"n2"}}, realnet.Note{Kind: realnet.ServerLost}
-	none, back := realnet.Note{Kind: realnet.NoMajority}, realnet.Note{Kind: realnet.ServerBack}
+	lost, alone := client.Note{Kind: client.ServerLost, Trying: []string{"n2"}}, client.Note{Kind: client.ServerLost}
+	none, back := client.Note{Kind: client.NoMajority}, client.Note{Kind: client.ServerBack}
 	var o outage
 	for i, x := range []struct {
-		note realnet.Note
+		note client.Note
 		say  int
 		wait bool
 	}{

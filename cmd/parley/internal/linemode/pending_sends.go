@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // pendingSend is a message on its way from line mode.
@@ -179,7 +179,7 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	text := note{"not sent to " + d.paint.Name(l.to) + ": " + safe.Text(l.body)}
 	var acts []Action
 	switch {
-	case errors.Is(err, realnet.ErrClosed): // the session ended before the answer came
+	case errors.Is(err, client.ErrClosed): // the session ended before the answer came
 		return []Action{note{"no answer any more for " + d.paint.Name(l.to) + ": " + safe.Text(l.body)}}
 	case p != nil && p.Code == "E_NO_SUCH_USER":
 		d.lose(l.to)

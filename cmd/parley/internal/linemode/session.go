@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // How line mode comes to have a session, and how it ends.
@@ -36,7 +36,7 @@ func (m *shell) takeUpLetters() {
 		switch {
 		case ok && !line.Void:
 			l := m.dialogue.sent.begin(c.To, c.Body)
-			m.post(l, realnet.Request{Retry: line.DSeq})
+			m.post(l, client.Request{Retry: line.DSeq})
 		case line.Secret:
 			m.tell(render.Describe(line.Command) + " has no answer, and waits for its password: parley outbox retry")
 		}
@@ -200,7 +200,7 @@ func (m *shell) received(p cluster.Push) {
 
 // feedFailed tells an end of the session from a failure of ours.
 func (m *shell) feedFailed(err error) {
-	var ended *realnet.FeedEndedError
+	var ended *client.FeedEndedError
 	switch {
 	case err == nil || m.ending:
 		return

@@ -20,7 +20,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // shell is the shell around a dialogue: it asks on the console, does what the dialogue wants, and
@@ -33,7 +33,7 @@ type shell struct {
 
 	ctx    context.Context
 	tasks  *taskQueue
-	news   <-chan realnet.Note
+	news   <-chan client.Note
 	reader *cluster.Reader
 	asked  bool  // a question is open
 	secret bool  // it asks for a password
@@ -42,8 +42,8 @@ type shell struct {
 	result error // how it ended
 	failed int   // in a pipe: the exit code of the first line that was not done
 
-	using int                     // how many goroutines use the session
-	over  *realnet.FeedEndedError // it is over, and is left when none of them does
+	using int                    // how many goroutines use the session
+	over  *client.FeedEndedError // it is over, and is left when none of them does
 
 	nodes    map[string]string // server address → what people call it
 	stopFeed context.CancelFunc
@@ -233,7 +233,7 @@ func (m *shell) flush() {
 	}
 	for line := range m.EachPending {
 		if !line.Secret && !cluster.IsReadMark(line) {
-			reply, err := m.Await(m.ctx, realnet.Request{Retry: line.DSeq}, problem.Details{}, nil)
+			reply, err := m.Await(m.ctx, client.Request{Retry: line.DSeq}, problem.Details{}, nil)
 			m.step(workDone{err: m.ShowSettled(line, reply, err)})
 		}
 	}
@@ -303,7 +303,7 @@ func (m *shell) act(a Action) error {
 		})
 	case send:
 		l := a.letter
-		m.post(l, realnet.Request{Command: chat.Send{To: l.to, ToUID: l.uid, Body: l.body, ReplyTo: l.replyTo}})
+		m.post(l, client.Request{Command: chat.Send{To: l.to, ToUID: l.uid, Body: l.body, ReplyTo: l.replyTo}})
 	case meet:
 		recall := m.reader.Feed != nil && m.away == 0 // what is on its way from the feed is not fetched here
 		m.later(func(ctx context.Context) input { return m.who(ctx, a.name, recall) })
@@ -374,9 +374,9 @@ func (m *shell) used() {
 }
 
 // post sends a message. Its answer comes whenever it comes.
-func (m *shell) post(l pendingSend, r realnet.Request) {
+func (m *shell) post(l pendingSend, r client.Request) {
 	r.Timeout = m.Timeout
-	r.Done = func(o realnet.Outcome) {
+	r.Done = func(o client.Outcome) {
 		m.tasks.post(func() { m.answered(l, o) })
 	}
 	m.Link.Start(r)
@@ -389,7 +389,7 @@ func (m *shell) post(l pendingSend, r realnet.Request) {
 	}
 }
 
-func (m *shell) answered(l pendingSend, o realnet.Outcome) {
+func (m *shell) answered(l pendingSend, o client.Outcome) {
 	err := problem.OfOutcome(o, problem.Details{Name: l.to})
 	if err == nil {
 		m.Warn("the message was sent, but its receipt is not kept", m.Profile.KeepReceipt(l.to, l.body, o.Reply))
@@ -399,9 +399,9 @@ func (m *shell) answered(l pendingSend, o realnet.Outcome) {
 	if errors.As(err, &p) && m.dialogue.me != "" {
 		switch p.Code { // the feed will say so too, perhaps much later
 		case "E_FENCED":
-			m.feedFailed(&realnet.FeedEndedError{Why: replica.Fenced})
+			m.feedFailed(&client.FeedEndedError{Why: replica.Fenced})
 		case "E_NO_SESSION":
-			m.feedFailed(&realnet.FeedEndedError{Why: replica.NoSession})
+			m.feedFailed(&client.FeedEndedError{Why: replica.NoSession})
 		}
 	}
 }
@@ -498,8 +498,8 @@ func (m *shell) called(server string) string {
 }
 
 // heard is news of the connection.
-func (m *shell) heard(n realnet.Note) {
-	if n.Kind == realnet.Restored {
+func (m *shell) heard(n client.Note) {
+	if n.Kind == client.Restored {
 		m.restored()
 	}
 	n.Server = m.called(n.Server)
@@ -509,7 +509,7 @@ func (m *shell) heard(n realnet.Note) {
 	}
 	text, object := render.ConnectionLine(n), render.ConnectionObject(n)
 	switch {
-	case n.Kind == realnet.FeedRefused:
+	case n.Kind == client.FeedRefused:
 		m.FeedRefused(n)
 	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
 		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
@@ -525,8 +525,8 @@ func (m *shell) heard(n realnet.Note) {
 }
 
 // sessionOver ends what was going on for this device: the feed said so.
-func (m *shell) sessionOver(ended *realnet.FeedEndedError) error {
-	over := feedOver{why: realnet.WhyText(ended.Why, ended.By)}
+func (m *shell) sessionOver(ended *client.FeedEndedError) error {
+	over := feedOver{why: client.WhyText(ended.Why, ended.By)}
 	switch ended.Why {
 	case replica.OtherHistory:
 		return problem.Refusal(0, "E_OTHER_HISTORY", problem.Details{})

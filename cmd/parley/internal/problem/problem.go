@@ -11,7 +11,8 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/trust"
 )
 
 // Error is an error as people and programs get it: what happened, what helps, and the number.
@@ -24,8 +25,8 @@ type Error struct {
 	Quiet bool // it has been said already
 	Line  int  // of standard input, at which send --lines stopped
 
-	Where string            // E_LOGGED_IN_ELSEWHERE: the device in use, and since when
-	TLS   *realnet.TLSError // if that is the cause
+	Where string          // E_LOGGED_IN_ELSEWHERE: the device in use, and since when
+	TLS   *trust.TLSError // if that is the cause
 }
 
 func (p *Error) Error() string { return p.Text }
@@ -48,10 +49,10 @@ func BadConfig(hint, format string, args ...any) *Error {
 // From finds the number and the hint for an error of any layer.
 func From(err error) *Error {
 	var p *Error
-	var unknown *realnet.UnknownError
-	var none *realnet.NotAppliedError
-	var gap *realnet.GapError
-	var ended *realnet.FeedEndedError
+	var unknown *client.UnknownError
+	var none *client.NotAppliedError
+	var gap *client.GapError
+	var ended *client.FeedEndedError
 	switch {
 	case errors.As(err, &p):
 		return p

@@ -12,7 +12,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Every code that core can answer has its number and its sentence for people, and no sentence is
@@ -98,8 +98,8 @@ func TestAnOlderServerIsNamed(t *testing.T) {
 		if cause != nil {
 			want = cause.Error()
 		}
-		err := error(&realnet.NotAppliedError{Code: "E_OLDER_SERVER", Cause: cause})
-		for _, p := range []*Error{From(err), From(OfOutcome(realnet.Outcome{Err: err}, Details{}))} {
+		err := error(&client.NotAppliedError{Code: "E_OLDER_SERVER", Cause: cause})
+		for _, p := range []*Error{From(err), From(OfOutcome(client.Outcome{Err: err}, Details{}))} {
 			if p.Exit != exit.NotApplied || p.Text != "a server of this cluster is too old for this: "+want {
 				t.Errorf("exit %d: %s", p.Exit, p.Text)
 			}

@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Details are what a sentence about a code may name.
@@ -142,7 +142,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if d.Seq != 0 {
 		s = cmp.Or(messageSentences[code], s)
 	}
-	var limit *realnet.LimitError
+	var limit *client.LimitError
 	if errors.As(d.Why, &limit) {
 		s.hint = "try again later. " + limit.Error()
 	}
@@ -151,8 +151,8 @@ func Refusal(class session.Class, code string, d Details) *Error {
 }
 
 // OfOutcome makes a problem of what was refused.
-func OfOutcome(o realnet.Outcome, d Details) error {
-	var none *realnet.NotAppliedError
+func OfOutcome(o client.Outcome, d Details) error {
+	var none *client.NotAppliedError
 	switch {
 	case errors.As(o.Err, &none):
 		d.afterMs, d.Why = none.AfterMs, none.Cause

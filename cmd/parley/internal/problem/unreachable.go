@@ -8,7 +8,8 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/trust"
 )
 
 // NoAnswer is the Reason for a server that is slow, or hangs.
@@ -16,7 +17,7 @@ const NoAnswer = "no answer"
 
 // Reason says in plain words why a server cannot be reached.
 func Reason(err error) string {
-	if wrong := new(realnet.TLSError); errors.As(err, &wrong) {
+	if wrong := new(trust.TLSError); errors.As(err, &wrong) {
 		return wrong.Reason()
 	}
 	text := Cause(err)
@@ -38,7 +39,7 @@ func Reason(err error) string {
 }
 
 // Reasons names all servers and why they cannot be reached, those with the same reason together.
-func Reasons(list []realnet.Unreachable) string {
+func Reasons(list []client.Unreachable) string {
 	var reasons []string
 	servers := map[string][]string{}
 	for _, u := range list {
@@ -55,7 +56,7 @@ func Reasons(list []realnet.Unreachable) string {
 }
 
 // NoServer is the problem when none answers.
-func NoServer(list []realnet.Unreachable) *Error {
+func NoServer(list []client.Unreachable) *Error {
 	for _, u := range list {
 		if p := Obstacle(u.Err); p != nil {
 			return p
@@ -84,10 +85,10 @@ func Cause(err error) string {
 // Obstacle is the problem of a client that is kept from a cluster which may be well; nil: err is not of that kind.
 func Obstacle(err error) *Error {
 	p := &Error{Exit: exit.NotApplied, Class: "not applied", Code: "E_UNAVAILABLE"}
-	var leader *realnet.LeaderError
+	var leader *client.LeaderError
 	switch {
 	case errors.As(err, &p.TLS):
-	case errors.Is(err, realnet.ErrOlderEpoch):
+	case errors.Is(err, client.ErrOlderEpoch):
 		p.Text, p.Hint = err.Error(), "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
 		return p
 	case errors.As(err, &leader):
@@ -100,17 +101,17 @@ func Obstacle(err error) *Error {
 	p.Text = p.TLS.Error()
 	accept := fmt.Sprintf("parley join '%v'", InvitationTo(p.TLS))
 	switch p.TLS.Problem {
-	case realnet.NoTLS:
+	case trust.NoTLS:
 		p.Hint = "it is not Parley, or an older version: upgrade it. Without an invite, on a network that you trust, --insecure allows clear text"
-		if p.TLS.Want != (realnet.Key{}) {
+		if p.TLS.Want != (trust.Key{}) {
 			p.Hint = "an older version was put back there, or somebody poses as the server. Ask whoever runs it"
 		}
-	case realnet.UnknownKey:
+	case trust.UnknownKey:
 		p.Hint = "if parleyd status shows this key on that server, run  " + accept
-	case realnet.OtherCluster:
+	case trust.OtherCluster:
 		p.Exit = exit.Protocol
 		p.Hint = "the address is wrong, the cluster was made anew or restored, or somebody poses as it. Ask whoever runs it for an invite, and run parley join"
-	case realnet.ChangedKey:
+	case trust.ChangedKey:
 		p.Exit = exit.Protocol
 		p.Hint = "the server was set up anew, or somebody poses as it. Only if parleyd status shows the new key on that server, run  " + accept
 	}
@@ -118,6 +119,6 @@ func Obstacle(err error) *Error {
 }
 
 // InvitationTo is an invite that accepts the key which a server has shown.
-func InvitationTo(e *realnet.TLSError) realnet.Invitation {
-	return realnet.Invitation{Servers: []string{e.Server}, Keys: []realnet.Key{e.Got}}
+func InvitationTo(e *trust.TLSError) trust.Invitation {
+	return trust.Invitation{Servers: []string{e.Server}, Keys: []trust.Key{e.Got}}
 }

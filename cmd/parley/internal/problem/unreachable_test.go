@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -25,14 +25,14 @@ func TestTroubles(t *testing.T) {
 		"no..host:2056":                    "there is no such host",
 		far:                                "it speaks without TLS",
 	} {
-		cfg := realnet.ClientConfig{Servers: []string{address}, Timeout: 10 * time.Second}
-		c, err := realnet.NewClient(cfg)
+		cfg := client.Config{Servers: []string{address}, Timeout: 10 * time.Second}
+		c, err := client.New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Start(realnet.Request{Query: replica.Whoami{}})
+		c.Start(client.Request{Query: replica.Whoami{}})
 		for n := range c.Events() {
-			if n.Kind == realnet.NoMajority {
+			if n.Kind == client.NoMajority {
 				if got := Reasons(n.Unreachable); got != "no server can be reached; "+address+": "+want {
 					t.Errorf("%s, want %s", got, want)
 				}

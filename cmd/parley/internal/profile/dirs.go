@@ -9,7 +9,7 @@ import (
 
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Dirs are the directories that parley uses.
@@ -78,7 +78,7 @@ func (p Dirs) Profiles() (names []string) {
 // lock opens a lock of a profile. It lies beside what it protects, so that all who use the profile meet there. Released
 // versions look elsewhere, depending on their environment, and may run at the same time: those places are locked too,
 // as far as they can be.
-func (p Dirs) lock(profile, what string) (*realnet.FileLock, error) {
+func (p Dirs) lock(profile, what string) (*client.FileLock, error) {
 	h := fnv.New32a()
 	h.Write([]byte(p.profile(profile)))
 	var also []string
@@ -87,7 +87,7 @@ func (p Dirs) lock(profile, what string) (*realnet.FileLock, error) {
 			also = append(also, filepath.Join(dir, fmt.Sprintf("%s-%08x.%s", profile, h.Sum32(), what)))
 		}
 	}
-	return realnet.OpenFileLocks(filepath.Join(p.profile(profile), what+".lock"), also...)
+	return client.OpenFileLocks(filepath.Join(p.profile(profile), what+".lock"), also...)
 }
 
 // ValidName reports whether name can be a directory beside our own files.

@@ -2,7 +2,7 @@ package profile
 
 import (
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // A restored cluster gives the numbers of lost events to new ones, and its cursor for this device is an older one. So the inbox
@@ -24,11 +24,11 @@ func (e inboxEpoch) StoredBefore(p *replica.Push) bool {
 }
 
 // Start is where the feed of device d goes on, in a cluster that is in this epoch.
-func (in *Inbox) Start(d *Device, epoch uint64) realnet.WatchFrom {
+func (in *Inbox) Start(d *Device, epoch uint64) client.WatchFrom {
 	if in.uid != uint64(d.UID) || in.CurrentEpoch() > max(epoch, 1) { // another account, or a new cluster
-		return realnet.WatchFrom{Cursor: true}
+		return client.WatchFrom{Cursor: true}
 	}
-	from := realnet.WatchFrom{After: in.Cursor, Epoch: in.CurrentEpoch()}
+	from := client.WatchFrom{After: in.Cursor, Epoch: in.CurrentEpoch()}
 	if max(d.Epoch, 1) == in.CurrentEpoch() {
 		from.After = max(in.Cursor, d.Cursor)
 	}

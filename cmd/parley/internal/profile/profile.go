@@ -17,13 +17,13 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // Profile is one device of this machine: the directory with what it must not forget.
 //
 //	device    who it is, and its secret
-//	outbox    commands whose outcome is not known (realnet.OutboxFile)
+//	outbox    commands whose outcome is not known (client.OutboxFile)
 //	inbox     the cursor, and what was received and not yet shown
 //	receipts  where every acknowledged message stands, and its text
 //	audited   the epoch in which the receipts were compared last
@@ -162,7 +162,7 @@ func (p *Profile) Forget() error {
 func (p *Profile) keys() string { return p.Path(fmt.Sprintf("outbox.of-%d", p.Device.UID)) }
 
 // InheritKeys takes over the keys of the account's last device.
-func (p *Profile) InheritKeys(box *realnet.OutboxFile) error {
+func (p *Profile) InheritKeys(box *client.OutboxFile) error {
 	err := box.InheritKeys(p.keys())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -172,17 +172,17 @@ func (p *Profile) InheritKeys(box *realnet.OutboxFile) error {
 
 // OpenOutbox opens the file in which the device's numbers are drawn. If it is damaged or gone, what is left goes on, and
 // aside is where the damaged one is kept.
-func (p *Profile) OpenOutbox() (box *realnet.OutboxFile, aside string, err error) {
+func (p *Profile) OpenOutbox() (box *client.OutboxFile, aside string, err error) {
 	path, device := p.Path("outbox"), p.Device.ID
 	lock, err := p.dirs.lock(p.name, "outbox")
 	if err == nil && p.Device.Known() {
-		err = realnet.CreateOutbox(lock, path, device)
+		err = client.CreateOutbox(lock, path, device)
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	box, err = realnet.OpenOutboxUnder(lock, path, device)
-	if !errors.As(err, new(*realnet.OutboxDamage)) {
+	box, err = client.OpenOutboxUnder(lock, path, device)
+	if !errors.As(err, new(*client.OutboxDamage)) {
 		return box, "", err
 	}
 	if err := p.load(); err != nil || p.Device == nil || p.Device.ID != device { // the outbox is in order, and another device's
@@ -192,10 +192,10 @@ func (p *Profile) OpenOutbox() (box *realnet.OutboxFile, aside string, err error
 	if lock, err = p.dirs.lock(p.name, "outbox"); err != nil { // the first is closed
 		return nil, "", err
 	}
-	if aside, err = realnet.RepairOutbox(lock, path, device); err != nil {
+	if aside, err = client.RepairOutbox(lock, path, device); err != nil {
 		return nil, "", errors.Join(err, lock.Close())
 	}
-	box, err = realnet.OpenOutboxUnder(lock, path, device)
+	box, err = client.OpenOutboxUnder(lock, path, device)
 	return box, aside, err
 }
 
@@ -209,7 +209,7 @@ func DefaultLabel() string {
 }
 
 // LockFeed opens the lock that one holds while reading the profile's feed.
-func (p *Profile) LockFeed() (*realnet.FileLock, error) { return p.dirs.lock(p.name, "feed") }
+func (p *Profile) LockFeed() (*client.FileLock, error) { return p.dirs.lock(p.name, "feed") }
 
 // Event is a message as this device shows it.
 func (d *Device) Event(members [2]chat.UID, names [2]string, pos replica.Pos, m *chat.Message) event.Event {

@@ -3,7 +3,6 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"strings"
 
 	"parley/cmd/parley/internal/problem"
@@ -23,7 +22,7 @@ func DetailsOf(cmd chat.Command) problem.Details {
 }
 
 // about is the one place that puts commands into words, as they are typed. A command without a case here is called by
-// the name of its type, and its refusals name nothing.
+// its Info.Name, with the message that it is about.
 func about(cmd chat.Command) (string, problem.Details) {
 	switch c := cmd.(type) {
 	case nil:
@@ -53,14 +52,14 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.ChangeRoom:
 		text := "room " + cmp.Or(roomChanges[c.Op], "change") + " " + c.Room.Name + " " + c.User
 		return strings.TrimSpace(text), problem.Details{Name: c.User, Room: c.Room.Name}
-	case chat.Edit:
-		return fmt.Sprintf("edit %s %d", c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
-	case chat.Unsend:
-		return fmt.Sprintf("unsend %s %d", c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.MarkRead:
 		return "mark", problem.Details{}
 	}
-	return strings.ToLower(reflect.TypeOf(cmd).Name()), problem.Details{}
+	info := chat.InfoOf(cmd)
+	if info.NeedsMessage {
+		return fmt.Sprintf("%s %s %d", info.Name, info.In.Name, info.Seq), problem.Details{Name: info.In.Name, Seq: info.Seq}
+	}
+	return info.Name, problem.Details{}
 }
 
 // roomChanges names the changes of a room.

@@ -15,7 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // What --json prints: one object per line, of these types. They are a contract; fields are only
@@ -258,7 +258,7 @@ func SentObject(to string, r replica.Reply) ReceiptJSON {
 }
 
 // PendingObject is a line of the outbox, in the given state.
-func PendingObject(line realnet.PendingLine, state string) ReceiptJSON {
+func PendingObject(line client.PendingLine, state string) ReceiptJSON {
 	r := ReceiptJSON{V: 1, T: "receipt", State: state, Num: line.DSeq, What: Describe(line.Command)}
 	if send, ok := line.Command.(chat.Send); ok {
 		r.What, r.Conv, r.Body = "send", format.Address(send.To), send.Body
@@ -267,7 +267,7 @@ func PendingObject(line realnet.PendingLine, state string) ReceiptJSON {
 }
 
 // StatusObject is what a server said of itself, or why it did not.
-func StatusObject(s *realnet.ServerStatus) ConnJSON {
+func StatusObject(s *client.ServerStatus) ConnJSON {
 	c := ConnJSON{V: 1, T: "conn", Server: s.Address}
 	if s.Err != nil {
 		c.State, c.Error = "down", problem.Cause(s.Err)
@@ -281,14 +281,14 @@ func StatusObject(s *realnet.ServerStatus) ConnJSON {
 }
 
 // ConnectionObject is news of the connection as JSON; nil: not for programs.
-func ConnectionObject(n realnet.Note) any {
+func ConnectionObject(n client.Note) any {
 	c := ConnJSON{V: 1, T: "conn", Server: n.Server, Trying: n.Trying, Kept: n.Kept}
 	switch n.Kind {
-	case realnet.ServerLost:
+	case client.ServerLost:
 		c.State = "lost"
-	case realnet.ServerBack:
+	case client.ServerBack:
 		c.State = "back"
-	case realnet.NoMajority:
+	case client.NoMajority:
 		c.State = "no majority"
 		if p := problem.Obstacle(n.Cause); p != nil {
 			c.Error = p.Text

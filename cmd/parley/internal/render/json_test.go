@@ -12,7 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
@@ -39,15 +39,15 @@ func TestJSONGolden(t *testing.T) {
 	for _, v := range []any{
 		EventObject(&theirs), EventObject(&hostile), EventObject(&mine), EventObject(&lost),
 		SentObject("bob", sent), SentObject("bob", queued),
-		PendingObject(realnet.PendingLine{DSeq: 8, Command: chat.Send{To: "bob", Body: "wait"}}, "pending"),
-		PendingObject(realnet.PendingLine{DSeq: 9, Command: chat.Logout{}}, "voided"),
+		PendingObject(client.PendingLine{DSeq: 8, Command: chat.Send{To: "bob", Body: "wait"}}, "pending"),
+		PendingObject(client.PendingLine{DSeq: 9, Command: chat.Logout{}}, "voided"),
 		AccountJSON{V: 1, T: "account", Name: "ada"},
 		AccountJSON{V: 1, T: "account", Name: "ada", UID: 11, State: "logged in", Label: "laptop", Device: "00ff", Queued: 3},
-		ConnectionObject(realnet.Note{Kind: realnet.ServerLost, Server: "n1", Trying: []string{"n2", "n3"}}),
-		ConnectionObject(realnet.Note{Kind: realnet.ServerBack, Server: "n2"}),
-		ConnectionObject(realnet.Note{Kind: realnet.NoMajority, Kept: 2}),
-		StatusObject(&realnet.ServerStatus{Address: "127.0.0.1:2056", Node: 1, Role: "leader", Leader: 1, Term: 3, Applied: 9, Cluster: "home", Version: "0.1.0"}),
-		StatusObject(&realnet.ServerStatus{Address: "127.0.0.1:3056", Err: os.ErrDeadlineExceeded}),
+		ConnectionObject(client.Note{Kind: client.ServerLost, Server: "n1", Trying: []string{"n2", "n3"}}),
+		ConnectionObject(client.Note{Kind: client.ServerBack, Server: "n2"}),
+		ConnectionObject(client.Note{Kind: client.NoMajority, Kept: 2}),
+		StatusObject(&client.ServerStatus{Address: "127.0.0.1:2056", Node: 1, Role: "leader", Leader: 1, Term: 3, Applied: 9, Cluster: "home", Version: "0.1.0"}),
+		StatusObject(&client.ServerStatus{Address: "127.0.0.1:3056", Err: os.ErrDeadlineExceeded}),
 		ProblemObject(problem.Refusal(session.Rejected, "E_NO_SUCH_USER", problem.Details{Name: "bob"})),
 		VersionJSON{1, "version", "0.1.0", "go1.26"},
 		ReportJSON{1, "history", "h.jsonl", lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{

@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // How things look on a line of their own. The S and R lines are those of the original.
@@ -81,13 +81,13 @@ func (p Painter) Recreated(name string, date int64) string {
 }
 
 // ConnectionLine is news of the connection for people; empty: not for them.
-func ConnectionLine(n realnet.Note) string {
+func ConnectionLine(n client.Note) string {
 	switch n.Kind {
-	case realnet.ServerLost:
+	case client.ServerLost:
 		return fmt.Sprintf("%s lost; trying %s", safe.Text(n.Server), safe.Text(strings.Join(n.Trying, ", ")))
-	case realnet.ServerBack:
+	case client.ServerBack:
 		return fmt.Sprintf("%s, nothing missed", safe.Text(n.Server))
-	case realnet.NoMajority:
+	case client.NoMajority:
 		if len(n.Unreachable) > 0 {
 			return safe.Text(problem.Reasons(n.Unreachable)) + "; " + KeptLine(n.Kept)
 		}
@@ -157,7 +157,7 @@ func RoomLine(c chat.Summary) string {
 }
 
 // StatusLine is what a server said of itself, or why it did not.
-func StatusLine(s *realnet.ServerStatus) string {
+func StatusLine(s *client.ServerStatus) string {
 	if problem.Obstacle(s.Err) != nil {
 		return fmt.Sprintf("%-21s  not used: %s", s.Address, problem.Reason(s.Err))
 	}
@@ -172,7 +172,7 @@ func StatusLine(s *realnet.ServerStatus) string {
 }
 
 // PendingLine is a line of the outbox.
-func PendingLine(line realnet.PendingLine) string {
+func PendingLine(line client.PendingLine) string {
 	text := fmt.Sprintf("%4d  %s", line.DSeq, safe.Text(Describe(line.Command)))
 	if send, ok := line.Command.(chat.Send); ok {
 		text += "  " + safe.Text(send.Body)

@@ -17,7 +17,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	hub "parley/core/feed"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 func signupCommand(a *app.App) *cobra.Command {
@@ -148,7 +148,7 @@ func countWaiting(ctx context.Context, s *cluster.Session, me chat.Identity) (n 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Timeout)
 	defer cancel()
-	f, err := s.Link.Watch(ctx, realnet.WatchFrom{After: me.Cursor, Rooms: true})
+	f, err := s.Link.Watch(ctx, client.WatchFrom{After: me.Cursor, Rooms: true})
 	if err != nil {
 		return 0, "", err
 	}

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 func auditCommand(a *app.App) *cobra.Command {
@@ -80,7 +80,7 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt) e
 		cmd.ToUID = chat.UID(r.Members[1])
 	}
 	key := fmt.Sprintf("parley audit %d %d", r.Epoch, r.Pos)
-	reply, err := s.Await(ctx, realnet.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
+	reply, err := s.Await(ctx, client.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
 	if err == nil {
 		s.ShowSent(r.To, r.Body, reply)
 	}

@@ -18,13 +18,13 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 func inviteCommand(a *app.App) *cobra.Command {
 	var uses int
 	var admin, noCode bool
-	life := realnet.Lifetime(7 * 24 * time.Hour)
+	life := trust.Lifetime(7 * 24 * time.Hour)
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Print an invite for parley join. It holds the servers' addresses and keys, and a secret code that lets
@@ -45,7 +45,7 @@ where anybody may sign up.`,
 			if noCode {
 				return s.Show(render.InviteJSON{V: 1, T: "invite", Invite: in.String()}, safe.Text(in.String()))
 			}
-			code, create := realnet.NewInvite(uses, time.Duration(life), admin)
+			code, create := trust.NewInvite(uses, time.Duration(life), admin)
 			if _, err := administer(cmd.Context(), s, create, problem.Details{}); err != nil {
 				return err
 			}
@@ -65,12 +65,12 @@ where anybody may sign up.`,
 }
 
 // invitation says where the cluster and its page are, as a server tells it.
-func invitation(ctx context.Context, s *cluster.Session) (in realnet.Invitation, page string, err error) {
+func invitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
 	if err := allKnowBlocks(ctx, s); err != nil { // a server without blocks has no TLS either, and an invite demands it
 		return in, "", err
 	}
 	server, err := s.AnyServerOf(ctx, s.Link)
-	keys := realnet.ClusterKeys{Servers: map[string]realnet.Key{}}
+	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}}
 	for _, m := range server.Members {
 		keys.Servers[m.Address] = m.Key
 	}
@@ -111,7 +111,7 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 }
 
 // readInvitation takes the argument, or else the first line that is not empty.
-func readInvitation(ctx context.Context, a *app.App, arguments []string) (in realnet.Invitation, err error) {
+func readInvitation(ctx context.Context, a *app.App, arguments []string) (in trust.Invitation, err error) {
 	text := strings.Join(arguments, "")
 	for err == nil && (text == "" || text == "-") {
 		text, err = a.Prompt(ctx, "Invite: ")
@@ -122,14 +122,14 @@ func readInvitation(ctx context.Context, a *app.App, arguments []string) (in rea
 	if chat.IsRoom(text) {
 		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join '" + text + "'"}
 	}
-	if in, err = realnet.ResolveInvitation(ctx, text); err != nil {
+	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
 		return in, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "it is the one line that parley invite or parleyd init has printed"}
 	}
 	return in, nil
 }
 
 // joinCluster points the profile at the cluster of an invitation, if that answers, and then signs up or logs in.
-func joinCluster(ctx context.Context, a *app.App, in realnet.Invitation, c cluster.Login, pw *passwords) error {
+func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster.Login, pw *passwords) error {
 	s, err := cluster.Open(a)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func joinCluster(ctx context.Context, a *app.App, in realnet.Invitation, c clust
 	switch {
 	case loggedIn && (in.Code != nil || c.Name != ""):
 		return cluster.AlreadyLoggedIn(d)
-	case loggedIn && a.StdinIsTerminal() && slices.ContainsFunc(in.Keys, func(k realnet.Key) bool { return !a.Keyring.Keys().Has(k) }):
+	case loggedIn && a.StdinIsTerminal() && slices.ContainsFunc(in.Keys, func(k trust.Key) bool { return !a.Keyring.Keys().Has(k) }):
 		fmt.Fprintf(a.Stderr, "This profile is logged in as %q, and does not know all of these servers. They will be shown that login.\n"+
 			"For another cluster, use another --profile. ", d.Account)
 		if err := a.Confirm(ctx, "Has your cluster moved there?"); err != nil {

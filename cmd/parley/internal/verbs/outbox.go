@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 func outboxCommand(a *app.App) *cobra.Command {
@@ -81,7 +81,7 @@ func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 			}
 			passwords = list
 		}
-		reply, err := s.Await(ctx, realnet.Request{Retry: line.DSeq}, render.DetailsOf(line.Command), passwords)
+		reply, err := s.Await(ctx, client.Request{Retry: line.DSeq}, render.DetailsOf(line.Command), passwords)
 		if errors.Is(err, context.Canceled) {
 			return err
 		}
@@ -90,9 +90,9 @@ func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	return failed
 }
 
-func secretsFor(ctx context.Context, s *cluster.Session, line realnet.PendingLine, pw *passwords) ([]string, error) {
+func secretsFor(ctx context.Context, s *cluster.Session, line client.PendingLine, pw *passwords) ([]string, error) {
 	if c, ok := line.Command.(chat.ResetPassword); ok {
-		next, err := pw.forOther(ctx, c.Name, realnet.ServerPolicy{})
+		next, err := pw.forOther(ctx, c.Name, client.ServerPolicy{})
 		return []string{"", next}, err
 	}
 	present, err := pw.ifNeeded(ctx, s, fmt.Sprintf("Password (%s): ", render.Describe(line.Command)), false)
@@ -119,21 +119,21 @@ func voidAll(ctx context.Context, s *cluster.Session) error {
 			return &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
 				Hint: "parley status shows all servers; then parley outbox void again"}
 		}
-		var none *realnet.NotAppliedError
+		var none *client.NotAppliedError
 		var p *problem.Error
 		if errors.As(err, &none) && none.Code == "E_NO_SESSION" {
 			s.Note("this device is closed: its pending commands will never be applied")
 			s.ForgetClosed()
 			return nil
 		}
-		err = problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, problem.Details{})
+		err = problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 		switch {
 		case err == nil, errors.As(err, &p) && p.Code == "E_VOIDED":
 			s.ShowDone(render.PendingObject(line, "voided"), fmt.Sprintf("%4d  %s  never happened", line.DSeq, safe.Text(render.Describe(line.Command))))
 			err = nil
 		case errors.As(err, &p) && p.Code == "E_SEQ_REUSED":
 			reply = reply.Decided()
-			err = s.ShowSettled(line, reply, problem.OfOutcome(realnet.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
+			err = s.ShowSettled(line, reply, problem.OfOutcome(client.Outcome{Reply: reply}, render.DetailsOf(line.Command)))
 		}
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // passwords is where a command gets its passwords from: typed without echo, the lines of a file, or
@@ -126,7 +126,7 @@ func (p *passwords) ifNeeded(ctx context.Context, s *cluster.Session, prompt str
 const advised = 8
 
 // new gives a new password, if it is as long as the cluster wants it.
-func (p *passwords) new(ctx context.Context, prompt string, policy realnet.ServerPolicy) (string, error) {
+func (p *passwords) new(ctx context.Context, prompt string, policy client.ServerPolicy) (string, error) {
 	least := max(policy.MinPassword, 1)
 	if !p.stdin && p.file == "" && p.app.StdinIsTerminal() {
 		p.app.Note("a password should have %d characters or more", max(least, advised))
@@ -140,7 +140,7 @@ func (p *passwords) new(ctx context.Context, prompt string, policy realnet.Serve
 }
 
 // forOther gives a new password for somebody else. A file that the environment or the config file names has one's own.
-func (p *passwords) forOther(ctx context.Context, name string, policy realnet.ServerPolicy) (string, error) {
+func (p *passwords) forOther(ctx context.Context, name string, policy client.ServerPolicy) (string, error) {
 	if !p.set.Changed("password-file") {
 		p = &passwords{app: p.app, stdin: p.stdin}
 	}

@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 func sendCommand(a *app.App) *cobra.Command {
@@ -127,12 +127,12 @@ func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) er
 	if err := textinput.CheckBody(body); err != nil {
 		return err
 	}
-	reply, err := s.Await(ctx, realnet.Request{Command: o.command(body), Key: o.id}, problem.Details{Name: o.to}, nil)
-	if errors.Is(err, realnet.ErrKeyUsed) {
+	reply, err := s.Await(ctx, client.Request{Command: o.command(body), Key: o.id}, problem.Details{Name: o.to}, nil)
+	if errors.Is(err, client.ErrKeyUsed) {
 		return &problem.Error{Exit: exit.Data, Text: fmt.Sprintf("--id %s: another message was sent under this key", o.id),
 			Hint: "a new message needs a new key; to send one again, repeat its recipient and text"}
 	}
-	if p := (*realnet.UnknownError)(nil); o.id != "" && errors.As(err, &p) && p.Code == string(session.Window) {
+	if p := (*client.UnknownError)(nil); o.id != "" && errors.As(err, &p) && p.Code == string(session.Window) {
 		return &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("--id %s: nobody can say whether this message was sent: "+
 			"its device was closed, or restored from a backup, before the answer came", o.id),
 			Hint: fmt.Sprintf("parley history %s shows whether it is there; if not, send it under a new key", o.to)}

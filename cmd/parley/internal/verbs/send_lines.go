@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/textinput"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // lineSender sends each line of standard input: many at once, in order. What asks for patience gets it; at anything else
@@ -51,7 +51,7 @@ type inputLine struct {
 type outLine struct {
 	inputLine
 	before int // number of the line before it that was not empty
-	done   chan realnet.Outcome
+	done   chan client.Outcome
 }
 
 func sendLines(ctx context.Context, s *cluster.Session, o sending) error {
@@ -84,7 +84,7 @@ func (l *lineSender) run(ctx context.Context) error {
 		for len(l.returned) == 0 && len(l.waiting) > 0 && len(l.flying) < l.window {
 			l.start()
 		}
-		input, answer := l.input, chan realnet.Outcome(nil)
+		input, answer := l.input, chan client.Outcome(nil)
 		if len(l.waiting)+len(l.returned) > 0 {
 			input = nil
 		}
@@ -120,7 +120,7 @@ func (l *lineSender) take(in inputLine) {
 			l.fail(in.number, err)
 			return
 		}
-		l.waiting = append(l.waiting, &outLine{in, l.last, make(chan realnet.Outcome, 1)})
+		l.waiting = append(l.waiting, &outLine{in, l.last, make(chan client.Outcome, 1)})
 		l.last = in.number
 	}
 }
@@ -129,17 +129,17 @@ func (l *lineSender) take(in inputLine) {
 func (l *lineSender) start() {
 	next := l.waiting[0]
 	l.waiting, l.flying = l.waiting[1:], append(l.flying, next)
-	l.Link.Start(realnet.Request{Command: l.command(next.text), Timeout: l.Timeout, Patient: true,
-		Done: func(out realnet.Outcome) { next.done <- out }})
+	l.Link.Start(client.Request{Command: l.command(next.text), Timeout: l.Timeout, Patient: true,
+		Done: func(out client.Outcome) { next.done <- out }})
 }
 
 // answered takes the answer to the first line under way.
-func (l *lineSender) answered(out realnet.Outcome) {
+func (l *lineSender) answered(out client.Outcome) {
 	first := l.flying[0]
 	l.flying = l.flying[1:]
 	err := problem.OfOutcome(out, problem.Details{Name: l.to})
 	var p *problem.Error
-	var unknown *realnet.UnknownError
+	var unknown *client.UnknownError
 	switch {
 	case err == nil:
 		l.sent.add(first)

@@ -18,7 +18,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // slowReader stands for the servers and for whoever reads: there is room for a few messages, and for more whenever one was
@@ -30,12 +30,12 @@ type slowReader struct {
 	got        []string
 }
 
-func (r *slowReader) Start(q realnet.Request) {
+func (r *slowReader) Start(q client.Request) {
 	body := q.Command.(chat.Send).Body
-	var o realnet.Outcome
+	var o client.Outcome
 	switch {
 	case body == "lost":
-		o.Err = &realnet.UnknownError{DSeq: 1}
+		o.Err = &client.UnknownError{DSeq: 1}
 	case body == "large":
 		o.Reply.Class, o.Reply.Code = session.Rejected, "E_TOO_LARGE"
 	case r.room == 0:

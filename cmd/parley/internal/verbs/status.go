@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/core/session"
 	"parley/realnet"
+	"parley/realnet/client"
 )
 
 func statusCommand(a *app.App) *cobra.Command {
@@ -31,7 +32,7 @@ func statusCommand(a *app.App) *cobra.Command {
 }
 
 // printStatus prints what the servers said. None that answers is a problem.
-func printStatus(a *app.App, list []realnet.ServerStatus) error {
+func printStatus(a *app.App, list []client.ServerStatus) error {
 	up := 0
 	for i := range list {
 		if err := a.Show(render.StatusObject(&list[i]), render.StatusLine(&list[i])); err != nil {

@@ -16,7 +16,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/client"
 )
 
 // watching is what the flags of watch say.
@@ -50,7 +50,7 @@ her. A newline in a message is shown as \n.`,
 				return problem.Usage("--from %s: cursor or now", o.from)
 			}
 			o.with, a.Settings.JSON = list, !o.text
-			s, err := cluster.OpenLoggedIn(a, func(n realnet.Note) {
+			s, err := cluster.OpenLoggedIn(a, func(n client.Note) {
 				shape, text := render.ConnectionObject(n), render.ConnectionLine(n)
 				switch {
 				case !o.text && shape != nil:

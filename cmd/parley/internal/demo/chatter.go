@@ -12,45 +12,45 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/recording"
 )
 
-// client is a person in the demo: a device with its outbox in memory, whose every call and answer
+// chatter is a person in the demo: a device with its outbox in memory, whose every call and answer
 // is recorded.
-type client struct {
-	*realnet.Client
+type chatter struct {
+	*client.Client
 	uid      chat.UID
 	messages int
 	partner  chat.UID
 
-	sending chan realnet.Outcome
+	sending chan client.Outcome
 
-	feed   *realnet.Feed
+	feed   *client.Feed
 	stop   context.CancelFunc
 	events chan replica.Push // what came; closed at the end of the feed
 	failed error             // why, if it should not have
 	reads  sync.WaitGroup
 }
 
-// newClient signs somebody up.
-func newClient(ctx context.Context, cluster *Cluster, r *recording.Recorder, name string) (*client, error) {
-	cfg := realnet.ClientConfig{Servers: cluster.Servers(), Agent: "parley demo", Record: r.Observe, Timeout: time.Minute}
+// newChatter signs somebody up.
+func newChatter(ctx context.Context, cluster *Cluster, r *recording.Recorder, name string) (*chatter, error) {
+	cfg := client.Config{Servers: cluster.Servers(), Agent: "parley demo", Record: r.Observe, Timeout: time.Minute}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
-	c, err := realnet.NewClient(cfg)
+	c, err := client.New(cfg)
 	if err != nil {
 		return nil, err
 	}
 	reply, err := c.Do(ctx, chat.Signup{Name: name, Token: sha256.Sum256(cfg.Secret[:]), Label: "demo"})
-	if err := problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, problem.Details{Name: name}); err != nil {
+	if err := problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{Name: name}); err != nil {
 		c.Close()
 		return nil, err
 	}
-	return &client{Client: c, uid: reply.Result.UID, sending: make(chan realnet.Outcome, 1)}, nil
+	return &chatter{Client: c, uid: reply.Result.UID, sending: make(chan client.Outcome, 1)}, nil
 }
 
-func (c *client) close() {
+func (c *chatter) close() {
 	if c.stop != nil {
 		c.stop()
 	}
@@ -59,11 +59,11 @@ func (c *client) close() {
 }
 
 // startSend sends, finishSend waits for the answer.
-func (c *client) startSend(to, body string) {
-	c.Start(realnet.Request{Command: chat.Send{To: to, Body: body}, Done: func(o realnet.Outcome) { c.sending <- o }})
+func (c *chatter) startSend(to, body string) {
+	c.Start(client.Request{Command: chat.Send{To: to, Body: body}, Done: func(o client.Outcome) { c.sending <- o }})
 }
 
-func (c *client) finishSend(ctx context.Context) error {
+func (c *chatter) finishSend(ctx context.Context) error {
 	select {
 	case o := <-c.sending:
 		if err := problem.OfOutcome(o, problem.Details{}); err != nil {
@@ -81,15 +81,15 @@ func (c *client) finishSend(ctx context.Context) error {
 	}
 }
 
-func (c *client) send(ctx context.Context, to, body string) error {
+func (c *chatter) send(ctx context.Context, to, body string) error {
 	c.startSend(to, body)
 	return c.finishSend(ctx)
 }
 
 // listen reads the feed, and after each message the end of the conversation: reads, at the same time
 // as ada writes.
-func (c *client) listen(ctx context.Context) error {
-	f, err := c.Watch(ctx, realnet.WatchFrom{Cursor: true})
+func (c *chatter) listen(ctx context.Context) error {
+	f, err := c.Watch(ctx, client.WatchFrom{Cursor: true})
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (c *client) listen(ctx context.Context) error {
 }
 
 // received waits for n messages, and gives their bodies.
-func (c *client) received(ctx context.Context, n int) (bodies []string, err error) {
+func (c *chatter) received(ctx context.Context, n int) (bodies []string, err error) {
 	for len(bodies) < n {
 		select {
 		case p, ok := <-c.events:
@@ -138,7 +138,7 @@ func (c *client) received(ctx context.Context, n int) (bodies []string, err erro
 
 // stopListening leaves the feed when the cluster knows that all was received. No further event may
 // have come.
-func (c *client) stopListening(ctx context.Context) error {
+func (c *chatter) stopListening(ctx context.Context) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -167,15 +167,15 @@ func (c *client) stopListening(ctx context.Context) error {
 }
 
 // readAll reads all names, and the conversation with the other to its end.
-func (c *client) readAll(ctx context.Context) error {
+func (c *chatter) readAll(ctx context.Context) error {
 	reply, err := c.Ask(ctx, replica.List{Limit: 100}, false)
-	if err := problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, problem.Details{}); err != nil {
+	if err := problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{}); err != nil {
 		return err
 	}
 	members := [2]chat.UID{min(c.uid, c.partner), max(c.uid, c.partner)}
 	for after := 0; after < c.messages; {
 		reply, err := c.Ask(ctx, replica.History{Members: members, After: uint64(after), Limit: 50}, false)
-		if err := problem.OfOutcome(realnet.Outcome{Reply: reply, Err: err}, problem.Details{}); err != nil {
+		if err := problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{}); err != nil {
 			return err
 		}
 		if reply.Thread == nil || len(reply.Thread.Messages) == 0 {
