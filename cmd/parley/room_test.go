@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet/client"
 )
 
@@ -153,5 +154,45 @@ func TestRefusedFeedIsTold(t *testing.T) {
 	p.wrap = func(c app.Link) app.Link { return refusedFeeds{c, make(chan client.Note)} }
 	if _, said := p.as("bob", exit.NotApplied, "read"); strings.Count(said, "n1: too many feeds") != 2 {
 		t.Errorf("parley read says %q", said)
+	}
+}
+
+// laterServer turns each message that says "later" into what the client makes of an event of a later version.
+type laterServer struct{ app.Link }
+
+type laterFeed struct{ app.Feed }
+
+func (l laterServer) Watch(ctx context.Context, from client.WatchFrom) (app.Feed, error) {
+	if from.Level != chat.NewestLevel {
+		return nil, fmt.Errorf("the reader says level %d", from.Level)
+	}
+	f, err := l.Link.Watch(ctx, from)
+	return laterFeed{f}, err
+}
+
+func (f laterFeed) Next(ctx context.Context) (replica.Push, error) {
+	p, err := f.Feed.Next(ctx)
+	if p.Message != nil && p.Message.Body == "later" {
+		p = replica.Push{Pos: p.Pos, Event: chat.Event{N: p.Event.N}}
+	}
+	return p, err
+}
+
+// An unknown event is not printed, and is received like any other, also as the last one.
+func TestReadSkipsUnknownEvents(t *testing.T) {
+	p := newInProcess(t)
+	p.as("bob", 0, "read")
+	p.stdin = "later\nknown\nlater\n"
+	p.as("ada", 0, "send bob --lines")
+	if got, _ := p.as("bob", 0, "whoami --json"); !strings.Contains(got, `"queued":3`) {
+		t.Fatalf("want three events to wait: %s", got)
+	}
+	p.wrap = func(c app.Link) app.Link { return laterServer{c} }
+	if got, _ := p.as("bob", 0, "read"); got != "R[ada] known\n" {
+		t.Errorf("read printed %q", got)
+	}
+	p.wrap = func(c app.Link) app.Link { return c }
+	if got, _ := p.as("bob", 0, "whoami --json"); strings.Contains(got, "queued") {
+		t.Errorf("events still wait: %s", got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"parley/core/chat"
 	"parley/realnet/wire"
 )
 
@@ -130,5 +131,13 @@ func TestPageTypesDescribeTheFrames(t *testing.T) {
 		if len(mismatches(strings.ReplaceAll(string(text), right, wrong))) == 0 {
 			t.Errorf("%q in the place of %q is not noticed", wrong, right)
 		}
+	}
+}
+
+// The page knows the events of the server that it comes from. Otherwise it would show them as messages that say to upgrade.
+func TestPageKnowsTheNewestLevel(t *testing.T) {
+	script, err := os.ReadFile("page/connection.js")
+	if want := fmt.Sprintf("const LEVEL = %d;", chat.NewestLevel); err != nil || !strings.Contains(string(script), want) {
+		t.Errorf("page/connection.js does not say %q (error: %v)", want, err)
 	}
 }

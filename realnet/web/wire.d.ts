@@ -226,6 +226,7 @@ declare namespace Sent {
     index?: number | `${bigint}`;
     rooms?: boolean;
     reads?: boolean;
+    level?: number;
   };
 
   type Ack = {

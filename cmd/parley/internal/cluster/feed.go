@@ -84,7 +84,7 @@ func (r *Reader) Attach(ctx context.Context) error {
 // Open asks for the feed.
 func (r *Reader) Open(ctx context.Context) (app.Feed, client.WatchFrom, error) {
 	from := r.Inbox.Start(r.session.Profile.Device, r.session.Link.Pos().Epoch)
-	from.Rooms = true
+	from.Level = chat.NewestLevel
 	f, err := r.session.Link.Watch(ctx, from)
 	return f, from, err
 }
@@ -230,7 +230,7 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 		names = [2]string{p.Room, p.Author}
 	}
 	switch kind := p.Event.Kind; {
-	case r.Inbox.StoredBefore(p):
+	case kind == 0, r.Inbox.StoredBefore(p): // of an unknown event only the number is stored
 		return nil, nil
 	case p.Message != nil && (kind == chat.MessageEvent || kind == chat.EditEvent):
 		e := r.session.Profile.Device.Event(p.Members, names, p.Pos, p.Message)

@@ -148,7 +148,7 @@ func countWaiting(ctx context.Context, s *cluster.Session, me chat.Identity) (n 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Timeout)
 	defer cancel()
-	f, err := s.Link.Watch(ctx, client.WatchFrom{After: me.Cursor, Rooms: true})
+	f, err := s.Link.Watch(ctx, client.WatchFrom{After: me.Cursor, Level: chat.NewestLevel})
 	if err != nil {
 		return 0, "", err
 	}
