@@ -78,25 +78,65 @@ var rooms = []room{
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row realnet/progress", modules: "modernc.org/sqlite modernc.org/libc",
 		tests: "core/chat core/replica/storagetest " + rapid},
 	{name: "realnet/search", ours: machines, modules: "modernc.org/sqlite golang.org/x/text", tests: "realnet realnet/realnettest"},
-	{name: "realnet", ours: machines + " realnet/search realnet/sqlite realnet/wire realnet/progress",
+	{name: "realnet/internal/buildinfo"},
+	{name: "realnet/internal/datadir"},
+	{name: "realnet/internal/fdlimit"},
+	{name: "realnet/internal/filelock"},
+	{name: "realnet/internal/fingerprint"},
+	{name: "realnet/internal/heap"},
+	{name: "realnet/internal/hostport"},
+	{name: "realnet/internal/logfilter"},
+	{name: "realnet/internal/socket", tests: "golang.org/x/net/nettest"},
+	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
+	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
+	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/wire", tests: inRealnet("testport")},
+	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport") + machines + " realnet/trust realnet/wire",
+		modules: "google.golang.org/grpc google.golang.org/protobuf",
+		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
+	{name: "realnet", ours: inRealnet("buildinfo datadir fdlimit filelock fingerprint heap hostport logfilter socket transport") +
+		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
-		tests:   "core/replica/storagetest realnet/loopback realnet/realnettest golang.org/x/net/nettest " + goCmp},
-	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet",
+		tests: inRealnet("testport") + "core/replica/storagetest linearizability/transcribe realnet/diary realnet/realnettest " +
+			"google.golang.org/protobuf " + goCmp},
+	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
 	{name: "realnet/web", ours: "core/replica core/session realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
-	{name: "realnet/realnettest", ours: machines + " realnet realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
+	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/realnettest"},
 
-	{name: "cmd/parley", ours: machines + " linearizability realnet realnet/loopback realnet/recording realnet/wire realnet/progress",
-		modules: "github.com/clipperhouse/displaywidth github.com/spf13 golang.org/x/term golang.org/x/text",
-		tests:   "realnet/backup realnet/realnettest " + goCmp},
+	// Each package of the terminal client imports only those that stand above it here.
+	{name: "cmd/parley/internal/exit"},
+	{name: "cmd/parley/internal/safe"},
+	{name: "cmd/parley/internal/format", ours: "core/chat"},
+	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "core/chat core/session realnet/client realnet/trust",
+		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
+	{name: "cmd/parley/internal/textinput", ours: inParley("problem"), modules: "golang.org/x/text", tests: inParley("exit")},
+	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
+	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "core/chat core/replica linearizability realnet/client",
+		tests: "core/session"},
+	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "core/chat core/replica core/session realnet/client"},
+	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
+	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") +
+		"core/chat core/replica linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
+	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") +
+		"core/chat core/replica core/session realnet/client realnet/trust"},
+	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
+		"core/chat core/raft core/replica linearizability realnet realnet/client realnet/loopback realnet/recording"},
+	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability realnet/progress", modules: "github.com/spf13"},
+	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
+		"core/chat core/replica realnet/client", tests: inParley("verbs") + "core/session"},
+	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode problem profile render safe textinput") +
+		"core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13", tests: "golang.org/x/text"},
+	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
+		"core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+
 	{name: "cmd/parleyd", ours: machines + " linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term golang.org/x/text", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
@@ -106,13 +146,19 @@ var rooms = []room{
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }
 
+// inRealnet and inParley write out the names of internal packages, each with a space behind it.
+func inRealnet(names string) string { return below("realnet/internal/", names) }
+func inParley(names string) string  { return below("cmd/parley/internal/", names) }
+
+func below(dir, names string) string { return dir + strings.Join(strings.Fields(names), " "+dir) + " " }
+
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
 	return name == "sim" || name == "sim/explore" || name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing core/replica/storagetest realnet/realnettest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing core/replica/storagetest realnet/internal/testport realnet/realnettest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {

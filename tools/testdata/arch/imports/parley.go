@@ -1,4 +1,4 @@
-// room: cmd/parley
+// room: cmd/parley/internal/verbs
 
 package planted
 
