@@ -109,7 +109,7 @@ var rooms = []room{
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
-	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/realnettest"},
+	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/diary realnet/realnettest " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/parley/internal/exit"},
