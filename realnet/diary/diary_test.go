@@ -111,7 +111,7 @@ func TestReleasedDiary(t *testing.T) {
 }
 
 // So are input logs of formats 2, 3 and 4, each written at the commit in its name. A leader compacts its log while a peer is away,
-// and sends it a snapshot. A new field fails here until it has a new format.
+// and sends it a snapshot. A new field fails here until formerly knows of it.
 func TestStoredFormats(t *testing.T) {
 	for _, commit := range []string{"636dd8f", "df8fe1a", "b6e3092"} {
 		file, err := os.ReadFile("testdata/" + commit + ".diary")
