@@ -77,7 +77,7 @@ func clientQueries() []replica.Query {
 
 // wantListed demands that each type of a package that has a method is in a list.
 func wantListed[T any](t *testing.T, dir, method string, list []T, where string) {
-	declares := regexp.MustCompile(`(?m)^func \((?:\w+ )?(\w+)\) ` + method)
+	declares := regexp.MustCompile(`(?m)^func \((?:\w+ )?\*?(\w+)\) ` + method)
 	files, _ := filepath.Glob(filepath.Join(dir, "*.go"))
 	declared := 0
 	for _, file := range files {

@@ -32,7 +32,8 @@ type table struct {
 	forget func(s *State, d deletion)
 	// salvage takes the rows of a damaged store that can stand, once the earlier tables have theirs: see Sound.
 	salvage func(m *mender, rows []row.Row)
-	// learn, if set, comes before any salvage. It notes the conversations and messages that a row proves to exist.
+	// learn, if set, comes before any salvage. It notes the conversations and messages that a row proves to exist. A message
+	// never moves, so sound rows agree, and their order does not matter.
 	learn func(m *mender, r row.Row)
 
 	// The rest is for hot tables.

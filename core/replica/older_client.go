@@ -37,8 +37,11 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 func (m *Machine) asDirectMessage(p Push) Push {
 	e := p.Event
 	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
-	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date,
-		Body: m.inWords(&p) + " [upgrade parley to use rooms and edits]"}
+	hint := " [upgrade parley to use rooms and edits]"
+	if p.level() > chat.Rooms {
+		hint = " [upgrade parley to see this]"
+	}
+	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: m.inWords(&p) + hint}
 	if p.Message != nil {
 		msg.Time, msg.Date = p.Message.Time, p.Message.Date
 		if p.Message.Author == e.Account { // else a program that answers each message would answer itself

@@ -32,6 +32,7 @@ type WatchFrom struct {
 	// Level is the newest feature level whose events the reader knows; chat.Rooms says the same as Rooms. Events of later levels come
 	// as messages that say to upgrade. If a server sends a kind that this package does not know, a reader that names a level gets
 	// an event of kind 0, and stores and acknowledges its number like any other. For other readers the feed skips and acknowledges it.
+	// So a reader that resumes with After should name a level: the server may drop acknowledged events, and that would be a gap.
 	Level uint8
 }
 
@@ -237,6 +238,9 @@ func (e feedStarted) happen(c *Client) {
 	}
 	c.feeds = append(c.feeds, f)
 	f.reader.Cursor = f.from.After
+	if !f.from.Cursor { // a skipped event must not acknowledge those before the beginning
+		f.skips.Shown(f.from.After)
+	}
 	f.server = c.feedServer()
 	if f.pos.Epoch = f.from.Epoch; c.cfg.FollowRestore && f.pos.Epoch != 0 && f.pos.Epoch < c.pos.Epoch {
 		f.cross(c.pos)
@@ -279,7 +283,7 @@ func (e feedSettling) happen(*Client) {
 	if f.ofOlderEpoch(e.n) {
 		return
 	}
-	f.acked.N, f.acked.Now = max(f.acked.N, e.n), true
+	f.acked.N, f.acked.Now = max(f.acked.N, f.skips.Extend(e.n)), true
 	if f.granted {
 		f.sendAck()
 	}

@@ -82,6 +82,18 @@ func TestUnknownEventIsSkipped(t *testing.T) {
 	wantEvents(t, f, 4, 4)
 }
 
+// A reader that begins in the middle and acknowledges nothing leaves the earlier events waiting, whatever is skipped.
+func TestSkippedEventAcknowledgesNothingBeforeTheBeginning(t *testing.T) {
+	cluster := newFakeCluster(t, 1)
+	c := newTestClient(t, Config{Servers: cluster.addresses()})
+	cluster.say("1", "2")
+	f := watch(t, c, WatchFrom{After: 2})
+	cluster.sayUnknown()
+	wantAcked(t, cluster, c, 0)
+	f.Ack(2)
+	wantAcked(t, cluster, c, 3)
+}
+
 // A reader that names its level gets the number of an unknown event, so that the place which it stores stays that of the feed.
 func TestReaderWithALevelGetsTheNumberOfAnUnknownEvent(t *testing.T) {
 	cluster := newFakeCluster(t, 1)

@@ -227,7 +227,7 @@ func (t *trunk) flush() error {
 func (t *trunk) ready() (n int) {
 	most := min(len(t.calls), wire.MaxItems, transport.MaxOpenCalls-t.open)
 	for size := 0; n < most && size < maxCallBytes && !t.awaitsHello(t.calls[n]); n++ {
-		size += proto.Size(t.calls[n])
+		size += 128 + proto.Size(t.calls[n])
 	}
 	return n
 }
