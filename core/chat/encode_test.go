@@ -157,7 +157,7 @@ func TestNotCanonical(t *testing.T) {
 	for _, c := range []struct{ hex, why string }{
 		{"", "ends too early"},
 		{"00", "unknown kind"},
-		{"13", "unknown kind"},
+		{"27", "unknown kind"},
 		{"0f09000000000000", "unknown kind"}, // no RoomOp
 		{"3f", "unknown kind"},
 		{"45", "unknown kind"},

@@ -214,8 +214,6 @@ func PushKind(p *replica.Push) string {
 		return lin.PushLeft
 	case chat.OwnerEvent, chat.MemberEvent:
 		return "role"
-	case 0: // of a later version: the client knows only its number
-		return lin.PushUpgrade
 	}
 	return "undeliverable"
 }

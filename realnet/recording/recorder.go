@@ -261,7 +261,11 @@ func (r *Recorder) result(kind lin.Kind, c call, reply *replica.Reply) {
 func (r *Recorder) feed(o *client.Observation) {
 	switch o.Kind {
 	case client.Pushed:
-		r.write(transcribe.Push(o.Feed, o.Push))
+		e := transcribe.Push(o.Feed, o.Push)
+		if o.Push.Event.Kind == 0 { // of a later version: the client knows only its number
+			e.Kind = lin.PushUpgrade
+		}
+		r.write(e)
 	case client.Acked:
 		r.write(lin.Event{E: lin.Ack, Sub: o.Feed, N: o.N})
 	case client.FeedClosed:

@@ -4636,7 +4636,7 @@ func (x *ResetPassword) GetName() string {
 }
 
 // Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
-// down to Listing. core/chat/room_types.go says what the fields mean.
+// down to Listing. Package chat says what the fields mean.
 type Where struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
