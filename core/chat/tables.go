@@ -72,7 +72,7 @@ func outlivesAccounts(*State, deletion) {}
 // salvagedElsewhere is the salvage of rows that are made anew with those of another table.
 func salvagedElsewhere(*mender, []row.Row) {}
 
-// checkedElsewhere is the check of rows that the check of another table covers.
+// checkedElsewhere is the check of rows that are checked with another table, or only when they are loaded.
 func checkedElsewhere(*State) error { return nil }
 
 // rowKey is the key of a row whose key columns are one or two numbers.
