@@ -1,8 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"parley/core/chat"
 )
 
 // The newest level is put in force by the server that runs in the directory. Who names another directory is told what is wrong.
@@ -14,7 +17,7 @@ func TestUpgrade(t *testing.T) {
 	s.startAll()
 	s.leader()
 	for range 2 {
-		if code, out, stderr := outcome(t, "upgrade", "--data", s.dirs[0]); code != exitOK || !strings.Contains(out, "feature level 6 is in force") {
+		if code, out, stderr := outcome(t, "upgrade", "--data", s.dirs[0]); code != exitOK || !strings.Contains(out, fmt.Sprintf("feature level %d is in force", chat.NewestLevel)) {
 			t.Errorf("%d %s%s", code, out, stderr)
 		}
 	}

@@ -25,9 +25,11 @@ const (
 	Members uint8 = 5
 	// Rooms: rooms, read marks and edits.
 	Rooms uint8 = 6
+	// Teams: limits for each account, and invites that can be revoked.
+	Teams uint8 = 7
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Rooms
+	NewestLevel = Teams
 )
 
 // LevelOf is the level that a command needs: see Info.Level.

@@ -31,7 +31,7 @@ const SILENCE_MS = 50000; // servers send a frame every 20 seconds
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
-const LEVEL = 6;
+const LEVEL = 7;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = ['EVENT_KIND_MESSAGE', 'EVENT_KIND_UNDELIVERABLE', 'EVENT_KIND_CATCH_UP', 'EVENT_KIND_EDIT', 'EVENT_KIND_REMOVED'];
