@@ -71,6 +71,9 @@ func (g *Gateway) Logger() *slog.Logger { return g.server.log }
 // Announce puts the page's URL into the server's status.
 func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
 
+// Warn puts a warning about the page into the server's status and log. It lasts until its topic gets an empty text.
+func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text) }
+
 // Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do not count
 // for its address; their sessions count for the address given to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {

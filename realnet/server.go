@@ -106,6 +106,7 @@ type Server struct {
 	index    *search.Index
 	space    *space
 	refusals logfilter.News
+	warnings warnings
 	guests   *guests
 	started  time.Time // the origin of the monotonic time the machine is given
 

@@ -36,6 +36,7 @@ func (l *loop) status() *wire.StatusReply {
 	if l.cfg.Backups != nil {
 		reply.Backups = l.cfg.Backups()
 	}
+	reply.Warnings, reply.DateMs = l.warnings.list(), l.cfg.WallDate()
 	reply.Page, _ = l.page.Load().(string)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)

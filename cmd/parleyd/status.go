@@ -163,6 +163,8 @@ type memberView struct {
 
 	Backups *backupView `json:"backups,omitempty"`
 
+	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
+
 	unlinked bool // the leader has no link to it
 	leader   uint64
 	digest   row.Digest
@@ -302,7 +304,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 	if b := r.GetBackups(); b != nil {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError()}
 	}
-	d.Aside = r.GetAside()
+	d.Aside, d.Warnings = r.GetAside(), r.GetWarnings()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
 	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
 	d.Feeds, d.Accounts, d.Sessions, d.leader = r.GetFeeds(), r.GetAccounts(), r.GetSessions(), r.GetLeader()
@@ -405,6 +407,9 @@ func (m *memberView) problems(leads bool) (list []string) {
 	}
 	if m.Agrees == "differs" {
 		list = append(list, fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
+	}
+	for _, warning := range m.Warnings {
+		list = append(list, m.ID+": "+warning)
 	}
 	return append(list, m.backupProblems()...)
 }

@@ -7240,6 +7240,8 @@ type StatusReply struct {
 	ClearClients  []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`    // other machines that have a session in clear text; 20 at most
 	MembersIndex  uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`   // of the configuration that members are taken from
 	Backups       *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                  // none: it makes none by itself
+	Warnings      []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                // what else is wrong with it, as sentences for operators
+	DateMs        int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                     // its wall clock, in Unix milliseconds; 0: it does not say
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7545,6 +7547,20 @@ func (x *StatusReply) GetBackups() *BackupStatus {
 		return x.Backups
 	}
 	return nil
+}
+
+func (x *StatusReply) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *StatusReply) GetDateMs() int64 {
+	if x != nil {
+		return x.DateMs
+	}
+	return 0
 }
 
 // MemberStatus is what the replica that answers knows of a member.
@@ -8514,7 +8530,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\"\x0f\n" +
-	"\rStatusRequest\"\xd7\b\n" +
+	"\rStatusRequest\"\x8c\t\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -8558,7 +8574,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05aside\x18# \x01(\bR\x05aside\x12#\n" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
 	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
-	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\"\xd0\x02\n" +
+	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12\x1a\n" +
+	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
+	"\adate_ms\x18S \x01(\x03R\x06dateMs\"\xd0\x02\n" +
 	"\fMemberStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
