@@ -26,13 +26,17 @@ type client struct {
 	slow int
 
 	// What its files hold: crashes leave it alone.
-	dev    identity
-	box    session.ClientRecovered
-	cursor uint64
-	seen   session.Pos // of the last event
-	placed bool        // cursor is known: this device was attached before
-	script []Op
-	item   int // the next one
+	dev     identity
+	box     session.ClientRecovered
+	cursor  uint64
+	seen    session.Pos // of the last event
+	placed  bool        // cursor is known: this device was attached before
+	script  []Op
+	item    int    // the next one
+	returns uint64 // how often it came back in the epilogue
+
+	feedAnchor    session.Anchor // stored with the cursor
+	ofLostHistory lostKnowledge  // the checker's
 
 	machine *session.Client
 	out     session.ClientOutput
@@ -111,10 +115,11 @@ func (c *client) newDevice() {
 			binary.BigEndian.PutUint64(c.dev.id[8*i:], mix(x))
 		}
 	}
-	if c.box.Pos.Epoch != c.w.epoch && c.w.epoch > 1 {
+	if c.box.Pos.Epoch != c.w.epoch && c.w.epoch > 1 || c.w.wentBack {
 		c.box.Pos, c.seen = session.Pos{}, session.Pos{}
 	}
 	c.box = session.ClientRecovered{NextDSeq: 1, Pos: c.box.Pos, Server: c.box.Server}
+	c.feedAnchor, c.ofLostHistory = session.Anchor{}, lostKnowledge{}
 	c.w.tape.device(c)
 	c.cursor, c.placed, c.again, c.ops, c.fedBy = 0, false, false, nil, -1
 	c.begin()
@@ -319,7 +324,7 @@ func (c *client) stored(s session.Save) {
 			c.numbered(e, l.DSeq)
 		}
 	}
-	c.box.NextDSeq, c.box.Through, c.box.Pos = s.Next, s.Through, s.Pos
+	c.box.NextDSeq, c.box.Through, c.box.Pos, c.box.History = s.Next, s.Through, s.Pos, s.History
 }
 
 // send puts an attempt on the stream to its server.
@@ -327,7 +332,7 @@ func (c *client) send(s *session.ClientSend) {
 	t := c.stream(s.Server)
 	in := replica.Call{Conn: t.id, ID: s.ID, Device: c.dev.id, Token: c.dev.token, DSeq: s.DSeq, Through: s.Through,
 		Pos: replica.Pos{Epoch: s.MinPos.Epoch, Index: raftIndex(s.MinPos.Index)}, Secret: s.Secret,
-		Origin: string(c.name)}
+		Origin: string(c.name), Anchor: s.Anchor}
 	if s.Command != nil {
 		cmd, err := chat.DecodeCommand(s.Command)
 		if err != nil {
@@ -412,6 +417,7 @@ func (c *client) answered(t *stream, r replica.Reply) {
 		c.asideAnswered(&r)
 		return
 	}
+	c.judgeReply(t.server, &r)
 	c.replies = append(c.replies, r)
 	leader := -1
 	if r.Leader != 0 {
@@ -419,7 +425,7 @@ func (c *client) answered(t *stream, r replica.Reply) {
 	}
 	c.take(session.Answered{Server: t.place, Reply: session.Reply{
 		ID: r.ID, DSeq: c.numbers[r.ID], Class: r.Class, Code: r.Code, Leader: leader, Expected: r.Expected, AfterMs: r.AfterMs,
-		Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)}, Replayed: r.Replayed,
+		Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)}, Replayed: r.Replayed, Check: r.Check,
 		Body: binary.BigEndian.AppendUint64(nil, uint64(len(c.replies)-1)),
 	}})
 }

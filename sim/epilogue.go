@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// epilogue is what a world goes through when its history is complete: a restore (restore.go), a deposed leader (depose.go),
-// timed failovers (failover.go) and old age (days.go). The judge sees none of it; all other checkers go on.
+// epilogue is what a world goes through when its history is complete: a restore (restore.go), a rollback (rollback.go), a
+// deposed leader (depose.go), timed failovers (failover.go) and old age (days.go). The judge sees none of it; all other checkers go on.
 func (w *world) epilogue() {
-	deposed := w.stats.Faults[Depose] > 0
-	if w.failure != nil || w.plan.Beyond || w.atlas.excused() || w.backup == nil && w.aged == 0 && !deposed && !w.plan.Failovers {
+	deposed, rollback := w.stats.Faults[Depose] > 0, w.stats.Faults[clusterRollback] > 0
+	if w.failure != nil || w.plan.Beyond || w.atlas.excused() || w.backup == nil && w.aged == 0 && !deposed && !rollback && !w.plan.Failovers {
 		return
 	}
 	w.dismiss()
@@ -20,6 +20,10 @@ func (w *world) epilogue() {
 	defer func() { w.history = complete }()
 	if w.backup != nil {
 		w.restore()
+		w.dismiss()
+	}
+	if rollback && w.failure == nil && !slices.ContainsFunc(w.servers, w.atlas.damaged) {
+		w.rollBackAll()
 		w.dismiss()
 	}
 	if deposed && w.canFailOver() {

@@ -48,7 +48,7 @@ type family struct {
 // families are all faults there are. A seed draws each or not.
 func families() []family {
 	all := slices.Concat(lifeFaults(), ambushes(), clockFaults(), netFaults(), ballotFaults(), diskFaults(), canaries(), deaths(),
-		clientFaults(), loadFaults(), deposeFaults(), rotFaults(), dayFaults(), restoreFaults(), changeFaults())
+		clientFaults(), loadFaults(), deposeFaults(), rotFaults(), dayFaults(), restoreFaults(), changeFaults(), rollbackFaults())
 	for i := range all {
 		f := &all[i]
 		f.shortest, f.longest = cmp.Or(f.shortest, 20*time.Millisecond), cmp.Or(f.longest, 1500*time.Millisecond)

@@ -38,7 +38,8 @@ func (c *client) attach() {
 		pos = c.seen
 	}
 	in := replica.Attach{Conn: t.id, Sub: f.asked, Device: c.dev.id, Token: c.dev.token, After: c.cursor,
-		FromCursor: !c.placed, Pos: replica.Pos{Epoch: pos.Epoch, Index: raftIndex(pos.Index)}, Rooms: c.knowsRooms(), Reads: c.knowsRooms()}
+		FromCursor: !c.placed, Pos: replica.Pos{Epoch: pos.Epoch, Index: raftIndex(pos.Index)}, Rooms: c.knowsRooms(), Reads: c.knowsRooms(),
+		Anchor: c.anchorOfFeed()}
 	c.w.say(person(c.n), "attaches to n%d after %d", t.server.id, c.cursor)
 	t.toServer(func() replica.Input { return in })
 	asked := f.asked
@@ -65,6 +66,7 @@ func (c *client) attached(t *stream, a replica.Attached) {
 		c.w.mark(FeedElsewhere, c.name)
 	}
 	c.fedBy = t.place
+	c.anchorFeed(t.server, a.Pos, a.Check)
 	switch {
 	case !c.placed:
 		c.placed, c.cursor, f.reader.Cursor = true, a.After, a.After
@@ -115,6 +117,7 @@ func (c *client) pushed(t *stream, p replica.Push) {
 	c.w.checks.tells(raftIndex(p.Event.Index))
 	c.cursor = p.Event.N // stored with the event, before anything is acknowledged
 	c.seen = session.Pos{Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index)}
+	c.anchorFeed(t.server, p.Pos, p.Check)
 	c.w.stats.Pushed++
 	c.steps++
 	c.w.mark(EventUnacked, c.name)
@@ -181,10 +184,14 @@ func (c *client) closed(t *stream, e replica.Closing) {
 		return
 	}
 	c.endFeed(closings[e.Why])
-	switch e.Why {
-	case replica.Resume:
+	switch {
+	case e.WentBack:
+		c.toldOfRollback(t.server, c.anchorOfFeed())
+		c.rewindFeed()
 		c.reattach()
-	case replica.OtherHistory:
+	case e.Why == replica.Resume:
+		c.reattach()
+	case e.Why == replica.OtherHistory:
 		if f.over = true; c.machine.Pos().Epoch == c.w.epoch {
 			c.w.fail("feed", "c%d is told that its cursor %d is not of this cluster", c.n, c.cursor)
 		}

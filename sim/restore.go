@@ -55,7 +55,11 @@ func (w *world) restore() {
 	}
 	w.clients = w.clients[:w.plan.Clients]
 	for _, c := range w.clients {
-		c.comeBack(r)
+		c.box.Lines = nil
+		if c.follows() && c.member && r.upTo(4) > 0 {
+			c.unsettle()
+		}
+		c.comeBack(r, 0)
 	}
 	w.run(w.now + r.between(300*time.Millisecond, time.Second))
 	if s := w.leader(); s != nil && w.failure == nil {
@@ -75,23 +79,22 @@ func (w *world) restoredDisk() *disk {
 	return d
 }
 
-// comeBack starts a client with the files that it had, and more to do.
-func (c *client) comeBack(r *roll) {
+// comeBack starts a client with the files that it had, and more to do. It stays away for a while first.
+func (c *client) comeBack(r *roll, away time.Duration) {
 	c.script = slices.Clip(c.script[:c.item])
 	for _, op := range script(r, c.n, 1+opsAfterRestore/len(c.w.clients), len(c.w.clients), pace{rest: 30 * time.Millisecond}, longWeights) {
-		op.ID |= 1 << 31
+		op.ID |= 1<<31 | c.returns<<28
 		c.script = append(c.script, op)
 	}
-	c.box.Lines = nil
-	if c.follows() && c.member && r.upTo(4) > 0 {
-		c.unsettle()
-	}
+	first := Op{ID: 1<<30 | c.returns<<28}
+	c.returns++
 	c.persona = persona{account: c.n, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}
 	c.begin()
-	c.reattach()
-	c.rest(r.between(0, 500*time.Millisecond), func() {
+	c.later(away, "back", c.reattach)
+	c.rest(away+r.between(0, 500*time.Millisecond), func() {
 		if c.member {
-			c.do(Op{ID: 1 << 30, Kind: []OpKind{DoSend, DoList}[r.upTo(2)]})
+			first.Kind = []OpKind{DoSend, DoList}[r.upTo(2)]
+			c.do(first)
 		}
 		c.next()
 	})
@@ -99,7 +102,7 @@ func (c *client) comeBack(r *roll) {
 
 // startOver is what a person does who is told that the cluster is another one: log in on a new device.
 func (c *client) startOver() {
-	if c.w.epoch == 1 {
+	if c.w.epoch == 1 && !c.w.wentBack {
 		c.w.fail("client", "c%d is told that it has seen another history, and nothing was restored", c.n)
 	}
 	if c.follows() {

@@ -14,7 +14,7 @@ import (
 const FollowedRestore Mark = "device goes on after a restore"
 
 // follows tells whether the client goes on with a restored cluster.
-func (c *client) follows() bool { return c.w.epoch > 1 && c.n%4 != 1 }
+func (c *client) follows() bool { return (c.w.epoch > 1 || c.w.wentBack) && c.n%4 != 1 }
 
 // unsettle puts the device's last message in the backup back into the outbox, as if the device had crashed before it saved the
 // answer. The checker "exactly-once" notices if it is sent under another number.
@@ -41,18 +41,20 @@ func (c *client) crossed() {
 
 // crossFeed has the feed go on from the restored cursor.
 func (c *client) crossFeed() {
-	if c.seen.Epoch != c.w.epoch {
+	if c.machine.History().Left != 0 && c.seen.Epoch != c.w.epoch {
 		c.feed.asked++
 		c.seen, c.cursor, c.placed, c.feed.over = session.Pos{Epoch: c.w.epoch}, 0, false, false
+		c.feedAnchor, c.ofLostHistory.feed = session.Anchor{}, false
 		c.reattach()
 	}
 }
 
 // crossOutbox looks at the Save that takes an outbox into the new epoch: its numbers must go on where the backup ends.
 func (c *client) crossOutbox(s *session.Save) {
-	if c.box.Pos.Epoch == 0 || s.Pos.Epoch == c.box.Pos.Epoch {
+	if c.box.Pos.Epoch == 0 || s.Pos.Epoch == c.box.Pos.Epoch && s.History.Crossings == c.box.History.Crossings {
 		return
 	}
+	c.ofLostHistory.outbox = false
 	k := &c.w.checks
 	k.looked(ofRestore)
 	first := s.Next

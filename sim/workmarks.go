@@ -36,7 +36,8 @@ func workMarks() []markInfo {
 	for _, m := range []Mark{RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, FeedElsewhere, FeedRewound, ReadTwice,
 		NameReused, NameSquatted, Undeliverable, NumberVoided, PasswordChanged,
 		HistoryBackwards, HistoryByName, ListContinued, Overclaimed, QuitEarly, DeviceLimitMet, TombstoneExpired, IdleDeviceClosed,
-		ToldOfRestore, FollowedRestore, OutboxWriting, OutboxUntold, CommandSent, AnswerUnsaved, GivenUp, EventUnacked} {
+		ToldOfRestore, FollowedRestore, noticedRollback, rollbackWasPassed, rollbackWasCompact,
+		OutboxWriting, OutboxUntold, CommandSent, AnswerUnsaved, GivenUp, EventUnacked} {
 		list = append(list, markInfo{m, false})
 	}
 	return list

@@ -53,6 +53,7 @@ type world struct {
 	own   []watching // checks of the caller's
 	lossy []lossy    // faults of the caller's that lose packets
 
+	wentBack    bool          // all servers were put back to a copy
 	epoch       uint64        // of the cluster: a restore raises it
 	backup      *replica.Held // the last one; nil: none
 	aged        time.Duration // by DaysPass

@@ -25,7 +25,7 @@ const (
 	Members uint8 = 5
 	// Rooms: rooms, read marks and edits.
 	Rooms uint8 = 6
-	// Teams: limits for each account, and invites that can be revoked.
+	// Teams: limits for each account, invites that can be revoked, and stretches of the log.
 	Teams uint8 = 7
 
 	// NewestLevel is the highest level that this program knows.

@@ -41,6 +41,8 @@ type State struct {
 	rooms  rooms
 	unsent []unsent // by index, and so by time
 
+	stretches []stretch // by their first entries
+
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator
 	longestBody int      // see LongestBody; 0: MaxBody was never lowered

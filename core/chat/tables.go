@@ -13,6 +13,7 @@ var tables = []*table{
 	settingState, accountState, mailboxState, deviceState, conversationState,
 	messageState, threadState, feedState,
 	roomState, membershipState, readMarkState, unsentState, editState, editLogState, editedState,
+	stretchState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -24,7 +24,10 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.sessions.Purge(int64(e.Time))
 	if e.Kind == raft.Command {
 		m.applyCommand(e, out)
-	} else if e.Kind == raft.Configuration {
+	} else {
+		m.passed(e, 0)
+	}
+	if e.Kind == raft.Configuration {
 		m.applyMembers(e)
 	}
 	m.door.passed(m, e.Term, out)
@@ -54,6 +57,7 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 	at := chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: ent.date, Level: ent.level}
 	if !ent.numbered {
 		m.chat.ApplyInternal(at, cmd, &m.outcome)
+		m.passed(e, 0)
 		m.closeDevices(at)
 		if c, ok := cmd.(chat.ByOperator); ok {
 			m.operated(c, out)
@@ -68,6 +72,7 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 		m.stop("apply entry %d: %v", e.Index, err)
 		return
 	}
+	m.passed(e, ent.date)
 	m.applyNumbered(at, &ent, cmd, ev, out)
 }
 

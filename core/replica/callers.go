@@ -65,7 +65,7 @@ func (d *door) take(a ask) callers {
 
 // answer gives everybody who waits for a command its reply. The command may be nil, if it is not known here.
 func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply, out *Output) {
-	r.Result = m.told(req.Device, r.Result)
+	r.Result, r.Check = m.told(req.Device, r.Result), m.checkAt(r.Pos.Index)
 	for c := range d.take(ask{req.Device, req.DSeq, req.Fingerprint}).all {
 		r.Name = m.trueName(cmd)
 		r.Conn, r.ID = c.conn, c.id

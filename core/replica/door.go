@@ -75,7 +75,7 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 	case c.Pos.Epoch != 0 && c.Pos.Epoch != m.cfg.Epoch:
 		m.refuse(c, string(WrongEpoch), out)
-	case m.lacks(c, out):
+	case m.refuseLost(c, false, out), m.lacks(c, out):
 	case c.Query != nil:
 		m.query(now, c, out)
 	case info.From.Any(chat.FromClients):
@@ -114,6 +114,8 @@ func (m *Machine) admit(now time.Duration, h held, out *Output) {
 	case m.comparing.split:
 		m.refuseFor(c, Differ, time.Second, out)
 	case m.lacks(c, out): // it was held while nobody here could know
+	case m.judge(c.Anchor) != anchorHolds:
+		m.confirm(now, w, string(WrongEpoch))
 	default:
 		m.identify(now, &w, out)
 	}
@@ -347,6 +349,9 @@ func (m *Machine) reply(c *Call, r Reply, out *Output) {
 	r.Conn, r.ID = c.Conn, c.ID
 	if r.Class == session.Applied {
 		r.Name = m.trueName(c.Command)
+	}
+	if r.Class != session.NotApplied && !c.Stale { // only then was the client's anchor judged
+		r.Check = m.checkAt(r.Pos.Index)
 	}
 	m.deliver(r, out)
 	if c.Secret {

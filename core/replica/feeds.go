@@ -63,6 +63,7 @@ func (m *Machine) attach(now time.Duration, in Attach, out *Output) {
 		m.decline(in, Resume, out)
 	default:
 		m.feeds.waiting = append(m.feeds.waiting, attaching{in, now + m.cfg.HoldCalls})
+		m.confirmAttach(now, in)
 	}
 }
 
@@ -72,7 +73,9 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 	case in.Pos.Epoch != 0 && in.Pos.Epoch != m.cfg.Epoch:
 		m.decline(in, OtherHistory, out)
 		return true
-	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.resigning || m.unfit() || m.raft.Starved():
+	case m.declineLost(in, false, out):
+		return true
+	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.ahead(in.Anchor, in.Pos) || m.resigning || m.unfit() || m.raft.Starved():
 		return false
 	}
 	if m.sessions.Authenticate(in.Device, in.Token) != session.Known {
@@ -117,7 +120,7 @@ func (m *Machine) subscribe(now time.Duration, in Attach, a chat.Attachment, aft
 	f.byConn[s.conn] = append(slices.Clip(f.byConn[s.conn]), s.sub)
 	f.byDevice[s.device] = append(slices.Clip(f.byDevice[s.device]), s.sub)
 	out.Attached = append(out.Attached, Attached{
-		Conn: in.Conn, Sub: in.Sub, UID: a.UID, Epoch: a.Epoch, After: after, Pos: m.pos(m.applied),
+		Conn: in.Conn, Sub: in.Sub, UID: a.UID, Epoch: a.Epoch, After: after, Pos: m.pos(m.applied), Check: m.checkAt(m.applied),
 	})
 	m.stepHub(feed.Attach{Sub: s.sub, Account: uint64(a.UID), After: after, Length: a.Length}, nil, out)
 }
@@ -194,7 +197,7 @@ func (f *feeds) grow(m *Machine, out *Output) {
 
 // whole makes an event what a client can show.
 func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
-	p := Push{Event: e, Pos: m.pos(raft.Index(e.Index))}
+	p := Push{Event: e, Pos: m.pos(raft.Index(e.Index)), Check: m.checkAt(raft.Index(e.Index))}
 	if e.MessageIndex() != 0 {
 		if msg == nil || msg.Seq != e.From || msg.Conversation != e.Conversation {
 			invariant(false, "event %d of account %d without its message", e.N, e.Account)

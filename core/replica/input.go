@@ -91,6 +91,8 @@ type (
 
 		// Level is the newest feature level whose events the device knows. Later ones come as messages that say to upgrade.
 		Level uint8
+
+		Anchor session.Anchor // of the history in which After counts: rollback.go
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.
@@ -174,6 +176,8 @@ type Call struct {
 	Short  bool   // the new password is shorter than this server takes
 
 	Invite chat.InviteHash // Signup: SHA-256 of the code that the client presented; zero: none
+
+	Anchor session.Anchor // the newest that the client got: rollback.go
 }
 
 // Code is why the door did not let a call pass; the answers of session and chat come on top.
@@ -191,7 +195,7 @@ const (
 	Guesses     Code = "E_TOO_MANY_GUESSES" // at this account's password, from there
 	Differ      Code = "E_REPLICAS_DIFFER"  // nobody knows which of them is right
 	OlderServer Code = "E_OLDER_SERVER"     // a member does not know the feature level that this needs: Reply.Why names it
-	// History of another epoch: the client's position is not of this cluster's present.
+	// The client has seen another history. If Reply.Pos has the epoch that the client showed, the cluster went back in time.
 	WrongEpoch Code = "E_OTHER_HISTORY"
 )
 
@@ -220,6 +224,8 @@ type Reply struct {
 
 	Listing *Listing // ListConversations, ListRooms, ListMembers
 	Found   *Found   // Search
+
+	Check uint64 // of the log up to Pos: see session.Anchor. 0: none
 }
 
 // Page is a page of names in key order.
@@ -258,6 +264,8 @@ type Push struct {
 
 	// Read is the present state of a conversation. A Push with it is no event: Event is zero. See Attach.Reads.
 	Read *chat.Summary
+
+	Check uint64 // as in Reply
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.
@@ -268,6 +276,7 @@ type Attached struct {
 	Epoch uint64
 	After uint64
 	Pos   Pos
+	Check uint64 // as in Reply
 }
 
 // Closing ends a feed from this side. Detach need not follow.
@@ -277,6 +286,8 @@ type Closing struct {
 	Why  Why
 	By   string // TakenOver: the label of the device that took over. Resume: the limit that was met, if any
 	Pos  Pos
+
+	WentBack bool // OtherHistory: the cluster lacks the anchor
 }
 
 // Why says why a feed ended.
@@ -410,9 +421,10 @@ const (
 	Refilled
 	Diverged // nobody knows which replica is right
 	LogMended
-	EntriesRotten // found by the scrubber, up to Index; Name says what
-	LoggedOff     // Name closed one of the devices
-	Administered  // Name says who did what
+	EntriesRotten    // found by the scrubber, up to Index; Name says what
+	LoggedOff        // Name closed one of the devices
+	Administered     // Name says who did what
+	RollbackReported // a device of account Name has seen a history that the cluster lacks
 )
 
 // Output is what a Step asks of the shell, which owns it. All of it may be done at once and in any

@@ -50,7 +50,7 @@ func (m *Machine) asDirectMessage(p Push) Push {
 	}
 	old := Push{
 		Event: chat.Event{Account: e.Account, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
-		Pos:   p.Pos, Message: &msg, Members: [2]chat.UID{from, e.Account}, Names: [2]string{name, m.chat.ShownName(e.Account)},
+		Pos:   p.Pos, Check: p.Check, Message: &msg, Members: [2]chat.UID{from, e.Account}, Names: [2]string{name, m.chat.ShownName(e.Account)},
 	}
 	if from > e.Account {
 		slices.Reverse(old.Members[:])

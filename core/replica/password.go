@@ -43,6 +43,12 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 // confirmed goes on once a read index says that this state is not an old one.
 func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *Output) {
 	c := &w.call
+	if refusal == string(WrongEpoch) {
+		if !m.refuseLost(c, true, out) && !m.lacks(c, out) {
+			m.identify(now, &w, out)
+		}
+		return
+	}
 	if r, ok := m.known(&w); ok { // settled meanwhile; perhaps there is no password any more
 		m.door.guessed(&w, false)
 		m.door.traceless(w.origin())

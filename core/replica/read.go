@@ -25,6 +25,7 @@ type pendingRead struct {
 	until   time.Duration
 
 	query   *Call    // a query, or …
+	attach  *Attach  // … a feed that may have seen another history, or …
 	waiting *waiting // … a command at the door, with
 	refusal string   // what it will be told; empty: its password is to be checked
 }
@@ -131,14 +132,20 @@ func (m *Machine) askRaft(now time.Duration, out *Output) {
 }
 
 func (m *Machine) serve(now time.Duration, p *pendingRead, out *Output) {
-	if p.query != nil {
+	switch {
+	case p.attach != nil:
+		m.attachConfirmed(*p.attach, out)
+	case p.query == nil:
+		m.confirmed(now, *p.waiting, p.refusal, out)
+	case !m.refuseLost(p.query, true, out):
 		m.await(p.query)
-		return
 	}
-	m.confirmed(now, *p.waiting, p.refusal, out)
 }
 
 func (m *Machine) giveUp(p *pendingRead, out *Output) {
+	if p.attach != nil { // it has a deadline of its own
+		return
+	}
 	c := p.query
 	if c == nil {
 		c = &p.waiting.call

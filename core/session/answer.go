@@ -26,16 +26,11 @@ func (c *Client) answered(from int, r Reply, out *ClientOutput) {
 	if from < 0 || from >= len(c.route.servers) || r.ID > c.route.attempt {
 		return
 	}
-	if c.cfg.FollowRestore && c.otherEpoch(from, r, out) {
+	if c.otherHistory(from, r, out) {
 		return
 	}
 	c.route.servers[from] = server{}
-	switch {
-	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
-		c.foreign = r.Pos
-	case r.Pos.After(c.pos) && c.crossing == notCrossing:
-		c.pos = r.Pos
-	}
+	c.saw(r)
 	if r.DSeq == 0 || r.DSeq == probeNumber {
 		c.askAnswered(from, r, out)
 		return
@@ -292,8 +287,10 @@ func (c *Client) halt(code string, out *ClientOutput) {
 }
 
 func (c *Client) resume() {
-	if c.stopped == otherHistory {
-		c.pos = c.foreign
+	if c.stopped == otherHistory && c.pos.Epoch != 0 && c.foreign.Epoch == c.pos.Epoch {
+		c.part(c.foreign)
+	} else if c.stopped == otherHistory {
+		c.enter(c.foreign)
 	}
 	c.stopped, c.ahead = "", 0
 	for i := range c.numbers {
@@ -310,7 +307,7 @@ func (c *Client) resume() {
 // is of a time before that.
 func (c *Client) gap(i int, r Reply, a attempt, out *ClientOutput) {
 	if r.Expected > 0 && r.Expected <= a.floor && !a.pos.After(r.Pos) {
-		c.turnedAway(i, r, out)
+		c.forgot(i, r, out)
 		return
 	}
 	c.current = true // it has no number above these
@@ -329,6 +326,17 @@ func (c *Client) gap(i int, r Reply, a attempt, out *ClientOutput) {
 	if r.Expected > c.floor {
 		c.fill(r.Expected, dseq)
 	}
+}
+
+// forgot takes in that the cluster went back in time, although it did not refuse the anchor: its version may know none.
+func (c *Client) forgot(i int, r Reply, out *ClientOutput) {
+	if !c.cfg.FollowRestore {
+		c.turnedAway(i, r, out)
+		return
+	}
+	out.Notes = append(out.Notes, ClientNote{Kind: WentBack})
+	c.part(r.Pos)
+	c.move(c.route.server)
 }
 
 // fill puts a Void under each number in [from, to) that nobody has.

@@ -64,7 +64,8 @@ func (c *Client) dispatchAsks(out *ClientOutput) {
 		}
 		a.attempts = append(a.attempts, c.route.attempt)
 		a.due, a.at = false, c.now
-		s := ClientSend{Server: c.route.server, ID: c.route.attempt, For: a.id, MinPos: c.shown(), Query: a.query}
+		s := ClientSend{Server: c.route.server, ID: c.route.attempt, For: a.id, Query: a.query}
+		s.MinPos, s.Anchor = c.Shown()
 		if a.probe {
 			s.DSeq, s.Command = probeNumber, c.cfg.Void
 		}

@@ -32,7 +32,10 @@ func (c *Client) Hash() uint64 {
 	h.text(c.stopped)
 	h.flag(c.greeted, c.current)
 	h.word(c.behind)
-	h.word(uint64(c.crossing))
+	for _, v := range []uint64{uint64(c.crossing), c.parted, c.history.Anchor.Index, c.history.Anchor.Check, c.history.Crossings, c.history.Left} {
+		h.word(v)
+	}
+	h.flag(c.history.FalseEpoch)
 	for i := range c.numbers {
 		c.numbers[i].hash(&h, c.now)
 	}

@@ -13,6 +13,7 @@ import (
 // do what can be done. So there is one place where bytes go to the outbox, and one where they leave.
 type Client struct {
 	cfg  ClientConfig
+	born time.Duration
 	now  time.Duration // of the last Step
 	rand uint64
 
@@ -26,7 +27,10 @@ type Client struct {
 	ahead   uint64 // while stopped, numbers up to here are sent all the same
 	foreign Pos    // E_OTHER_HISTORY: where that history is
 
-	crossing crossing // to a restored cluster: epoch.go
+	// See epoch.go.
+	history  History
+	crossing crossing
+	parted   uint64 // attempts up to this one were made in a history that was left
 
 	// An outbox may come from a backup: behind.go.
 	current bool   // the cluster was seen to know no number above those of this outbox
@@ -47,7 +51,7 @@ type Client struct {
 func NewClient(cfg ClientConfig, rec ClientRecovered, now time.Duration) *Client {
 	cfg = cfg.withDefaults()
 	c := &Client{
-		cfg: cfg, now: now, rand: cfg.Seed, next: max(1, rec.NextDSeq), floor: rec.Through, pos: rec.Pos,
+		cfg: cfg, born: now, now: now, rand: cfg.Seed, next: max(1, rec.NextDSeq), floor: rec.Through, pos: rec.Pos, history: rec.History,
 		current: rec.Current || rec.NextDSeq <= 1, outbox: outbox{settleAt: Never},
 		route: route{servers: make([]server, cfg.Servers), server: rec.Server},
 	}

@@ -1,41 +1,117 @@
 package session
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
-// A cluster that is restored from a backup begins a new epoch. It may have forgotten the last numbers of a device, and it refuses
-// all requests that show a position of another epoch. With ClientConfig.FollowRestore the client goes on:
+// A cluster may forget the last numbers of a device in two ways. Restored from a backup, it begins a new epoch, and refuses all
+// requests that show a position of another one. Put back to an older copy of its disks, it keeps its epoch, and refuses the requests
+// whose Anchor it lacks. With ClientConfig.FollowRestore the client crosses to the new history:
 //
-//  1. It holds everything back, and asks the new cluster which number is free (the probe of behind.go).
-//  2. Pending numbers below that one were decided before the backup. They are asked after as they are.
+//  1. It holds everything back, and asks the cluster which number is free (the probe of behind.go).
+//  2. Pending numbers below that one were decided before the two histories parted. They are asked after as they are.
 //  3. The others are numbered anew from there. One Save has their new lines and the new position. An outbox is thus wholly of one
-//     epoch, and no crash makes a command run under two numbers.
+//     history, and no crash makes a command run under two numbers.
 //
 // A cluster that does not know the device may be an unrelated one. It gets the requests as they are, and refuses or replays
-// them. The outbox stays in its epoch.
+// them. The outbox stays in its history.
 //
-// Servers of an older epoch are passed over like servers that are down.
+// Servers of an epoch that was superseded are passed over like servers that are down.
 
-// crossing is how far a client is on its way to the epoch of Client.foreign.
+// An Anchor names an entry of the log that a device has seen, with a check of the log up to there. Servers make and judge checks;
+// to a device they are opaque. The zero value names nothing.
+type Anchor struct{ Index, Check uint64 }
+
+// History is what a device knows of the history that it follows, beside its position.
+type History struct {
+	Anchor     Anchor // the newest one that it got
+	Crossings  uint64 // how often it has gone on with another history
+	Left       uint64 // the epoch that it left last
+	FalseEpoch bool   // its epoch lay in the future when it first met it
+}
+
+// crossing is how far a client is on its way to the history of Client.foreign.
 type crossing uint8
 
 const (
 	notCrossing crossing = iota
 	probing              // step 1
-	noDevice             // the new cluster has no open session for this device
+	noDevice             // the cluster has no open session for this device
 )
 
-// shown is the position that requests show.
-func (c *Client) shown() Pos {
-	if c.crossing != notCrossing {
-		return c.foreign
+// History gives what the client knows of the history that it follows.
+func (c *Client) History() History { return c.history }
+
+// Shown gives the position and the anchor that requests show. Without a check, an anchor still finds a log that is too short.
+func (c *Client) Shown() (Pos, Anchor) {
+	switch {
+	case c.crossing != notCrossing:
+		return c.foreign, Anchor{Index: c.foreign.Index}
+	case c.history.Anchor.Index == 0:
+		return c.pos, Anchor{Index: c.pos.Index}
 	}
-	return c.pos
+	return c.pos, c.history.Anchor
 }
 
-// otherEpoch takes in a reply from another epoch, or to an attempt of another epoch. It reports whether r was one.
-func (c *Client) otherEpoch(from int, r Reply, out *ClientOutput) bool {
-	epoch := c.shown().Epoch
-	if r.Code != otherHistory && (epoch == 0 || r.Pos.Epoch == 0 || r.Pos.Epoch == epoch) {
+// saw takes in the position and the check of a reply.
+func (c *Client) saw(r Reply) {
+	switch {
+	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
+		c.foreign = r.Pos
+	case c.crossing != notCrossing:
+	default:
+		if r.Pos.Epoch > c.pos.Epoch {
+			c.enter(r.Pos)
+		} else if r.Pos.After(c.pos) {
+			c.pos = r.Pos
+		}
+		if r.Check != 0 && r.Pos.Epoch == c.pos.Epoch && r.Pos.Index >= c.history.Anchor.Index {
+			c.history.Anchor = Anchor{r.Pos.Index, r.Check}
+		}
+	}
+}
+
+// enter makes pos the client's position, in a history of which it knows nothing else.
+func (c *Client) enter(pos Pos) {
+	if pos.Epoch != c.pos.Epoch {
+		c.history.Left, c.history.FalseEpoch = c.pos.Epoch, c.inFuture(pos.Epoch)
+	}
+	c.pos, c.history.Anchor = pos, Anchor{}
+}
+
+// clockSlack is how far the clocks of a device and a server may differ.
+const clockSlack = 10 * time.Minute
+
+func (c *Client) inFuture(epoch uint64) bool {
+	return c.cfg.Date != 0 && epoch > uint64(c.cfg.Date+(c.now-c.born+clockSlack).Milliseconds())
+}
+
+// Supersedes tells whether the cluster of epoch a has taken the place of that of epoch b. An epoch is the date of a restore, so the
+// higher one wins. But a server's clock may be wrong, and an epoch that lay in the future loses against any other restore.
+func (c *Client) Supersedes(a, b uint64) bool {
+	h := &c.history
+	isFalse := func(e uint64) bool {
+		return c.inFuture(e) || e == c.pos.Epoch && h.FalseEpoch || e == h.Left && e > c.pos.Epoch
+	}
+	if a <= 1 || a == b || a == h.Left && a != c.pos.Epoch && (b == c.pos.Epoch || a > c.pos.Epoch) {
+		return false
+	}
+	return a > b || isFalse(b) && !isFalse(a)
+}
+
+// otherHistory takes in a reply from another history, or to an attempt of another history. It reports whether r was one.
+func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
+	shown, _ := c.Shown()
+	late := r.ID <= c.parted
+	if !late && r.Code != otherHistory && (shown.Epoch == 0 || r.Pos.Epoch == 0 || r.Pos.Epoch == shown.Epoch) {
+		return false
+	}
+	wentBack := !late && r.Pos.Epoch == shown.Epoch && shown.Epoch != 0
+	if wentBack && c.stopped != otherHistory && c.crossing != probing {
+		out.Notes = append(out.Notes, ClientNote{Kind: WentBack})
+	}
+	if !late && !c.cfg.FollowRestore {
 		return false
 	}
 	if i := c.find(r.DSeq); i >= 0 && r.Code == otherHistory {
@@ -44,17 +120,22 @@ func (c *Client) otherEpoch(from int, r Reply, out *ClientOutput) bool {
 		}
 	}
 	switch {
-	case r.Pos.Epoch < epoch:
-		c.serverDown(ServerDown{Server: from}, out)
-	case r.Pos.Epoch > epoch && epoch != 0:
-		c.crossing, c.foreign, c.behind = probing, r.Pos, 0
-		c.asks = append(slices.DeleteFunc(c.asks, func(a ask) bool { return a.probe }), ask{probe: true, deadline: Never})
+	case wentBack, shown.Epoch != 0 && c.Supersedes(r.Pos.Epoch, shown.Epoch):
+		c.part(r.Pos)
 		c.move(from)
+	case r.Pos.Epoch != shown.Epoch && r.Pos.Epoch != 0 && shown.Epoch != 0:
+		c.serverDown(ServerDown{Server: from}, out)
 	}
 	return true
 }
 
-// cross takes in the new cluster's answer to the probe.
+// part is step 1, towards the history that stands at pos.
+func (c *Client) part(pos Pos) {
+	c.crossing, c.foreign, c.behind, c.parted = probing, pos, 0, c.route.attempt
+	c.asks = append(slices.DeleteFunc(c.asks, func(a ask) bool { return a.probe }), ask{probe: true, due: true, deadline: Never})
+}
+
+// cross takes in the cluster's answer to the probe.
 func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
 	free := r.Expected
@@ -66,7 +147,9 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 		free = 1
 	}
 	free = max(free, 1)
-	c.crossing, c.pos, c.floor, c.outbox.crossed = notCrossing, c.foreign, free-1, true
+	c.crossing, c.floor, c.outbox.crossed = notCrossing, free-1, true
+	c.enter(c.foreign)
+	c.history.Crossings++
 	c.renumber(free, out)
 	c.current = len(c.numbers) == 0 || c.numbers[0].DSeq == free
 	for i := range c.numbers {
@@ -82,8 +165,8 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	out.Notes = append(out.Notes, ClientNote{Kind: Restored})
 }
 
-// renumber moves the numbers that the cluster has not decided to free and those behind it. What the old cluster has answered
-// is dropped: the restore took it back.
+// renumber moves the numbers that the cluster has not decided to free and those behind it. What was answered in the
+// old history is dropped: it is lost.
 func (c *Client) renumber(free uint64, out *ClientOutput) {
 	old, ahead := c.numbers, c.ahead
 	c.numbers, c.next, c.ahead = nil, free, min(ahead, free-1)

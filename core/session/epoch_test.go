@@ -72,3 +72,54 @@ func TestUnrelatedClusterDoesNotMoveTheOutbox(t *testing.T) {
 		t.Errorf("the position is %v", r.c.Pos())
 	}
 }
+
+// The later of two restores wins, also if the clock of the earlier one was a year ahead. Nothing leads back to a cluster that was left.
+func TestLaterRestoreWins(t *testing.T) {
+	const now, hour, year = 1_800_000_000_000, 3600_000, 365 * 24 * 3600_000
+	for _, c := range []struct {
+		name       string
+		at, other  uint64
+		history    History
+		supersedes bool
+	}{
+		{"a later restore", now - hour, now, History{}, true},
+		{"an earlier one", now, now - hour, History{}, false},
+		{"an earlier one, by a clock that is a minute ahead", now + 60_000, now - hour, History{}, false},
+		{"a restore after one in the future", now + year, now, History{}, true},
+		{"a restore after one that was in the future then", now - hour, now - 2*hour, History{FalseEpoch: true}, true},
+		{"the first cluster", now + year, 1, History{FalseEpoch: true}, false},
+		{"the cluster before the one in the future", now + year, now - hour, History{Left: now - hour, FalseEpoch: true}, false},
+		{"the one in the future, once it is left", now, now + year, History{Left: now + year}, false},
+		{"an earlier one, on a device whose clock is behind", now + year, now + year - hour, History{}, false},
+	} {
+		r := newRig(t, ClientRecovered{Pos: Pos{c.at, 500}, NextDSeq: 5, Through: 4, History: c.history},
+			func(cfg *ClientConfig) { cfg.FollowRestore, cfg.Date = true, now })
+		there := func(r *Reply) { r.Pos, r.Expected = Pos{c.other, 30}, 3 }
+		r.do(quick(1, "a"))
+		if r.do(r.answer(5, NotApplied, otherHistory, there)); r.c.crossing == probing {
+			r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+		}
+		if got := r.c.Pos().Epoch == c.other; got != c.supersedes || got && r.c.Supersedes(c.at, c.other) {
+			t.Errorf("%s: the client is in epoch %d, with %+v", c.name, r.c.Pos().Epoch, r.c.History())
+		}
+	}
+}
+
+// A cluster that refuses the anchor, or misses a number that it has answered, went back in time. The client goes on with its first
+// free number, and takes no late answer of the lost history.
+func TestClientCrossesARollback(t *testing.T) {
+	for _, code := range []string{otherHistory, string(SeqGap)} {
+		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}},
+			func(c *ClientConfig) { c.FollowRestore = true })
+		there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 600}, 3 }
+		r.do(quick(1, "a"))
+		lost := r.c.route.attempt
+		r.do(r.answer(5, NotApplied, code, there))
+		r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+		r.do(Answered{Reply: Reply{ID: lost, DSeq: 5, Class: Applied, Pos: Pos{1, 700}, Check: 9}})
+		lines, h := r.c.Outbox(), r.c.History()
+		if len(lines) != 1 || lines[0].DSeq != 3 || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
+			t.Errorf("after %s: outbox %v, %+v at %v", code, lines, h, r.c.Pos())
+		}
+	}
+}

@@ -111,8 +111,11 @@ type ClientConfig struct {
 	BackoffMax  time.Duration // 0: 2 s
 	SettleDelay time.Duration // a Save that only settles waits so long for company, 0: 10 ms
 
-	// FollowRestore has the client go on with a cluster that was restored: epoch.go. Without, it stops with E_OTHER_HISTORY.
+	// FollowRestore has the client go on with a cluster that was restored or went back in time: epoch.go. Without, it stops with
+	// E_OTHER_HISTORY.
 	FollowRestore bool
+
+	Date int64 // the wall clock when the client is made, in Unix milliseconds; 0: not known. See Client.Supersedes
 }
 
 // ClientRecovered is what an outbox holds when it is opened. The zero value is a new device's.
@@ -123,6 +126,7 @@ type ClientRecovered struct {
 	Pos      Pos
 	Server   int  // the first to ask
 	Current  bool // this outbox was in use until now, so it is no backup: Client.Current
+	History  History
 }
 
 // Line is a command in the outbox: its number is given, its answer not known.
@@ -136,7 +140,7 @@ type Line struct {
 }
 
 // Save is one atomic step of the outbox: drop the lines of Settle, then add those of Add, each in
-// the place of a line of its number if there is one. Next, Through and Pos replace what was there.
+// the place of a line of its number if there is one. Next, Through, Pos and History replace what was there.
 // At most one Save is out at a time.
 type Save struct {
 	Seq     uint64 // 1, 2, 3, … in each life
@@ -145,6 +149,7 @@ type Save struct {
 	Next    uint64
 	Through uint64
 	Pos     Pos
+	History History
 }
 
 // ClientSend is one attempt, to go to a server: a command or a query. Those to one server keep their
@@ -160,6 +165,7 @@ type ClientSend struct {
 	Secret  bool   // the secret of For goes along
 	Command []byte // or nil
 	Query   []byte // or nil
+	Anchor  Anchor
 }
 
 // Reply is a server's answer to one attempt.
@@ -175,6 +181,7 @@ type Reply struct {
 	Replayed bool
 	Body     []byte // the result, opaque
 	Earlier  bool   // Replayed, and the record is certainly older than this life of the client
+	Check    uint64 // of the log up to Pos: see Anchor. 0: none
 }
 
 // Outcome is how a Submit, Ask, Void or Retry ended, one each. With ID 0 it is the answer to a
@@ -220,8 +227,9 @@ const (
 	NoMajority                            // all were tried; none could
 	NeedsSecret                           // this number waits for a Retry, or a Void
 	Halted                                // see Client.Stopped
-	Restored                              // the client goes on in a new epoch, once the next Save is stored
+	Restored                              // the client goes on in another history, once the next Save is stored
 	Renumbered                            // … and there the command of number DSeq has number To
+	WentBack                              // the cluster lacks something that this device has seen, and was not restored
 )
 
 // ClientOutput is what a Step asks of the shell, which owns it. All of it may be done at once.

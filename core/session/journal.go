@@ -15,6 +15,7 @@ type Journal struct {
 	next    uint64
 	through uint64
 	pos     Pos
+	history History
 }
 
 // Apply takes in the next Save.
@@ -32,7 +33,7 @@ func (j *Journal) Apply(s *Save) {
 		}
 		j.lines = slices.Insert(j.lines, i, l)
 	}
-	j.next, j.through, j.pos = s.Next, s.Through, s.Pos
+	j.next, j.through, j.pos, j.history = s.Next, s.Through, s.Pos, s.History
 }
 
 func (j *Journal) find(dseq uint64) (int, bool) {
@@ -41,16 +42,20 @@ func (j *Journal) find(dseq uint64) (int, bool) {
 
 // Recovered is what a client starts from.
 func (j *Journal) Recovered() ClientRecovered {
-	return ClientRecovered{Lines: slices.Clone(j.lines), NextDSeq: j.next, Through: j.through, Pos: j.pos}
+	return ClientRecovered{Lines: slices.Clone(j.lines), NextDSeq: j.next, Through: j.through, Pos: j.pos, History: j.history}
 }
 
 // Whole is one Save that, alone, amounts to the same: what a file begins with when it is written
 // anew.
 func (j *Journal) Whole() *Save {
-	return &Save{Add: slices.Clone(j.lines), Next: j.next, Through: j.through, Pos: j.pos}
+	return &Save{Add: slices.Clone(j.lines), Next: j.next, Through: j.through, Pos: j.pos, History: j.history}
 }
 
-const saveVersion = 1
+// The versions of a Save's bytes.
+const (
+	saveVersion = 1
+	withHistory = 2
+)
 
 // The flags of a line.
 const (
@@ -65,9 +70,13 @@ const (
 // Through, the epoch and index of Pos, the number of Settle and each of them, the number of Add; then
 // each line as its number (uvarint), a byte of flags (1 First, 2 Alone, 4 Secret, 8 Void), and length
 // (uvarint) and bytes of the command. Numbers ascend in both lists. Framing and checksums are the
-// shell's.
+// shell's. A Save with a History has version 2, and the bytes of History.Append follow the version byte.
 func (s *Save) Append(b []byte) []byte {
-	b = append(b, saveVersion)
+	if s.History == (History{}) {
+		b = append(b, saveVersion)
+	} else {
+		b = s.History.Append(append(b, withHistory))
+	}
 	for _, v := range []uint64{s.Seq, s.Next, s.Through, s.Pos.Epoch, s.Pos.Index, uint64(len(s.Settle))} {
 		b = binary.AppendUvarint(b, v)
 	}
@@ -98,11 +107,17 @@ func (l *Line) flags() (f byte) {
 
 // DecodeSave reads back what Append made, and nothing else.
 func DecodeSave(b []byte) (*Save, error) {
-	if len(b) == 0 || b[0] != saveVersion {
+	if len(b) == 0 || b[0] != saveVersion && b[0] != withHistory {
 		return nil, errors.New("outbox save of unknown version")
 	}
 	d := reader{rest: string(b[1:])}
-	s := &Save{Seq: d.uvarint(), Next: d.uvarint(), Through: d.uvarint()}
+	s := &Save{}
+	if b[0] == withHistory {
+		if s.History = d.history(); d.err == nil && s.History == (History{}) {
+			d.err = errors.New("an empty history")
+		}
+	}
+	s.Seq, s.Next, s.Through = d.uvarint(), d.uvarint(), d.uvarint()
 	s.Pos = Pos{Epoch: d.uvarint(), Index: d.uvarint()}
 	for n := d.count(); n > 0 && d.err == nil; n-- {
 		s.Settle = append(s.Settle, d.ascending())
@@ -118,6 +133,34 @@ func DecodeSave(b []byte) (*Save, error) {
 		return nil, fmt.Errorf("outbox save: %w", d.err)
 	}
 	return s, nil
+}
+
+// Append appends the bytes of h to b. They are its numbers as uvarints, in the order of its fields.
+func (h History) Append(b []byte) []byte {
+	falseEpoch := uint64(0)
+	if h.FalseEpoch {
+		falseEpoch = 1
+	}
+	for _, v := range []uint64{h.Anchor.Index, h.Anchor.Check, h.Crossings, h.Left, falseEpoch} {
+		b = binary.AppendUvarint(b, v)
+	}
+	return b
+}
+
+// DecodeHistory reads what History.Append made, and gives the bytes that follow.
+func DecodeHistory(b []byte) (h History, rest []byte, err error) {
+	d := reader{rest: string(b)}
+	h = d.history()
+	return h, []byte(d.rest), d.err
+}
+
+func (d *reader) history() History {
+	h := History{Anchor: Anchor{d.uvarint(), d.uvarint()}, Crossings: d.uvarint(), Left: d.uvarint()}
+	flag := d.uvarint()
+	if h.FalseEpoch = flag == 1; flag > 1 {
+		d.err = fmt.Errorf("history: flags %#x", flag)
+	}
+	return h
 }
 
 // reader reads from the front of rest until the first error.

@@ -197,7 +197,7 @@ func (c *Client) save(out *ClientOutput) {
 	for i := range b.told {
 		b.told[i].seq = b.seq
 	}
-	s.Seq, s.Next, s.Through, s.Pos = b.seq, c.next, c.through(), c.pos
+	s.Seq, s.Next, s.Through, s.Pos, s.History = b.seq, c.next, c.through(), c.pos, c.history
 	out.Save = s
 }
 

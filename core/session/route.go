@@ -65,8 +65,9 @@ func (c *Client) send(n *number, out *ClientOutput) {
 	c.route.attempt++
 	s := ClientSend{
 		Server: c.route.server, ID: c.route.attempt, For: n.id, DSeq: n.DSeq, Through: c.through(),
-		MinPos: c.shown(), First: n.First, Secret: n.Secret, Command: n.Command,
+		First: n.First, Secret: n.Secret, Command: n.Command,
 	}
+	s.MinPos, s.Anchor = c.Shown()
 	if n.voidFrom != 0 {
 		s.For, s.Secret, s.Command = n.void, false, c.cfg.Void
 	}

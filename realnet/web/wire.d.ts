@@ -33,6 +33,8 @@ declare namespace Sent {
     stale?: boolean;
     password?: string;
     newPassword?: string;
+    anchor?: number | `${bigint}`;
+    check?: number | `${bigint}`;
   } & OneOf<CallWhat>;
 
   type CallWhat = {
@@ -227,6 +229,8 @@ declare namespace Sent {
     rooms?: boolean;
     reads?: boolean;
     level?: number;
+    anchor?: number | `${bigint}`;
+    check?: number | `${bigint}`;
   };
 
   type Ack = {
@@ -298,6 +302,7 @@ declare namespace Received {
     after: number;
     epoch: number;
     index: number;
+    check: number;
   };
 
   type Push = {
@@ -314,6 +319,7 @@ declare namespace Received {
     room: string;
     author: string;
     read?: Summary;
+    check: number;
   };
 
   type Event = {
@@ -391,6 +397,7 @@ declare namespace Received {
     why: string;
     name: string;
     listing?: Listing;
+    check: number;
   };
 
   type Class =
@@ -476,6 +483,7 @@ declare namespace Received {
     by: string;
     epoch: number;
     index: number;
+    wentBack: boolean;
   };
 
   type Why =

@@ -35,7 +35,7 @@ func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	w := &Call{
 		Id: c.ID, Device: clone(c.Device[:]), Secret: clone(s.Device[:]),
 		Dseq: c.DSeq, Through: c.Through, Epoch: c.Pos.Epoch, Index: uint64(c.Pos.Index),
-		Stale: c.Stale, Password: s.Password, NewPassword: s.NewPassword,
+		Stale: c.Stale, Password: s.Password, NewPassword: s.NewPassword, Anchor: c.Anchor.Index, Check: c.Anchor.Check,
 	}
 	if c.Command != nil && c.Query != nil {
 		return nil, errors.New("a call is a command or a query, not both")
@@ -58,7 +58,7 @@ func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 // query, which a replica refuses.
 func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 	c.ID, c.DSeq, c.Through, c.Stale = w.GetId(), w.GetDseq(), w.GetThrough(), w.GetStale()
-	c.Pos = pos(w.GetEpoch(), w.GetIndex())
+	c.Pos, c.Anchor = pos(w.GetEpoch(), w.GetIndex()), session.Anchor{Index: w.GetAnchor(), Check: w.GetCheck()}
 	if s, err = decodeSecrets(w); err == nil {
 		c.Token = TokenOf(s.Device)
 		c.Invite = HashInvite(w.GetSignup().GetInvite())
@@ -123,7 +123,7 @@ func EncodeAttach(a *replica.Attach, secret [SecretLen]byte) *Attach {
 	return &Attach{
 		Sub: a.Sub, Device: clone(a.Device[:]), Secret: secret[:], After: a.After,
 		FromCursor: a.FromCursor, Epoch: a.Pos.Epoch, Index: uint64(a.Pos.Index), Rooms: a.Rooms, Reads: a.Reads,
-		Level: uint32(a.Level),
+		Level: uint32(a.Level), Anchor: a.Anchor.Index, Check: a.Anchor.Check,
 	}
 }
 
@@ -132,6 +132,7 @@ func DecodeAttach(w *Attach) (replica.Attach, error) {
 	a := replica.Attach{
 		Sub: w.GetSub(), After: w.GetAfter(), FromCursor: w.GetFromCursor(), Rooms: w.GetRooms(), Reads: w.GetReads(),
 		Pos: pos(w.GetEpoch(), w.GetIndex()), Level: uint8(min(w.GetLevel(), 255)),
+		Anchor: session.Anchor{Index: w.GetAnchor(), Check: w.GetCheck()},
 	}
 	var secret [SecretLen]byte
 	err := errors.Join(

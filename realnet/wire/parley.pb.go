@@ -2929,6 +2929,8 @@ type Call struct {
 	Stale       bool                   `protobuf:"varint,8,opt,name=stale,proto3" json:"stale,omitempty"`                                // queries: answer from what is here, however old
 	Password    string                 `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`                           // signup, login, delete account; passwd: the present one
 	NewPassword string                 `protobuf:"bytes,10,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // passwd, reset password
+	Anchor      uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"`                             // the highest index for which the client got a check, and …
+	Check       uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`                               // … that check. A cluster that went back in time answers E_OTHER_HISTORY
 	// Types that are valid to be assigned to What:
 	//
 	//	*Call_Signup
@@ -3061,6 +3063,20 @@ func (x *Call) GetNewPassword() string {
 		return x.NewPassword
 	}
 	return ""
+}
+
+func (x *Call) GetAnchor() uint64 {
+	if x != nil {
+		return x.Anchor
+	}
+	return 0
+}
+
+func (x *Call) GetCheck() uint64 {
+	if x != nil {
+		return x.Check
+	}
+	return 0
 }
 
 func (x *Call) GetWhat() isCall_What {
@@ -5387,9 +5403,11 @@ type Attach struct {
 	FromCursor    bool                   `protobuf:"varint,5,opt,name=from_cursor,json=fromCursor,proto3" json:"from_cursor,omitempty"` // or where the device's cursor stands
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                             // epoch and index: serve only once applied this far
 	Index         uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
-	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"`  // the client knows feature level 6. Servers of version 0.2 read only this
-	Reads         bool                   `protobuf:"varint,9,opt,name=reads,proto3" json:"reads,omitempty"`  // it wants pushes with read
-	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"` // the newest feature level whose events the client knows; later ones come as messages
+	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"`    // the client knows feature level 6. Servers of version 0.2 read only this
+	Reads         bool                   `protobuf:"varint,9,opt,name=reads,proto3" json:"reads,omitempty"`    // it wants pushes with read
+	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"`   // the newest feature level whose events the client knows; later ones come as messages
+	Anchor        uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"` // anchor and check: as in Call, of the history in which after counts
+	Check         uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5490,6 +5508,20 @@ func (x *Attach) GetReads() bool {
 func (x *Attach) GetLevel() uint32 {
 	if x != nil {
 		return x.Level
+	}
+	return 0
+}
+
+func (x *Attach) GetAnchor() uint64 {
+	if x != nil {
+		return x.Anchor
+	}
+	return 0
+}
+
+func (x *Attach) GetCheck() uint64 {
+	if x != nil {
+		return x.Check
 	}
 	return 0
 }
@@ -6038,6 +6070,7 @@ type Reply struct {
 	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                        // E_OLDER_SERVER: who is behind, for people
 	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                      // the account that a Send or Login named, if it is spelled otherwise
 	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                // ListConversations, ListRooms, ListMembers
+	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                   // of the log up to index: see Call.anchor. 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6196,6 +6229,13 @@ func (x *Reply) GetListing() *Listing {
 		return x.Listing
 	}
 	return nil
+}
+
+func (x *Reply) GetCheck() uint64 {
+	if x != nil {
+		return x.Check
+	}
+	return 0
 }
 
 // Result is the answer to a command; which fields count depends on it.
@@ -6868,6 +6908,7 @@ type Attached struct {
 	After         uint64                 `protobuf:"varint,4,opt,name=after,proto3" json:"after,omitempty"`
 	Epoch         uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Index         uint64                 `protobuf:"varint,6,opt,name=index,proto3" json:"index,omitempty"`
+	Check         uint64                 `protobuf:"varint,7,opt,name=check,proto3" json:"check,omitempty"` // as in Reply
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6944,6 +6985,13 @@ func (x *Attached) GetIndex() uint64 {
 	return 0
 }
 
+func (x *Attached) GetCheck() uint64 {
+	if x != nil {
+		return x.Check
+	}
+	return 0
+}
+
 // Push is one event of a feed, made whole.
 type Push struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6959,7 +7007,8 @@ type Push struct {
 	Recreated     int64                  `protobuf:"varint,10,opt,name=recreated,proto3" json:"recreated,omitempty"`
 	Room          string                 `protobuf:"bytes,11,opt,name=room,proto3" json:"room,omitempty"` // a room's event has these instead of members and names
 	Author        string                 `protobuf:"bytes,12,opt,name=author,proto3" json:"author,omitempty"`
-	Read          *Summary               `protobuf:"bytes,13,opt,name=read,proto3" json:"read,omitempty"` // instead of an event: the present state of a conversation
+	Read          *Summary               `protobuf:"bytes,13,opt,name=read,proto3" json:"read,omitempty"`    // instead of an event: the present state of a conversation
+	Check         uint64                 `protobuf:"varint,14,opt,name=check,proto3" json:"check,omitempty"` // as in Reply
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7085,6 +7134,13 @@ func (x *Push) GetRead() *Summary {
 	return nil
 }
 
+func (x *Push) GetCheck() uint64 {
+	if x != nil {
+		return x.Check
+	}
+	return 0
+}
+
 // Closing ends a feed from the server's side. A Detach need not follow.
 type Closing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7093,6 +7149,7 @@ type Closing struct {
 	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // taken over: the label of the device that did
 	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
+	WentBack      bool                   `protobuf:"varint,6,opt,name=went_back,json=wentBack,proto3" json:"went_back,omitempty"` // other history: the cluster lacks the anchor
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7162,6 +7219,13 @@ func (x *Closing) GetIndex() uint64 {
 	return 0
 }
 
+func (x *Closing) GetWentBack() bool {
+	if x != nil {
+		return x.WentBack
+	}
+	return false
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -7200,50 +7264,51 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 
 // StatusReply describes one replica, for operators.
 type StatusReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterName   string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Cluster       []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Id            uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
-	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	Boot          uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
-	UptimeMs      int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
-	Page          string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"` // the URL of its page for browsers; empty: it serves none
-	Role          Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
-	Term          uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
-	Leader        uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
-	LeaderForMs   int64                  `protobuf:"varint,11,opt,name=leader_for_ms,json=leaderForMs,proto3" json:"leader_for_ms,omitempty"` // since this replica has known this leader in this term
-	Epoch         uint64                 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Applied       uint64                 `protobuf:"varint,13,opt,name=applied,proto3" json:"applied,omitempty"` // in memory
-	Durable       uint64                 `protobuf:"varint,14,opt,name=durable,proto3" json:"durable,omitempty"` // applied index in the store
-	Commit        uint64                 `protobuf:"varint,15,opt,name=commit,proto3" json:"commit,omitempty"`
-	Last          uint64                 `protobuf:"varint,16,opt,name=last,proto3" json:"last,omitempty"`
-	Compact       uint64                 `protobuf:"varint,17,opt,name=compact,proto3" json:"compact,omitempty"`
-	Digest        []uint64               `protobuf:"fixed64,18,rep,packed,name=digest,proto3" json:"digest,omitempty"`                     // of the rows at durable, 2 lanes
-	FsyncP99Us    uint64                 `protobuf:"varint,19,opt,name=fsync_p99_us,json=fsyncP99Us,proto3" json:"fsync_p99_us,omitempty"` // of the last saves
-	Members       []*MemberStatus        `protobuf:"bytes,20,rep,name=members,proto3" json:"members,omitempty"`
-	Policy        *Policy                `protobuf:"bytes,21,opt,name=policy,proto3" json:"policy,omitempty"`
-	Feeds         uint64                 `protobuf:"varint,22,opt,name=feeds,proto3" json:"feeds,omitempty"`
-	Accounts      uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
-	Sessions      uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
-	Resigning     bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
-	Saves         uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                     // since it started; each is one transaction and one sync
-	Free          int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                       // bytes on its disk, beyond the reserve
-	ShortOfSpace  bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"` // it refuses commands for that …
-	Full          bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                       // … and takes no entries
-	Quarantine    string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                            // why its rows are of no use; empty: they are good
-	Diverged      bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                               // replicas differ and none is known to be right: no writes
-	Mending       string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                  // why it waits for entries of its log; empty: it does not
-	Level         uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                     // the feature level in force; 0: it is of a version that knows only the first
-	Behind        []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                            // members that are not known to know the newest level that this server knows
-	Aside         bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                     // it keeps its database as it was before damage in it was repaired
-	ClearClients  []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`    // other machines that have a session in clear text; 20 at most
-	MembersIndex  uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`   // of the configuration that members are taken from
-	Backups       *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                  // none: it makes none by itself
-	Warnings      []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                // what else is wrong with it, as sentences for operators
-	DateMs        int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                     // its wall clock, in Unix milliseconds; 0: it does not say
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	ClusterName     string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Cluster         []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Id              uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
+	Address         string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	Version         string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Boot            uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
+	UptimeMs        int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
+	Page            string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"` // the URL of its page for browsers; empty: it serves none
+	Role            Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
+	Term            uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
+	Leader          uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
+	LeaderForMs     int64                  `protobuf:"varint,11,opt,name=leader_for_ms,json=leaderForMs,proto3" json:"leader_for_ms,omitempty"` // since this replica has known this leader in this term
+	Epoch           uint64                 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Applied         uint64                 `protobuf:"varint,13,opt,name=applied,proto3" json:"applied,omitempty"` // in memory
+	Durable         uint64                 `protobuf:"varint,14,opt,name=durable,proto3" json:"durable,omitempty"` // applied index in the store
+	Commit          uint64                 `protobuf:"varint,15,opt,name=commit,proto3" json:"commit,omitempty"`
+	Last            uint64                 `protobuf:"varint,16,opt,name=last,proto3" json:"last,omitempty"`
+	Compact         uint64                 `protobuf:"varint,17,opt,name=compact,proto3" json:"compact,omitempty"`
+	Digest          []uint64               `protobuf:"fixed64,18,rep,packed,name=digest,proto3" json:"digest,omitempty"`                     // of the rows at durable, 2 lanes
+	FsyncP99Us      uint64                 `protobuf:"varint,19,opt,name=fsync_p99_us,json=fsyncP99Us,proto3" json:"fsync_p99_us,omitempty"` // of the last saves
+	Members         []*MemberStatus        `protobuf:"bytes,20,rep,name=members,proto3" json:"members,omitempty"`
+	Policy          *Policy                `protobuf:"bytes,21,opt,name=policy,proto3" json:"policy,omitempty"`
+	Feeds           uint64                 `protobuf:"varint,22,opt,name=feeds,proto3" json:"feeds,omitempty"`
+	Accounts        uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
+	Sessions        uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
+	Resigning       bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
+	Saves           uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                           // since it started; each is one transaction and one sync
+	Free            int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                             // bytes on its disk, beyond the reserve
+	ShortOfSpace    bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`       // it refuses commands for that …
+	Full            bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                             // … and takes no entries
+	Quarantine      string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                  // why its rows are of no use; empty: they are good
+	Diverged        bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                     // replicas differ and none is known to be right: no writes
+	Mending         string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                        // why it waits for entries of its log; empty: it does not
+	Level           uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                           // the feature level in force; 0: it is of a version that knows only the first
+	Behind          []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                  // members that are not known to know the newest level that this server knows
+	Aside           bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                           // it keeps its database as it was before damage in it was repaired
+	ClearClients    []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`          // other machines that have a session in clear text; 20 at most
+	MembersIndex    uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`         // of the configuration that members are taken from
+	Backups         *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                        // none: it makes none by itself
+	Warnings        []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                      // what else is wrong with it, as sentences for operators
+	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                           // its wall clock, in Unix milliseconds; 0: it does not say
+	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"` // newest first
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
@@ -7563,6 +7628,66 @@ func (x *StatusReply) GetDateMs() int64 {
 	return 0
 }
 
+func (x *StatusReply) GetRollbackReports() []*RollbackReport {
+	if x != nil {
+		return x.RollbackReports
+	}
+	return nil
+}
+
+// RollbackReport says that a device of an account has seen a history that the cluster lacks. The device may lie.
+type RollbackReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	AgeMs         int64                  `protobuf:"varint,2,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"` // of the last report
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackReport) Reset() {
+	*x = RollbackReport{}
+	mi := &file_parley_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackReport) ProtoMessage() {}
+
+func (x *RollbackReport) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
+func (*RollbackReport) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *RollbackReport) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+func (x *RollbackReport) GetAgeMs() int64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
 // MemberStatus is what the replica that answers knows of a member.
 type MemberStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7585,7 +7710,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7597,7 +7722,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7610,7 +7735,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -7716,7 +7841,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7728,7 +7853,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7741,7 +7866,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -7773,7 +7898,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7785,7 +7910,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7798,7 +7923,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 type UpgradeRequest struct {
@@ -7809,7 +7934,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7821,7 +7946,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7834,7 +7959,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 type UpgradeReply struct {
@@ -7846,7 +7971,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7858,7 +7983,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7871,7 +7996,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -7892,7 +8017,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7904,7 +8029,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7917,7 +8042,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -7947,7 +8072,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7959,7 +8084,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7972,7 +8097,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -8195,7 +8320,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xc1\f\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xef\f\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -8207,7 +8332,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05stale\x18\b \x01(\bR\x05stale\x12\x1a\n" +
 	"\bpassword\x18\t \x01(\tR\bpassword\x12!\n" +
 	"\fnew_password\x18\n" +
-	" \x01(\tR\vnewPassword\x12+\n" +
+	" \x01(\tR\vnewPassword\x12\x16\n" +
+	"\x06anchor\x18\v \x01(\x04R\x06anchor\x12\x14\n" +
+	"\x05check\x18\f \x01(\x04R\x05check\x12+\n" +
 	"\x06signup\x18\x10 \x01(\v2\x11.parley.v1.SignupH\x00R\x06signup\x12(\n" +
 	"\x05login\x18\x11 \x01(\v2\x10.parley.v1.LoginH\x00R\x05login\x12+\n" +
 	"\x06logout\x18\x12 \x01(\v2\x11.parley.v1.LogoutH\x00R\x06logout\x12+\n" +
@@ -8362,7 +8489,7 @@ const file_parley_proto_rawDesc = "" +
 	"\aListing\x128\n" +
 	"\rconversations\x18\x01 \x03(\v2\x12.parley.v1.SummaryR\rconversations\x12/\n" +
 	"\amembers\x18\x02 \x03(\v2\x15.parley.v1.RoomMemberR\amembers\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"\xef\x01\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\x9d\x02\n" +
 	"\x06Attach\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -8375,7 +8502,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x05rooms\x18\b \x01(\bR\x05rooms\x12\x14\n" +
 	"\x05reads\x18\t \x01(\bR\x05reads\x12\x14\n" +
 	"\x05level\x18\n" +
-	" \x01(\rR\x05level\"^\n" +
+	" \x01(\rR\x05level\x12\x16\n" +
+	"\x06anchor\x18\v \x01(\x04R\x06anchor\x12\x14\n" +
+	"\x05check\x18\f \x01(\x04R\x05check\"^\n" +
 	"\x03Ack\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12%\n" +
@@ -8417,7 +8546,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bmax_body\x18\x04 \x01(\x04R\amaxBody\x12!\n" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
-	"inviteOnly\"\xb9\x04\n" +
+	"inviteOnly\"\xcf\x04\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -8437,7 +8566,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05found\x18< \x01(\v2\x10.parley.v1.FoundR\x05found\x12\x10\n" +
 	"\x03why\x18\x0f \x01(\tR\x03why\x12\x12\n" +
 	"\x04name\x18\x10 \x01(\tR\x04name\x12,\n" +
-	"\alisting\x18\x11 \x01(\v2\x12.parley.v1.ListingR\alisting\"\x86\x03\n" +
+	"\alisting\x18\x11 \x01(\v2\x12.parley.v1.ListingR\alisting\x12\x14\n" +
+	"\x05check\x18\x12 \x01(\x04R\x05check\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -8501,14 +8631,15 @@ const file_parley_proto_rawDesc = "" +
 	"\fconversation\x18\x05 \x01(\x04R\fconversation\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\a \x01(\x04R\x02to\x12\x12\n" +
-	"\x04said\x18\b \x01(\x04R\x04said\"\x93\x01\n" +
+	"\x04said\x18\b \x01(\x04R\x04said\"\xa9\x01\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12!\n" +
 	"\fdevice_epoch\x18\x03 \x01(\x04R\vdeviceEpoch\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05index\x18\x06 \x01(\x04R\x05index\"\xf0\x02\n" +
+	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x14\n" +
+	"\x05check\x18\a \x01(\x04R\x05check\"\x86\x03\n" +
 	"\x04Push\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12&\n" +
 	"\x05event\x18\x02 \x01(\v2\x10.parley.v1.EventR\x05event\x12\x14\n" +
@@ -8523,14 +8654,16 @@ const file_parley_proto_rawDesc = "" +
 	" \x01(\x03R\trecreated\x12\x12\n" +
 	"\x04room\x18\v \x01(\tR\x04room\x12\x16\n" +
 	"\x06author\x18\f \x01(\tR\x06author\x12&\n" +
-	"\x04read\x18\r \x01(\v2\x12.parley.v1.SummaryR\x04read\"y\n" +
+	"\x04read\x18\r \x01(\v2\x12.parley.v1.SummaryR\x04read\x12\x14\n" +
+	"\x05check\x18\x0e \x01(\x04R\x05check\"\x96\x01\n" +
 	"\aClosing\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12 \n" +
 	"\x03why\x18\x02 \x01(\x0e2\x0e.parley.v1.WhyR\x03why\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05index\x18\x05 \x01(\x04R\x05index\"\x0f\n" +
-	"\rStatusRequest\"\x8c\t\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
+	"\twent_back\x18\x06 \x01(\bR\bwentBack\"\x0f\n" +
+	"\rStatusRequest\"\xd2\t\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -8576,7 +8709,11 @@ const file_parley_proto_rawDesc = "" +
 	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
 	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12\x1a\n" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
-	"\adate_ms\x18S \x01(\x03R\x06dateMs\"\xd0\x02\n" +
+	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
+	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\"A\n" +
+	"\x0eRollbackReport\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x15\n" +
+	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\"\xd0\x02\n" +
 	"\fMemberStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -8694,7 +8831,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -8789,13 +8926,14 @@ var file_parley_proto_goTypes = []any{
 	(*Closing)(nil),           // 90: parley.v1.Closing
 	(*StatusRequest)(nil),     // 91: parley.v1.StatusRequest
 	(*StatusReply)(nil),       // 92: parley.v1.StatusReply
-	(*MemberStatus)(nil),      // 93: parley.v1.MemberStatus
-	(*BackupStatus)(nil),      // 94: parley.v1.BackupStatus
-	(*BackupRequest)(nil),     // 95: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 96: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 97: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 98: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 99: parley.v1.BackupHead
+	(*RollbackReport)(nil),    // 93: parley.v1.RollbackReport
+	(*MemberStatus)(nil),      // 94: parley.v1.MemberStatus
+	(*BackupStatus)(nil),      // 95: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 96: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 97: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 98: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 99: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 100: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	7,   // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -8895,36 +9033,37 @@ var file_parley_proto_depIdxs = []int32{
 	70,  // 94: parley.v1.Push.read:type_name -> parley.v1.Summary
 	4,   // 95: parley.v1.Closing.why:type_name -> parley.v1.Why
 	5,   // 96: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	93,  // 97: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	94,  // 97: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	80,  // 98: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	94,  // 99: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	99,  // 100: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	31,  // 101: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	6,   // 102: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	10,  // 103: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	37,  // 104: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	91,  // 105: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	95,  // 106: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	19,  // 107: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	22,  // 108: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	96,  // 109: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	18,  // 110: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	12,  // 111: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	6,   // 112: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	11,  // 113: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	76,  // 114: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	92,  // 115: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	98,  // 116: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	20,  // 117: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	23,  // 118: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	97,  // 119: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	81,  // 120: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	9,   // 121: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	112, // [112:122] is the sub-list for method output_type
-	102, // [102:112] is the sub-list for method input_type
-	102, // [102:102] is the sub-list for extension type_name
-	102, // [102:102] is the sub-list for extension extendee
-	0,   // [0:102] is the sub-list for field type_name
+	95,  // 99: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	93,  // 100: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	100, // 101: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	31,  // 102: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	6,   // 103: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	10,  // 104: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	37,  // 105: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	91,  // 106: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	96,  // 107: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	19,  // 108: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	22,  // 109: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	97,  // 110: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	18,  // 111: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	12,  // 112: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	6,   // 113: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	11,  // 114: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	76,  // 115: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	92,  // 116: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	99,  // 117: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	20,  // 118: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	23,  // 119: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	98,  // 120: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	81,  // 121: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	9,   // 122: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	113, // [113:123] is the sub-list for method output_type
+	103, // [103:113] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -8980,7 +9119,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   94,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

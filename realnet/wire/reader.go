@@ -112,6 +112,8 @@ func (r *reader) reply() *Reply {
 			m.Name = in.text()
 		case 17<<3 | block:
 			m.Listing = once(&in, m.Listing, &Listing{})
+		case 18<<3 | number:
+			m.Check = in.uint()
 		case 60<<3 | block:
 			m.Found = once(&in, m.Found, &Found{})
 		default:
@@ -204,6 +206,8 @@ func (r *reader) push() *Push {
 			m.Author = in.text()
 		case 13<<3 | block:
 			m.Read = once(&in, m.Read, &Summary{})
+		case 14<<3 | number:
+			m.Check = in.uint()
 		default:
 			in.odd = true
 		}
@@ -304,6 +308,10 @@ func (r *reader) call() *Call {
 			m.Password = in.text()
 		case 10<<3 | block:
 			m.NewPassword = in.text()
+		case 11<<3 | number:
+			m.Anchor = in.uint()
+		case 12<<3 | number:
+			m.Check = in.uint()
 		case 21<<3 | block:
 			in.odd = in.odd || m.What != nil
 			all.what.Send = &all.send

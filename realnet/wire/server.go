@@ -16,7 +16,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w := &Reply{
 		Id: r.ID, Class: Class(r.Class), Code: r.Code, Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index),
 		Leader: uint64(r.Leader), LeaderAddress: leader,
-		AfterMs: r.AfterMs, Expected: r.Expected, Replayed: r.Replayed, Why: r.Why, Name: r.Name,
+		AfterMs: r.AfterMs, Expected: r.Expected, Replayed: r.Replayed, Why: r.Why, Name: r.Name, Check: r.Check,
 	}
 	if r.Result != (chat.Result{}) {
 		w.Result = encodeResult(&r.Result)
@@ -48,7 +48,7 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 		ID: w.GetId(), Class: session.Class(w.GetClass()), Code: w.GetCode(),
 		Pos: pos(w.GetEpoch(), w.GetIndex()), Leader: raft.ID(w.GetLeader()),
 		AfterMs: w.GetAfterMs(), Expected: w.GetExpected(), Replayed: w.GetReplayed(), Why: w.GetWhy(),
-		Name: w.GetName(),
+		Name: w.GetName(), Check: w.GetCheck(),
 	}
 	if w.GetClass() < Class_CLASS_UNKNOWN || w.GetClass() > Class_CLASS_NOT_APPLIED {
 		return replica.Reply{}, "", fmt.Errorf("reply %d: class %d is not known", r.ID, w.GetClass())
@@ -221,7 +221,7 @@ func decodeMessage(w *Message) (chat.Message, error) {
 func EncodeAttached(a *replica.Attached) *Attached {
 	return &Attached{
 		Sub: a.Sub, Uid: uint64(a.UID), DeviceEpoch: a.Epoch, After: a.After,
-		Epoch: a.Pos.Epoch, Index: uint64(a.Pos.Index),
+		Epoch: a.Pos.Epoch, Index: uint64(a.Pos.Index), Check: a.Check,
 	}
 }
 
@@ -229,7 +229,7 @@ func EncodeAttached(a *replica.Attached) *Attached {
 func DecodeAttached(w *Attached) replica.Attached {
 	return replica.Attached{
 		Sub: w.GetSub(), UID: chat.UID(w.GetUid()), Epoch: w.GetDeviceEpoch(), After: w.GetAfter(),
-		Pos: pos(w.GetEpoch(), w.GetIndex()),
+		Pos: pos(w.GetEpoch(), w.GetIndex()), Check: w.GetCheck(),
 	}
 }
 
@@ -249,7 +249,7 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 	}
 	e := p.Event
 	w := &Push{
-		Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index),
+		Sub: p.Sub, Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index), Check: p.Check,
 		MemberA: uint64(p.Members[0]), MemberB: uint64(p.Members[1]),
 		NameA: p.Names[0], NameB: p.Names[1], Recreated: p.Recreated, Room: p.Room, Author: p.Author,
 		Event: &Event{
@@ -275,7 +275,7 @@ func DecodePush(w *Push) (replica.Push, error) {
 	}
 	e := w.GetEvent()
 	p := replica.Push{
-		Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()),
+		Sub: w.GetSub(), Pos: pos(w.GetEpoch(), w.GetIndex()), Check: w.GetCheck(),
 		Members: members(w.GetMemberA(), w.GetMemberB()), Names: [2]string{w.GetNameA(), w.GetNameB()},
 		Recreated: w.GetRecreated(), Room: w.GetRoom(), Author: w.GetAuthor(),
 		Event: chat.Event{
@@ -286,7 +286,7 @@ func DecodePush(w *Push) (replica.Push, error) {
 	if err := checkPush(w); err != nil {
 		place := replica.Push{}
 		if errors.Is(err, ErrUnknown) {
-			place = replica.Push{Sub: p.Sub, Pos: p.Pos, Event: chat.Event{Account: p.Event.Account, N: p.Event.N, Index: p.Event.Index}}
+			place = replica.Push{Sub: p.Sub, Pos: p.Pos, Check: p.Check, Event: chat.Event{Account: p.Event.Account, N: p.Event.N, Index: p.Event.Index}}
 		}
 		return place, fmt.Errorf("event %d of feed %d: %w", e.GetN(), w.GetSub(), err)
 	}
@@ -314,7 +314,7 @@ func checkPush(w *Push) error {
 // EncodeClosing makes the end of a feed ready to be sent.
 func EncodeClosing(c *replica.Closing) *Closing {
 	return &Closing{
-		Sub: c.Sub, Why: Why(c.Why), By: c.By, Epoch: c.Pos.Epoch, Index: uint64(c.Pos.Index),
+		Sub: c.Sub, Why: Why(c.Why), By: c.By, Epoch: c.Pos.Epoch, Index: uint64(c.Pos.Index), WentBack: c.WentBack,
 	}
 }
 
@@ -324,7 +324,7 @@ func DecodeClosing(w *Closing) (replica.Closing, error) {
 		return replica.Closing{Sub: w.GetSub()}, unknown("end of feed %d: reason %d is not known", w.GetSub(), w.GetWhy())
 	}
 	c := replica.Closing{
-		Sub: w.GetSub(), Why: replica.Why(w.GetWhy()), By: w.GetBy(), Pos: pos(w.GetEpoch(), w.GetIndex()),
+		Sub: w.GetSub(), Why: replica.Why(w.GetWhy()), By: w.GetBy(), Pos: pos(w.GetEpoch(), w.GetIndex()), WentBack: w.GetWentBack(),
 	}
 	return c, text("label", c.By)
 }

@@ -94,6 +94,7 @@ func (w *writer) reply(m *Reply) {
 	if m.Listing != nil {
 		w.rare(17, m.Listing)
 	}
+	w.uint(18, m.Check)
 	if m.Found != nil {
 		w.rare(60, m.Found)
 	}
@@ -146,6 +147,7 @@ func (w *writer) push(m *Push) {
 	if m.Read != nil {
 		w.rare(13, m.Read)
 	}
+	w.uint(14, m.Check)
 	w.close(at)
 }
 
@@ -196,6 +198,8 @@ func (w *writer) call(m *Call) {
 	w.bool(8, m.Stale)
 	w.text(9, m.Password)
 	w.text(10, m.NewPassword)
+	w.uint(11, m.Anchor)
+	w.uint(12, m.Check)
 	send := w.open(21)
 	w.text(1, what.Send.To)
 	w.uint(2, what.Send.ToUid)

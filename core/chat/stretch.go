@@ -1,0 +1,95 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// The log is cut into stretches, and the state keeps a checksum of the entry with which each one begins. So a server can tell
+// whether a device has seen this log or another one, long after the entries are compacted: see core/replica/rollback.go.
+//
+// Servers that are put back to an older copy elect a leader, so a stretch begins with each term. Servers that are put back with their
+// memory may keep their leader, but their date jumps while cluster time goes on. So a stretch begins there, too.
+type stretch struct {
+	first  uint64 // index of its first entry
+	term   uint64
+	offset int64  // date less cluster time, in milliseconds; 0: its first entry has no date
+	sum    uint64 // of the log up to first
+}
+
+const (
+	maxStretches = 1024   // an election makes two
+	dateJumpMs   = 30_000 // a call may wait some seconds between its date and its entry
+)
+
+// Pass is told of every entry of the log, before anybody hears of it. at.Date is 0 unless a client brought it. sum is a checksum of the
+// log up to the entry.
+func (s *State) Pass(at Stamp, term, sum uint64) {
+	if s.Level() < Teams {
+		return
+	}
+	next := stretch{first: at.Index, term: term, sum: sum}
+	if at.Date != 0 {
+		next.offset = at.Date - at.Time/1e6
+	}
+	// A stretch that begins later than this entry comes from a damaged store.
+	if n := len(s.stretches); n > 0 && (s.stretches[n-1].goesOnWith(next) || s.stretches[n-1].first >= at.Index) {
+		return
+	}
+	if len(s.stretches) == maxStretches {
+		s.touchRow(stretchTable, rowKey{s.stretches[0].first})
+		s.stretches = s.stretches[1:]
+	}
+	s.stretches = append(s.stretches, next)
+	s.touchRow(stretchTable, rowKey{next.first})
+}
+
+func (a stretch) goesOnWith(b stretch) bool {
+	return a.term == b.term && (b.offset == 0 || a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs)
+}
+
+// StretchSum gives the checksum of the stretch that an applied entry belongs to, or 0 if that is not known.
+func (s *State) StretchSum(index uint64) uint64 {
+	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
+	switch {
+	case found:
+		return s.stretches[i].sum
+	case i > 0:
+		return s.stretches[i-1].sum
+	}
+	return 0
+}
+
+func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
+
+var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true, Columns: numberColumns("entry", "term", "ahead_ms", "chain")}
+
+var stretchState = &table{
+	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere, // their order, when they are loaded
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.stretches {
+			each(a.row())
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if i, found := slices.BinarySearchFunc(s.stretches, key[0], compareStretch); found {
+			return s.stretches[i].row(), true
+		}
+		return row.Row{}, false
+	},
+	loadRow: func(s *State, v []row.Value) error {
+		a := stretch{uint64(v[0].Int), uint64(v[1].Int), v[2].Int, uint64(v[3].Int)}
+		if n := len(s.stretches); n == maxStretches || n > 0 && s.stretches[n-1].first >= a.first {
+			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
+		}
+		s.stretches = append(s.stretches, a)
+		return nil
+	},
+}
+
+func (a stretch) row() row.Row {
+	return numberRow(stretchTable, a.first, a.term, uint64(a.offset), a.sum)
+}

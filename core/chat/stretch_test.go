@@ -1,0 +1,34 @@
+package chat
+
+import "testing"
+
+// A stretch begins with each term, with a term's first date, and where the date jumps. Only the newest ones are kept.
+func TestStretches(t *testing.T) {
+	w := newWorld(t)
+	pass := func(term uint64, dated bool) uint64 {
+		at := w.next()
+		if !dated {
+			at.Date = 0
+		}
+		w.s.Pass(at, term, at.Index)
+		w.settled()
+		return w.s.StretchSum(at.Index)
+	}
+	equal(t, "below the level", pass(1, true), 0)
+	w.internal(Raise{Level: Teams})
+	first := pass(1, true)
+	equal(t, "the first entry", first, w.at.Index)
+	equal(t, "the same term", pass(1, true), first)
+	equal(t, "an entry without a date", pass(1, false), first)
+	equal(t, "a new term", pass(2, false), w.at.Index)
+	equal(t, "its first date", pass(2, true), w.at.Index)
+	w.at.Date += 3600_000
+	equal(t, "a date that jumps", pass(2, true), w.at.Index)
+	equal(t, "an old entry of a clone", w.s.Clone().StretchSum(first+1), first)
+	for term := range uint64(maxStretches) {
+		w.s.Pass(w.next(), 3+term, 1)
+	}
+	w.settled()
+	equal(t, "an entry before all that are kept", w.s.StretchSum(first), 0)
+	equal(t, "stretches", len(w.s.stretches), maxStretches)
+}

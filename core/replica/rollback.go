@@ -1,0 +1,130 @@
+package replica
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/session"
+)
+
+// If all servers are put back to an older copy, they give the numbers of lost entries to new ones. No server can know that. A device
+// can: with each answer it gets a check of the log up to there, and it shows its newest one, its anchor, with each request. A
+// request whose anchor is not of this log is refused with E_OTHER_HISTORY. core/session/epoch.go says how the device goes on.
+//
+// A device may lie. So a refusal changes nothing here, except that the operator is told.
+
+// A check has two halves. The low one is from the entry's chain. The high one is from the entry's stretch (core/chat/stretch.go),
+// and serves when the entry is compacted. A half is 0 if it is not known. Both together stay exact as a number in JavaScript.
+const (
+	checkHalf = 26
+	halfMask  = 1<<checkHalf - 1
+)
+
+// chainSum is half a check. It is never 0.
+func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&halfMask) }
+
+// checkAt gives the check of the log up to an applied entry.
+func (m *Machine) checkAt(i raft.Index) uint64 {
+	if i == 0 || i > m.applied || m.unfit() {
+		return 0
+	}
+	check := m.chat.StretchSum(uint64(i)) << checkHalf
+	if mark, ok := m.raft.Mark(i); ok {
+		check |= chainSum(mark.Chain)
+	}
+	return check
+}
+
+// passed tells the state of the entry that is being applied. date is that of a client's call, or 0.
+func (m *Machine) passed(e *raft.Entry, date int64) {
+	m.chat.Pass(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), chainSum(e.Chain))
+}
+
+// anchorVerdict is what a replica can say of an anchor.
+type anchorVerdict uint8
+
+const (
+	anchorHolds anchorVerdict = iota // or nothing speaks against it
+	anchorAhead                      // this replica may be behind; after a read index, it is not
+	anchorLost
+)
+
+func (m *Machine) judge(a session.Anchor) anchorVerdict {
+	index, entry, stretch := raft.Index(a.Index), a.Check&halfMask, a.Check>>checkHalf
+	if index == 0 || m.unfit() {
+		return anchorHolds
+	}
+	mark, inLog := m.raft.Mark(index)
+	switch {
+	case inLog && entry == chainSum(mark.Chain):
+		return anchorHolds
+	case index > m.applied:
+		return anchorAhead
+	case inLog && entry != 0:
+		return anchorLost
+	}
+	if here := m.chat.StretchSum(a.Index); stretch != 0 && here != 0 && here != stretch {
+		return anchorLost
+	}
+	return anchorHolds
+}
+
+// ahead tells whether a device that shows anchors has seen more than this replica has applied.
+func (m *Machine) ahead(a session.Anchor, pos Pos) bool {
+	return a.Index != 0 && max(raft.Index(a.Index), pos.Index) > m.applied
+}
+
+// lost tells whether a device has seen something that the cluster lacks. current says that a read index was granted after its
+// request came, and is applied.
+func (m *Machine) lost(a session.Anchor, pos Pos, current bool) bool {
+	return m.judge(a) == anchorLost || current && m.ahead(a, pos)
+}
+
+// refuseLost refuses a call of such a device, and reports whether it did.
+func (m *Machine) refuseLost(c *Call, current bool, out *Output) bool {
+	if !m.lost(c.Anchor, c.Pos, current) {
+		return false
+	}
+	m.noteRollback(c.Device, c.Token, out)
+	m.refuse(c, string(WrongEpoch), out)
+	return true
+}
+
+// declineLost is refuseLost for a feed.
+func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
+	if !m.lost(in.Anchor, in.Pos, current) {
+		return false
+	}
+	m.noteRollback(in.Device, in.Token, out)
+	out.Closings = append(out.Closings, Closing{Conn: in.Conn, Sub: in.Sub, Why: OtherHistory, Pos: m.pos(m.applied), WentBack: true})
+	return true
+}
+
+
+// confirmAttach finds out whether a feed that waits is ahead of the whole cluster.
+func (m *Machine) confirmAttach(now time.Duration, in Attach) {
+	if m.ahead(in.Anchor, in.Pos) && len(m.reads.pending) < maxWaiting {
+		m.askRead(now, pendingRead{attach: &in})
+	}
+}
+
+// attachConfirmed is called when the read index for a feed is applied.
+func (m *Machine) attachConfirmed(in Attach, out *Output) {
+	f := &m.feeds
+	if i := slices.IndexFunc(f.waiting, func(w attaching) bool { return w.in == in }); i >= 0 && m.declineLost(in, true, out) {
+		f.waiting = slices.Delete(f.waiting, i, i+1)
+	}
+}
+
+// noteRollback tells the operator whose device has seen another history. A device without an account is not heard.
+func (m *Machine) noteRollback(dev session.DeviceID, token session.Token, out *Output) {
+	if m.sessions.Authenticate(dev, token) != session.Known {
+		return
+	}
+	uid, _, _ := m.chat.DeviceState(chat.DeviceID(dev))
+	name, _ := m.chat.Name(uid)
+	out.Notes = append(out.Notes, Note{Kind: RollbackReported, Name: name, Index: m.applied})
+}

@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"flag"
+	"testing"
+)
+
+var rollbackWorlds = flag.Int("rollback-worlds", 12, "worlds of TestWholeClusterGoesBack")
+
+// After all servers were put back to an older copy, devices notice it, also behind a compacted log, and skip nothing.
+func TestWholeClusterGoesBack(t *testing.T) {
+	t.Parallel()
+	met := map[Mark]int{}
+	for seed := range uint64(*rollbackWorlds) {
+		p := Generate(seed, Lite)
+		p.Faults = append(p.Faults, Fault{ID: 1 << 20, Kind: clusterRollback, On: "n1"})
+		if seed%2 == 0 {
+			p.Knobs.KeepEntries = 1
+		}
+		r := Run(p)
+		if r.Failure != nil {
+			t.Errorf("seed %d: %v", seed, r.Failure)
+		}
+		for _, m := range []Mark{noticedRollback, rollbackWasPassed, rollbackWasCompact} {
+			met[m] += r.Stats.Marks[m]
+		}
+	}
+	for _, m := range []Mark{noticedRollback, rollbackWasPassed, rollbackWasCompact} {
+		if t.Logf("%d times: %s", met[m], m); met[m] == 0 {
+			t.Errorf("never: %s", m)
+		}
+	}
+}
