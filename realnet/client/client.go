@@ -57,6 +57,8 @@ type Config struct {
 	// FollowRestore has the client go on with a cluster that was restored or recovered. Without, it stops with E_OTHER_HISTORY.
 	// A Restored note tells of it. Pending commands may get other numbers, and feeds go on from the restored cursor: the number
 	// of an event counts only together with Push.Pos.Epoch.
+	//
+	// The client also goes on with a cluster that went back in time, after a WentBack note. There its feeds end: see FeedEndedError.
 	FollowRestore bool
 
 	// MembersChanged is told the servers' addresses when they change, on the goroutine that owns the client.
@@ -321,8 +323,9 @@ const (
 	NeedsPassword                     // this number waits for a Retry with its password, or a Void
 	Halted                            // no commands are sent any more: see Stopped
 	Settled                           // this number, for which nobody waits, got its answer: Reply
-	Restored                          // the client has followed a restore: what was acknowledged before may be gone
+	Restored                          // the client has followed a restore or a rollback: what was acknowledged before may be gone
 	FeedRefused                       // Server takes no more feeds of this account: Cause
+	WentBack                          // the cluster lacks something that this device has seen: its servers were put back to an older copy
 )
 
 // Events gives the news. News that nobody reads is dropped.

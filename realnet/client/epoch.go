@@ -30,9 +30,19 @@ func (c *Client) Kept(epoch uint64) uint64 {
 	})
 }
 
-// crossed is called when the outbox has reached the epoch of pos, through this process or another.
+func replicaPos(p session.Pos) replica.Pos {
+	return replica.Pos{Epoch: p.Epoch, Index: raft.Index(p.Index)}
+}
+
+// crossed is called when the outbox has reached the history of pos, through this process or another.
 func (c *Client) crossed(pos session.Pos) {
-	c.pos = replica.Pos{Epoch: pos.Epoch, Index: raft.Index(pos.Index)}
+	switch {
+	case pos.Epoch != c.pos.Epoch:
+		c.lastFed = session.Anchor{}
+	case c.lastFed.Check == 0:
+		c.lastFed = lostAnchor
+	}
+	c.pos, c.crossings = replicaPos(pos), c.machine.History().Crossings
 	for _, o := range c.ops {
 		for _, n := range []*uint64{&o.dseq, &o.kept, &o.request.Retry, &o.request.Void} {
 			if to, ok := c.renumbered[*n]; ok {
@@ -43,16 +53,23 @@ func (c *Client) crossed(pos session.Pos) {
 	clear(c.renumbered)
 	clear(c.answers)
 	for _, f := range c.feeds {
-		if f.pos.Epoch != 0 && f.pos.Epoch < pos.Epoch {
+		if f.pos.Epoch != 0 && c.supersedes(pos.Epoch, f.pos.Epoch) {
 			f.cross(c.pos)
 		}
 	}
 	c.tell(Note{Kind: Restored})
 }
 
-// crosses tells whether pos is of a restored cluster that this client is to follow.
+// crosses tells whether the machine, at pos, is in a history that this client has yet to follow.
 func (c *Client) crosses(pos session.Pos) bool {
-	return c.cfg.FollowRestore && c.pos.Epoch != 0 && pos.Epoch > c.pos.Epoch
+	return c.machine.History().Crossings > c.crossings || c.cfg.FollowRestore && c.pos.Epoch != 0 && pos.Epoch > c.pos.Epoch
+}
+
+func (c *Client) supersedes(a, b uint64) bool { return c.machine.Supersedes(a, b) }
+
+// outdated tells whether an epoch is one that the client's own has superseded.
+func (c *Client) outdated(epoch uint64) bool {
+	return epoch != 0 && c.pos.Epoch != 0 && epoch != c.pos.Epoch && !c.supersedes(epoch, c.pos.Epoch)
 }
 
 // passOver leaves a server of an older epoch.
@@ -68,7 +85,7 @@ func (f *Feed) otherEpoch(cl replica.Closing) bool {
 	switch {
 	case !c.cfg.FollowRestore || cl.Why != replica.OtherHistory || f.pos.Epoch == 0 || cl.Pos.Epoch == f.pos.Epoch:
 		return false
-	case cl.Pos.Epoch < f.pos.Epoch:
+	case !c.supersedes(cl.Pos.Epoch, f.pos.Epoch):
 		c.passOver(c.servers[f.server].link)
 		f.elsewhere("older epoch")
 	default:
@@ -82,6 +99,7 @@ func (f *Feed) otherEpoch(cl replica.Closing) bool {
 func (f *Feed) cross(pos replica.Pos) {
 	f.pos, f.crossed, f.everAt, f.from.Cursor, f.acked = pos, true, false, true, replica.Ack{}
 	f.reader.Cursor, f.skips = 0, feed.Skips{}
+	f.setAnchor(session.Anchor{})
 	f.elsewhere("restored")
 }
 

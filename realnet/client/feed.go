@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/feed"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet/wire"
 )
 
@@ -34,6 +35,9 @@ type WatchFrom struct {
 	// an event of kind 0, and stores and acknowledges its number like any other. For other readers the feed skips and acknowledges it.
 	// So a reader that resumes with After should name a level: the server may drop acknowledged events, and that would be a gap.
 	Level uint8
+
+	// Anchor is what Feed.Anchor gave when event After was stored. Without it, that of this client's last feed is taken.
+	Anchor session.Anchor
 }
 
 // GapError says that a feed left out an event: the one thing a feed never does. (Exit code 70.)
@@ -44,9 +48,18 @@ type FeedEndedError struct {
 	Why replica.Why
 	By  string // replica.TakenOver: the label of the device that took over
 	Pos replica.Pos
+
+	// WentBack says that the cluster went back in time, and has given the numbers of lost events to new ones. Watch again with
+	// WatchFrom.Cursor: that misses nothing, and may repeat events from just before the copy was made.
+	WentBack bool
 }
 
-func (e *FeedEndedError) Error() string { return "feed ended: " + WhyText(e.Why, e.By) }
+func (e *FeedEndedError) Error() string {
+	if e.WentBack {
+		return "feed ended: the cluster went back in time"
+	}
+	return "feed ended: " + WhyText(e.Why, e.By)
+}
 
 // WhyText says in words why a feed ended.
 func WhyText(why replica.Why, by string) string {
@@ -80,11 +93,12 @@ type Feed struct {
 	id     uint64 // for recorders
 	take   func(replica.Push)
 
-	mu    sync.Mutex // of what a reader and the owner share
-	ready []replica.Push
-	first replica.Attached
-	err   error         // why there will be no more
-	bell  chan struct{} // rung when one of these changes; one reader
+	mu     sync.Mutex // of what a reader and the owner share
+	ready  []replica.Push
+	first  replica.Attached
+	anchor session.Anchor // only the owner changes it
+	err    error          // why there will be no more
+	bell   chan struct{}  // rung when one of these changes; one reader
 
 	// What follows belongs to the owner.
 	from     WatchFrom
@@ -240,9 +254,10 @@ func (e feedStarted) happen(c *Client) {
 	f.reader.Cursor = f.from.After
 	if !f.from.Cursor { // a skipped event must not acknowledge those before the beginning
 		f.skips.Shown(f.from.After)
+		f.anchor = f.from.Anchor // nobody else has the feed yet
 	}
 	f.server = c.feedServer()
-	if f.pos.Epoch = f.from.Epoch; c.cfg.FollowRestore && f.pos.Epoch != 0 && f.pos.Epoch < c.pos.Epoch {
+	if f.pos.Epoch = f.from.Epoch; c.cfg.FollowRestore && c.outdated(f.pos.Epoch) {
 		f.cross(c.pos)
 		return
 	}
@@ -326,7 +341,7 @@ func (f *Feed) attach() {
 		f.pos = c.pos
 	}
 	a := replica.Attach{Sub: f.sub, Device: c.cfg.Device, After: f.reader.Cursor, Pos: f.pos,
-		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level}
+		Rooms: f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Anchor: f.shownAnchor()}
 	if f.from.Cursor && !f.everAt {
 		a.FromCursor, a.After = true, 0
 	}
@@ -339,6 +354,7 @@ func (f *Feed) attached(a replica.Attached) {
 	c := f.client
 	c.saw(a.Pos)
 	f.pos = a.Pos
+	f.anchorAt(a.Pos, a.Check)
 	if !f.everAt && f.from.Cursor {
 		f.reader.Cursor = a.After
 	}
@@ -378,6 +394,7 @@ func (f *Feed) push(p replica.Push) {
 	case fresh:
 		f.client.saw(p.Pos)
 		f.pos.Index = max(f.pos.Index, p.Pos.Index)
+		f.anchorAt(p.Pos, p.Check)
 		f.client.record(Observation{Kind: Pushed, Feed: f.id, N: p.Event.N, Push: &p})
 		f.pass(p)
 	}
@@ -411,12 +428,16 @@ func (f *Feed) hand(p replica.Push) {
 // closing is the server's end of it.
 func (f *Feed) closing(cl replica.Closing) {
 	f.sub, f.granted = 0, false
+	if cl.WentBack {
+		f.wentBack(cl)
+		return
+	}
 	if f.otherEpoch(cl) {
 		return
 	}
 	if cl.Why != replica.Resume {
 		f.client.saw(cl.Pos)
-		f.end(&FeedEndedError{cl.Why, cl.By, cl.Pos})
+		f.end(&FeedEndedError{Why: cl.Why, By: cl.By, Pos: cl.Pos})
 		return
 	}
 	if server := f.client.servers[f.server].address; cl.By != "" {

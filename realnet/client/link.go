@@ -255,7 +255,7 @@ func (c *Client) greet(l *clientLink, h *wire.ServerHello) error {
 	c.servers[l.server].trouble = nil
 	delete(c.reach.failed, l.trunk.key.Address)
 	c.learnMembers(l, h)
-	if h.GetEpoch() == 0 || h.GetEpoch() >= c.pos.Epoch {
+	if !c.outdated(h.GetEpoch()) {
 		c.redials = 0
 		c.step(session.ServerUp{Server: l.server})
 	}
@@ -283,11 +283,13 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 		return err
 	}
 	r.ID = call.id
-	c.saw(r.Pos)
+	if r.Code != string(replica.WrongEpoch) || r.Pos.Epoch != c.pos.Epoch {
+		c.saw(r.Pos)
+	}
 	c.reach.leader = address
 	in := session.Reply{
 		ID: call.id, DSeq: call.dseq, Class: r.Class, Code: r.Code, Leader: c.leader(l, r.Leader, address),
-		Expected: r.Expected, AfterMs: r.AfterMs, Replayed: r.Replayed,
+		Expected: r.Expected, AfterMs: r.AfterMs, Replayed: r.Replayed, Check: r.Check,
 		Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)},
 	}
 	if c.cfg.Store != nil && call.dseq != 0 {
@@ -304,7 +306,7 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 	c.current = nil
 	switch {
 	case l.closed || len(l.sent) > 0: // an attempt without an answer would stay in doubt
-	case c.cfg.FollowRestore && r.Code == string(replica.WrongEpoch) && r.Pos.Epoch < c.pos.Epoch:
+	case c.cfg.FollowRestore && r.Code == string(replica.WrongEpoch) && c.outdated(r.Pos.Epoch):
 		c.passOver(l)
 	case r.Code == string(replica.Unavailable) && len(c.spare) > 0: // it may be cut off, and the others well
 		c.dropLink(l, errRedirected)

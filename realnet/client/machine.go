@@ -45,6 +45,11 @@ type clientState struct {
 	trouble error // the last one: with a connection, or the reason that a server gave
 	reach   reach
 
+	// See rollback.go.
+	crossings uint64         // that the outbox has saved
+	lastFed   session.Anchor // of the feed that got something last …
+	storedFed session.Anchor // … and what the outbox had at first
+
 	feeds []*Feed
 	subs  uint64
 	dirty bool // among the owner's
@@ -85,7 +90,15 @@ func (c *Client) birth() error {
 	}
 	c.born, c.renumbered = time.Now(), map[uint64]uint64{}
 	c.nodes, c.ops, c.answers = map[raft.ID]int{}, map[uint64]*op{}, map[uint64][]byte{}
-	return c.load(c.cfg.Hold)
+	if err := c.load(c.cfg.Hold); err != nil {
+		return err
+	}
+	c.crossings = c.machine.History().Crossings
+	if box, ok := c.cfg.Store.(*OutboxFile); ok {
+		c.storedFed = box.lastFed()
+		c.lastFed = c.storedFed
+	}
+	return nil
 }
 
 func (clientBorn) happen(c *Client) {
@@ -231,7 +244,7 @@ func (c *Client) send(s *session.ClientSend) {
 	o := c.ops[s.For]
 	call := replica.Call{
 		Device: c.cfg.Device, DSeq: s.DSeq, Through: s.Through,
-		Pos: replica.Pos{Epoch: s.MinPos.Epoch, Index: raft.Index(s.MinPos.Index)},
+		Pos: replicaPos(s.MinPos), Anchor: s.Anchor,
 	}
 	secrets := wire.Secrets{Device: c.cfg.Secret}
 	var err error
@@ -351,7 +364,7 @@ func (c *Client) note(n *session.ClientNote) {
 	}
 	kinds := map[session.ClientNoteKind]NoteKind{
 		session.ServerLost: ServerLost, session.ServerFound: ServerBack, session.NoMajority: NoMajority,
-		session.NeedsSecret: NeedsPassword, session.Halted: Halted,
+		session.NeedsSecret: NeedsPassword, session.Halted: Halted, session.WentBack: WentBack,
 	}
 	told := Note{Kind: kinds[n.Kind], Kept: n.Kept, DSeq: n.DSeq, Code: n.Code}
 	if n.Kind == session.ServerLost || n.Kind == session.ServerFound {
@@ -401,6 +414,7 @@ func (clientClosed) happen(c *Client) {
 			if save := c.out.Save; save != nil {
 				_ = c.cfg.Store.Save(save, c.answers)
 			}
+			c.keepAnchors()
 		}
 		c.shut(ErrClosed)
 	}

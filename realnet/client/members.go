@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -16,8 +15,11 @@ import (
 // learnMembers takes in the members that a server names, unless newer ones are known.
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 	before, was := c.hello, c.members
-	if cmp.Or(cmp.Compare(h.GetEpoch(), before.GetEpoch()), cmp.Compare(h.GetMembersIndex(), before.GetMembersIndex())) < 0 ||
-		c.cfg.FollowRestore && h.GetEpoch() != 0 && h.GetEpoch() < c.pos.Epoch {
+	newer := c.supersedes(h.GetEpoch(), before.GetEpoch())
+	if before.GetEpoch() == 0 || h.GetEpoch() == before.GetEpoch() {
+		newer = h.GetEpoch() > before.GetEpoch() || h.GetMembersIndex() >= before.GetMembersIndex()
+	}
+	if !newer || c.cfg.FollowRestore && c.outdated(h.GetEpoch()) {
 		return
 	}
 	c.hello, c.members = h, nil

@@ -58,9 +58,10 @@ type OutboxFile struct {
 	size int64    // what of it is in box
 	box  outboxState
 
-	seen    uint64 // the highest number drawn, as far as this process's machine knows
-	epoch   uint64 // of the position, likewise
-	adopted bool   // another process has loaded lines since this one did
+	seen      uint64 // the highest number drawn, as far as this process's machine knows
+	epoch     uint64 // of the position, likewise
+	crossings uint64 // likewise
+	adopted   bool   // another process has loaded lines since this one did
 
 	// See outbox_share.go.
 	shared  uint64   // the last line that another process may know; 0: none
@@ -128,7 +129,7 @@ func (s *OutboxFile) Load() (session.ClientRecovered, error) {
 			return err
 		}
 		rec = s.box.recovered()
-		s.seen, s.epoch, s.adopted = s.box.next-1, rec.Pos.Epoch, false
+		s.seen, s.epoch, s.crossings, s.adopted = s.box.next-1, rec.Pos.Epoch, rec.History.Crossings, false
 		s.await(rec.Lines)
 		if len(rec.Lines) == 0 {
 			return nil
@@ -156,8 +157,8 @@ func (s *OutboxFile) Save(save *session.Save, answers map[uint64][]byte) error {
 			return err
 		}
 		moved := s.box.next-1 != s.seen
-		switch crosses := s.epoch != 0 && save.Pos.Epoch > s.epoch; {
-		case s.epoch != 0 && s.box.pos.Epoch > s.epoch, crosses && (moved || s.answeredElsewhere(save)):
+		switch crosses := s.epoch != 0 && (save.Pos.Epoch > s.epoch || save.History.Crossings > s.crossings); {
+		case s.crossedElsewhere(), crosses && (moved || s.answeredElsewhere(save)):
 			return ErrOutboxMoved
 		case crosses: // what others have loaded they cannot send to the new cluster
 			s.carryKeys(save, answers)
@@ -172,7 +173,7 @@ func (s *OutboxFile) Save(save *session.Save, answers map[uint64][]byte) error {
 			s.forget()
 			return err
 		}
-		s.seen, s.epoch = save.Next-1, save.Pos.Epoch
+		s.seen, s.epoch, s.crossings = save.Next-1, save.Pos.Epoch, save.History.Crossings
 		for _, n := range save.Settle {
 			delete(s.box.awaited, n)
 		}

@@ -19,6 +19,7 @@ type outboxState struct {
 	next    uint64 // the next number to draw
 	through uint64
 	pos     session.Pos
+	history storedHistory
 	lines   map[uint64]session.Line // drawn, not settled
 	answers map[uint64][]byte       // of the last few settled
 	keys    map[string]keyed
@@ -32,7 +33,7 @@ func newOutboxState() outboxState {
 
 // recovered is the state as a client wants it.
 func (b *outboxState) recovered() session.ClientRecovered {
-	rec := session.ClientRecovered{NextDSeq: b.next, Through: b.through, Pos: b.pos}
+	rec := session.ClientRecovered{NextDSeq: b.next, Through: b.through, Pos: b.pos, History: b.currentHistory().History}
 	for _, n := range slices.Sorted(maps.Keys(b.lines)) {
 		rec.Lines = append(rec.Lines, b.lines[n])
 		rec.Through = min(rec.Through, n-1)
@@ -82,13 +83,8 @@ func (b *outboxState) step(s *session.Save, answers map[uint64][]byte, names map
 			p = append(p, b.bind(key, line)...)
 		}
 	}
-	if s.Pos.Epoch > b.pos.Epoch {
-		b.through = 0 // numbers go back with a restore
-	}
+	p = b.stepHistory(p, s)
 	b.next, b.through = next, max(b.through, s.Through)
-	if s.Pos.After(b.pos) {
-		b.pos = s.Pos
-	}
 	return b.appendNumbers(p)
 }
 
@@ -132,6 +128,9 @@ func (b *outboxState) payload() []byte {
 	for _, key := range slices.Sorted(maps.Keys(b.keys)) {
 		k := b.keys[key]
 		p = k.append(p)
+	}
+	if b.history != (storedHistory{}) {
+		p = b.history.append(p)
 	}
 	return b.appendNumbers(p)
 }
@@ -194,6 +193,8 @@ func (b *outboxState) readPayload(p []byte) error {
 		case outboxSettled:
 			if n, answer := r.number(), r.bytes(); n >= keyNumbers {
 				b.readKey(n, answer)
+			} else if n == historyNumber {
+				b.history = readStoredHistory(answer)
 			} else {
 				b.answered(n, answer)
 				b.settle(n, answer)

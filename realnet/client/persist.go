@@ -6,9 +6,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"parley/core/chat"
-	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
 )
@@ -33,10 +33,10 @@ func (c *Client) load(hold bool) error {
 		rec.Server, rec.Current = c.machine.Server(), c.machine.Current()
 	}
 	c.opened = c.opened || rec.NextDSeq > 1
-	c.saw(replica.Pos{Epoch: rec.Pos.Epoch, Index: raft.Index(rec.Pos.Index)})
+	c.saw(replicaPos(rec.Pos))
 	c.machine = session.NewClient(session.ClientConfig{
 		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window,
-		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore,
+		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore, Date: time.Now().UnixMilli(),
 	}, rec, clock())
 	return nil
 }
@@ -50,7 +50,7 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 		}
 	}
 	var err error
-	if c.cfg.Store != nil { // a new epoch is saved in any case
+	if c.cfg.Store != nil { // a new history is saved in any case
 		err = c.cfg.Store.Save(save, c.answers)
 	}
 	if errors.Is(err, ErrOutboxMoved) {
