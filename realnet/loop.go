@@ -496,6 +496,8 @@ func (l *loop) note(n replica.Note) {
 		l.log.Info("logged out", "name", n.Name, "index", n.Index)
 	case replica.Administered:
 		l.log.Info("administration", "what", n.Name, "index", n.Index)
+	case replica.RollbackReported:
+		l.noteRollback(n.Name)
 	case replica.LeaseEnded:
 		l.log.Info("lease ended", "device", fmt.Sprintf("%.4x", n.Device), "index", n.Index)
 	case replica.SnapshotSent:

@@ -132,7 +132,8 @@ type Server struct {
 	hung          chan struct{} // closed when a call to the disk does not come back
 	hang          sync.Once
 
-	pushes wire.PushEncoder // the loop's
+	pushes    wire.PushEncoder         // the loop's
+	rollbacks map[string]time.Duration // the loop's: when each account last reported a rollback
 
 	page atomic.Value // string: see Gateway.Announce
 }

@@ -37,6 +37,7 @@ func (l *loop) status() *wire.StatusReply {
 		reply.Backups = l.cfg.Backups()
 	}
 	reply.Warnings, reply.DateMs = l.warnings.list(), l.cfg.WallDate()
+	reply.RollbackReports = l.rollbackReports()
 	reply.Page, _ = l.page.Load().(string)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)

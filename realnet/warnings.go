@@ -1,9 +1,13 @@
 package realnet
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
+	"time"
+
+	"parley/realnet/wire"
 )
 
 // warnings are what parleyd status says of this server beside the state of its replica. Each has a topic, and lasts until it is ended.
@@ -44,4 +48,39 @@ func (s *Server) warn(topic, text string) {
 	if s.warnings.set(topic, text) {
 		s.log.Warn(text)
 	}
+}
+
+// A device that has seen a history which the cluster lacks says that the cluster went back in time. It may lie, so its report is no
+// warning: status names its account, and the operator judges.
+const (
+	reportsLast = 7 * 24 * time.Hour
+	maxReports  = 100 // accounts; the oldest report goes
+)
+
+func (l *loop) noteRollback(account string) {
+	if at, known := l.rollbacks[account]; !known || l.now()-at > time.Hour {
+		l.log.Warn("a device says that the cluster went back in time", "account", account)
+	}
+	if l.rollbacks == nil {
+		l.rollbacks = map[string]time.Duration{}
+	}
+	if l.rollbacks[account] = l.now(); len(l.rollbacks) > maxReports {
+		delete(l.rollbacks, l.reporters()[maxReports])
+	}
+}
+
+// reporters lists the accounts that have reported a rollback, the latest first.
+func (l *loop) reporters() []string {
+	return slices.SortedFunc(maps.Keys(l.rollbacks), func(a, b string) int {
+		return cmp.Or(cmp.Compare(l.rollbacks[b], l.rollbacks[a]), cmp.Compare(a, b))
+	})
+}
+
+func (l *loop) rollbackReports() (list []*wire.RollbackReport) {
+	for _, account := range l.reporters() {
+		if age := l.now() - l.rollbacks[account]; age < reportsLast {
+			list = append(list, &wire.RollbackReport{Account: account, AgeMs: age.Milliseconds()})
+		}
+	}
+	return list
 }

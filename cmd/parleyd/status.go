@@ -125,6 +125,8 @@ type view struct {
 	Older   []string     `json:"older"`         // servers that do not know the newest level that another knows, or did not say so yet
 
 	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
+
+	Rollbacks []rollbackView `json:"rollback_reports,omitempty"` // no problems: a device may lie
 	leading   time.Duration
 }
 
@@ -265,6 +267,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
 	v.findOlder(replies)
 	v.findKeys(replies)
 	v.findLinks(replies)
+	v.findRollbacks(replies)
 	v.compare()
 	v.weigh()
 	return v
@@ -495,6 +498,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 		m.printBackup(w)
 	}
 	v.printKeys(w)
+	v.printRollbacks(w)
 	if len(v.Older) == 0 {
 		return nil
 	}
