@@ -11,7 +11,7 @@ import (
 	"github.com/dop251/goja"
 )
 
-var seeds = flag.Uint64("seeds", 64, "how many worlds; each 32 have all combinations of faults")
+var seeds = flag.Uint64("seeds", 128, "how many worlds; each 64 have all combinations of faults")
 
 func source() string { return string(must(os.ReadFile("../../realnet/web/page/outbox.js"))) }
 
@@ -73,7 +73,8 @@ func (w *world) checkTold(l *line, done bool) error {
 		}
 		return nil
 	}
-	unnoticed := w.restore && !stored // the receipts are gone
+	unnoticed := (w.restore || w.rollback) && !stored || // the receipts are gone
+		w.restore && w.rollback // a restore hides a rollback that came before it
 	switch code := codes[len(codes)-1]; {
 	case code == "E_UNKNOWN":
 		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {
@@ -104,7 +105,7 @@ func TestPageExactlyOnce(t *testing.T) {
 		}
 	}
 	t.Log(met)
-	for _, code := range []string{"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_CANCELLED", "E_OLDER_SERVER"} {
+	for _, code := range []string{"", "E_FENCED", "E_NO_SESSION", "E_UNKNOWN", "E_RESTORED", "E_WENT_BACK", "E_CANCELLED", "E_OLDER_SERVER"} {
 		if met[code] == 0 {
 			t.Errorf("no line has ended with %q", code)
 		}
@@ -142,6 +143,44 @@ func TestRestoreBringsADeviceBack(t *testing.T) {
 	}
 }
 
+// Rollbacks that random worlds seldom reach. Each also fails with the bug that it is for.
+func TestRollbackScripts(t *testing.T) {
+	for _, c := range []struct {
+		name, right, wrong string
+		script             func(w *world)
+	}{
+		{"a tab that sends nothing more notices", " && !box.checked.includes(session.connection)", " && false", func(w *world) {
+			w.write(w.tabs[0], "lost", false)
+			w.calm()
+			w.rollBack(50)
+		}},
+		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *world) {
+			w.cluster.log = append(w.cluster.log, make([]attempt, 50)...)
+			w.write(w.tabs[0], "once", false)
+			w.send(w.tabs[0])
+			w.rollBack(0)
+			for len(w.cluster.log) == 0 {
+				w.now += 4000
+				w.send(w.tabs[0])
+				for len(w.network) > 0 && len(w.cluster.log) == 0 {
+					w.deliver(0, "")
+				}
+			}
+			w.network = nil // the answer is lost
+		}},
+	} {
+		for text, fails := range map[string]bool{source(): false, strings.Replace(source(), c.right, c.wrong, 1): true} {
+			w := newWorld(compile(text), 32)
+			w.calm()
+			c.script(w)
+			w.calm()
+			if err := w.check(); (err != nil) != fails {
+				t.Errorf("%s: with the bug %t: %v", c.name, fails, err)
+			}
+		}
+	}
+}
+
 // The worlds notice each of these changes to outbox.js.
 func TestPagePlantedBugs(t *testing.T) {
 	for _, bug := range []struct {
@@ -162,6 +201,7 @@ func TestPagePlantedBugs(t *testing.T) {
 		{"a restore renumbers all", "line && line.dseq > box.next", "line", "twice", 8},
 		{"a restore keeps positions", "line.after = 0;", ";", "twice", 8},
 		{"a restore takes nothing back", "at.index <= a.index", "true", "lost", 8},
+		{"a rollback takes back only the last receipt", "box.anchor = last ? { epoch: last.epoch, index: last.index, check: last.check } : null;", "box.anchor = null;", "lost", 32},
 		{"cancelling needs no Void", "if (line.tries > 0) return giveUp(box, line, 'E_CANCELLED');", "", "was applied", 16},
 	} {
 		if strings.Count(source(), bug.right) != 1 {
@@ -169,7 +209,7 @@ func TestPagePlantedBugs(t *testing.T) {
 		}
 		script, found := compile(strings.Replace(source(), bug.right, bug.wrong, 1)), false
 		for n := uint64(0); n < 200 && !found; n++ {
-			if err := run(script, n<<5|bug.faults).check(); err != nil && strings.Contains(err.Error(), bug.noticed) {
+			if err := run(script, n<<6|bug.faults).check(); err != nil && strings.Contains(err.Error(), bug.noticed) {
 				t.Logf("%s: world %d: %v", bug.name, n+1, err)
 				found = true
 			}

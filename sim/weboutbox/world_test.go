@@ -16,17 +16,20 @@ import (
 type (
 	object  = map[string]any
 	binding struct {
-		Device    string
-		Epoch     int
-		Ancestors []ancestor
-		Index     int
+		Device     string
+		Epoch      int
+		Ancestors  []ancestor
+		Index      int
+		Check      uint32
+		Connection string
 	}
 	ancestor struct{ Epoch, Index int }
 	attempt  struct {
 		Id, Device string
 		Call       struct {
 			Dseq, Through uint64
-			Epoch         int
+			Epoch, Anchor int
+			Check         uint32
 			Send          string // empty: a Void
 		}
 	}
@@ -34,6 +37,8 @@ type (
 		Class, Code     string
 		Expected, Index uint64
 		Replayed        bool
+		Epoch           int
+		Check           uint32
 	}
 	outcome struct{ Id, Code string }
 )
@@ -45,10 +50,11 @@ type cluster struct {
 	table  *session.Table
 	log    []attempt
 	fenced []string
+	checks []uint32 // of the log up to each entry; no two entries have the same
 }
 
 func (c cluster) clone() cluster {
-	return cluster{c.table.Clone(), slices.Clone(c.log), slices.Clone(c.fenced)}
+	return cluster{c.table.Clone(), slices.Clone(c.log), slices.Clone(c.fenced), slices.Clone(c.checks)}
 }
 
 func deviceID(name string) (id session.DeviceID) {
@@ -67,9 +73,11 @@ func (c *cluster) apply(a attempt) reply {
 	case v.Decision == session.Execute:
 		if slices.Contains(c.fenced, a.Device) {
 			v.Result = []byte("E_FENCED")
-		} else if a.Call.Send != "" {
-			c.log = append(c.log, a)
 		}
+		if v.Result != nil || a.Call.Send == "" {
+			a = attempt{}
+		}
+		c.log = append(c.log, a)
 		v.Pos = uint64(len(c.log))
 		c.table.Record(r, v.Result, v.Pos)
 	}
@@ -78,6 +86,19 @@ func (c *cluster) apply(a attempt) reply {
 		answer.Class = rejected
 	}
 	return answer
+}
+
+// checkAt gives the check of the log up to an entry, or 0 if there is none.
+func (w *world) checkAt(index int) uint32 {
+	c := &w.cluster
+	for len(c.checks) < len(c.log) {
+		w.entries++
+		c.checks = append(c.checks, w.entries)
+	}
+	if index < 1 || index > len(c.checks) {
+		return 0
+	}
+	return c.checks[index-1]
 }
 
 type tab struct {
@@ -101,7 +122,7 @@ type line struct {
 }
 
 // faults are what a world has beside dying tabs and a bad network.
-type faults struct{ loseStorage, twoBoxes, endDevices, restore, giveUp bool }
+type faults struct{ loseStorage, twoBoxes, endDevices, restore, giveUp, rollback bool }
 
 type world struct {
 	faults
@@ -116,6 +137,8 @@ type world struct {
 	tabs    [3]*tab
 	network []packet
 	lines   []*line
+	entries uint32 // that ever got a check
+	sockets int
 }
 
 func must[T any](v T, err error) T {
@@ -127,7 +150,7 @@ func must[T any](v T, err error) T {
 
 func newWorld(script *goja.Program, seed uint64) *world {
 	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()}, present: binding{Epoch: 1}}
-	w.faults = faults{seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0, seed&16 != 0}
+	w.faults = faults{seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0, seed&16 != 0, seed&32 != 0}
 	w.vm.SetFieldNameMapper(goja.UncapFieldNameMapper())
 	must(w.vm.RunProgram(script))
 	w.outbox = must(w.vm.RunString("Outbox")).ToObject(w.vm)
@@ -169,16 +192,23 @@ func (w *world) tell(settled goja.Value) {
 func (w *world) signIn() {
 	w.present.Device = fmt.Sprint("d", w.rand.Uint32())
 	w.cluster.table.Open(session.Request{Device: deviceID(w.present.Device), DSeq: 1, Fingerprint: 1}, session.Token{}, nil, 1)
+	w.makeBackup()
+}
+
+func (w *world) makeBackup() {
+	w.checkAt(0)
 	w.backup = w.cluster.clone()
 }
 
 // openTab replaces a tab. Calls of the old one still arrive, replies to it do not.
 func (w *world) openTab(i int) {
+	w.sockets++
+	w.present.Connection = fmt.Sprint(w.sockets)
 	w.tabs[i] = &tab{session: w.present, passwords: []string{}}
 	if w.twoBoxes && i == 0 {
 		w.tabs[i].box = 1
 	}
-	w.call("connected", w.boxes[w.tabs[i].box], w.present)
+	w.call("connected", w.boxes[w.tabs[i].box], w.present, w.now)
 }
 
 func (w *world) write(t *tab, text string, secret bool) {
@@ -190,7 +220,7 @@ func (w *world) write(t *tab, text string, secret bool) {
 
 func (w *world) send(t *tab) {
 	if t.session.Epoch == w.present.Epoch {
-		t.session.Index = len(w.cluster.log) // its feed has told it
+		t.session.Index, t.session.Check = len(w.cluster.log), w.checkAt(len(w.cluster.log)) // its feed has told it
 	}
 	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
 		w.network = append(w.network, packet{from: t, sent: sent})
@@ -209,12 +239,14 @@ func (w *world) deliver(i int, refusal string) {
 		return
 	}
 	a := export[attempt](w, p.sent)
-	if a.Device = p.from.session.Device; a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch {
+	if a.Device = p.from.session.Device; a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch ||
+		a.Call.Anchor != 0 && a.Call.Check != w.checkAt(a.Call.Anchor) {
 		refusal = "E_OTHER_HISTORY"
 	}
 	if p.reply = (&reply{Class: notApplied, Code: refusal}); refusal == "" {
 		*p.reply = w.cluster.apply(a)
 	}
+	p.reply.Epoch, p.reply.Check = w.present.Epoch, w.checkAt(int(p.reply.Index))
 	w.network = append(w.network, p)
 }
 
@@ -265,7 +297,9 @@ func (w *world) fault(t *tab) {
 	case dice <= 4 && w.endDevices:
 		w.signIn()
 	case dice == 5:
-		w.backup = w.cluster.clone()
+		w.makeBackup()
+	case dice == 6 && w.rollback && (!w.restore || w.rand.IntN(2) == 0):
+		w.rollBack(w.rand.IntN(2) * 50)
 	case dice == 6 && w.restore:
 		w.restoreBackup()
 	case dice == 7:
@@ -281,6 +315,16 @@ func (w *world) restoreBackup() {
 	w.cluster = w.backup.clone()
 	w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
 	w.present.Epoch++
+}
+
+// rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many entries at once.
+func (w *world) rollBack(entries int) {
+	w.cluster = w.backup.clone()
+	w.cluster.log = append(w.cluster.log, make([]attempt, entries)...)
+	w.network = nil
+	for i := range w.tabs {
+		w.openTab(i)
+	}
 }
 
 // calm delivers everything, until the tabs have nothing more to send.

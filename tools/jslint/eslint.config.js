@@ -6,5 +6,5 @@ export default [
   js.configs.recommended,
   { languageOptions: { globals: globals.browser } },
   { files: ['realnet/web/page/outbox.js'], languageOptions: { sourceType: 'script' } },
-  { files: ['realnet/web/page/sender.js'], languageOptions: { globals: { Outbox: 'readonly' } } },
+  { files: ['realnet/web/page/{connection,sender}.js'], languageOptions: { globals: { Outbox: 'readonly' } } },
 ];

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/core/chat"
 	"parley/realnet/realnettest"
 )
 
@@ -57,6 +58,47 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	ada.sees(".failed", "restored from a backup")
 	ada.click("Send again")
 	ada.shows("kept", "pending", "lost")
+}
+
+// After the server was put back to an older copy, open pages say so, show what is there, and offer what is lost.
+// The cluster has passed their positions again by then.
+func TestPageNoticesARollback(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada, bob := open(t, c.url).signUp("ada"), open(t, c.url).signUp("bob")
+	carl := c.person(chat.Signup{Name: "carl"})
+	ada.say("kept")
+	bob.shows("kept")
+	c.stop()
+	image := t.TempDir()
+	run(t, "cp", "-a", c.dir(1), image)
+	serveAgain()
+	ada.say("lost")
+	bob.shows("kept", "lost")
+	ada.allAnswered()
+	c.stop()
+
+	c.data = image
+	unseen := c.restart(1)
+	for range 20 {
+		carl.say("carl", "note")
+	}
+	carl.say("#general", "new")
+	unseen.stop()
+	serveAgain()
+	for _, tab := range []*tab{ada, bob} {
+		tab.sees("#notice", "went back in time")
+		tab.shows("kept", "new")
+	}
+	ada.sees(".failed", "older copy")
+	ada.click("Send again")
+	bob.shows("kept", "new", "lost")
+	bob.click("Dismiss")
+	bob.seesNo("#notice p")
+	if status := c.operate("status"); !strings.Contains(status, "ada") || !strings.Contains(status, "bob") {
+		t.Errorf("status does not name both accounts:\n%s", status)
+	}
 }
 
 // After a restore, another message gets the number of a lost one. Edits, replies and "Take back" do not reach it.

@@ -73,6 +73,7 @@ export async function request(method, path, body) {
 
 export function connect() {
   socket = new WebSocket(`${location.origin.replace('http', 'ws')}/api/socket?device=${state.device}`);
+  state.connection = crypto.randomUUID();
   socket.onopen = attach;
   socket.onmessage = (event) => receive(JSON.parse(event.data));
   socket.onclose = () => drop();
@@ -125,8 +126,9 @@ export function check() {
 }
 
 async function attach() {
-  const who = await call({ whoami: {} });
+  const who = await call({ whoami: {}, anchor: state.index, check: state.check });
   if (!socket) return;
+  if (who.code === 'E_OTHER_HISTORY') return emit('wentBack');
   if (who.code || !who.identity) return drop(who.why || explain(who.code));
   state.me = who.identity;
   send({ attaches: [{ sub: 1, fromCursor: true, epoch: who.epoch, index: who.index, rooms: true, reads: true, level: LEVEL }] });
@@ -148,10 +150,14 @@ function send(frame) {
 function receive({ error, hello, attached = [], pushes = [], replies = [], closings = [] }) {
   after(SILENCE_MS, drop);
   if (error) return drop(`The connection has ended: ${error}.`);
-  if (hello && hello.epoch < state.hello.epoch) return drop('This server is from before the cluster was restored.');
-  if (hello && hello.epoch > state.hello.epoch) return location.reload(); // nothing on the screen can be relied on
+  if (hello && hello.epoch !== state.hello.epoch) {
+    if (Outbox.supersedes(hello.epoch, state.hello, Date.now())) return location.reload(); // nothing on the screen can be relied on
+    return drop('This server is from before the cluster was restored.');
+  }
   if (hello) state.hello = hello;
-  for (const part of [...attached, ...pushes.map((push) => push.event ?? push), ...replies]) state.index = Math.max(state.index, part.index);
+  for (const { index, check } of [...attached, ...pushes, ...replies]) {
+    if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
+  }
   for (const a of attached) {
     feed = { n: a.after, since: a.index };
     failures = 0;

@@ -10,11 +10,12 @@
 
 /** @typedef {OneOf<Sent.CallWhat>} Command */
 /** @typedef {{epoch: number, index: number}} Position */
-/** @typedef {Position & {device: string, ancestors: Received.Ancestor[]}} Session */
-/** @typedef {Position & {instead?: Command}} About */
+/** @typedef {Position & {check?: number}} Anchor a position with the server's check of the log up to there */
+/** @typedef {Anchor & {device: string, connection: string, ancestors: Received.Ancestor[]}} Session */
+/** @typedef {Position & {instead?: Command, lost?: boolean}} About */
 /** @typedef {{id: string, command?: Command, text?: string, to?: string, secret?: boolean, about?: About | null, code?: string}} NewLine */
 /** @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line its first attempt sets after */
-/** @typedef {{id: string, device: string, call: Sent.Call}} Attempt */
+/** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
 /** @typedef {ReturnType<typeof Outbox.empty>} Box */
 
@@ -24,6 +25,8 @@ const Outbox = (() => {
   const MAX_PAUSE_MS = 10000;
   const PASSWORD_MS = 30000; // so long other tabs wait for the one that has a command's password
   const MAX_RECEIPTS = 100;
+  const MAX_TABS = 16;
+  const CLOCK_SLACK_MS = 600000; // between a device and a server
 
   // Repeating does not help against these. They are "not applied", which is not final, so the number is closed with a Void.
   const HOPELESS = ['E_BAD_PASSWORD', 'E_SHORT_PASSWORD', 'E_TOO_MANY_GUESSES', 'E_TOO_LARGE', 'E_OLDER_SERVER', 'E_BAD_REQUEST'];
@@ -31,35 +34,92 @@ const Outbox = (() => {
   function empty() {
     return {
       device: '',
-      epoch: 0, // of the cluster; a restore raises it
+      epoch: 0, // of the cluster; a restore changes it
+      left: 0, // the epoch before
+      falseEpoch: false, // it lay in the future when the box first met it
+      anchor: /** @type {Anchor | null} */ (null), // every attempt shows it, and a cluster that went back in time refuses it
+      checked: /** @type {string[]} */ ([]), // the last connections on which the anchor was accepted
+      rollbacks: 0, // how often it was refused
+      notice: '', // what the user has to be told about the cluster, as a code
       next: 0, // the device's next free number; 0: the cluster has to tell
       due: 0, // no attempt is made before this time
       stopped: '', // why the device can do no more
       waiting: '', // why the last attempt was not applied
       lines: /** @type {Line[]} */ ([]), // commands without an answer, in order. Only the first has a number
       failed: /** @type {Line[]} */ ([]), // texts that the user must send again or discard, each with a code
-      receipts: /** @type {(Line & Position)[]} */ ([]), // the last texts that were applied; a restore may take them back
+      receipts: /** @type {(Line & Anchor)[]} */ ([]), // the last texts that were applied; a restore may take them back
     };
   }
 
   /**
-   * connected is called with each new connection. session is {device, epoch, ancestors, index}. epoch and ancestors are from a
-   * server's hello; index is the highest position in the log that the tab has heard of.
-   * @param {Box} box @param {Session} session
+   * connected is called with each new connection. In session, epoch and ancestors are from a server's hello. index is the highest
+   * position in the log that the tab has heard of, and check came with it. No two connections have the same name.
+   * @param {Box} box @param {Session} session @param {number} now
    */
-  function connected(box, session) {
+  function connected(box, session, now) {
     if (box.device !== session.device) {
       stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
-      Object.assign(box, empty(), { device: session.device, failed: box.failed, receipts: box.receipts });
+      const { failed, receipts, anchor, notice } = box;
+      Object.assign(box, empty(), { device: session.device, failed, receipts, anchor, notice });
     }
-    if (session.epoch > box.epoch) {
-      box.epoch = session.epoch;
-      box.next = 0;
-      box.stopped = ''; // the backup may be from before the device's end
-      for (const line of box.lines) line.after = 0;
+    if (box.epoch === 0 || supersedes(session.epoch, box, now)) {
+      if (box.epoch !== 0) box.notice = 'E_RESTORED';
+      Object.assign(box, { left: box.epoch, epoch: session.epoch, falseEpoch: session.epoch > now + CLOCK_SLACK_MS });
+      beginAnew(box);
       checkReceipts(box, session);
     }
     box.due = 0;
+  }
+
+  /**
+   * supersedes tells whether the cluster of an epoch has taken the place of the known one, by the rule of core/session/epoch.go.
+   * @param {number} epoch @param {{epoch: number, left?: number, falseEpoch?: boolean}} known @param {number} now
+   */
+  function supersedes(epoch, known, now) {
+    if (epoch <= 1 || epoch === known.epoch || epoch === known.left) return false;
+    return epoch > known.epoch || ((known.falseEpoch || known.epoch > now + CLOCK_SLACK_MS) && epoch <= now + CLOCK_SLACK_MS);
+  }
+
+  /**
+   * beginAnew is for a cluster that may have forgotten numbers, positions and the device's end.
+   * @param {Box} box
+   */
+  function beginAnew(box) {
+    Object.assign(box, { next: 0, due: 0, stopped: '' });
+    for (const line of box.lines) line.after = 0;
+  }
+
+  /**
+   * wentBack takes in that the cluster lacks the entry at index, and so all later ones. The box steps back to its last receipt before
+   * that. The probe shows this one next, until the cluster accepts one, or none is left.
+   * @param {Box} box @param {number} index
+   */
+  function wentBack(box, index) {
+    /** @param {Position} at */
+    const lost = (at) => at.epoch === box.epoch && at.index >= index;
+    for (const r of box.receipts.filter(lost)) box.failed.push({ ...r, code: 'E_WENT_BACK' });
+    box.receipts = box.receipts.filter((r) => !lost(r));
+    const last = box.receipts.filter((r) => r.epoch === box.epoch).pop();
+    box.anchor = last ? { epoch: last.epoch, index: last.index, check: last.check } : null;
+    for (const { about } of [...box.lines, ...box.failed]) {
+      if (about && about.epoch === box.epoch && about.index > (last?.index ?? 0)) about.lost = true;
+    }
+    Object.assign(box, { rollbacks: box.rollbacks + 1, checked: [], notice: 'E_WENT_BACK' });
+    beginAnew(box);
+    return [];
+  }
+
+  /** @param {Box} box @param {Anchor} at */
+  function anchorAt(box, { epoch, index, check }) {
+    if (box.anchor?.epoch !== epoch || index > box.anchor.index) box.anchor = { epoch, index, check };
+  }
+
+  /**
+   * unchecked tells whether the cluster may have gone back in time before this connection was made.
+   * @param {Box} box @param {Session} session
+   */
+  function unchecked(box, session) {
+    return box.anchor?.epoch === box.epoch && !box.checked.includes(session.connection);
   }
 
   /**
@@ -74,15 +134,15 @@ const Outbox = (() => {
 
   /** @param {Position} at @param {Session} session */
   function survived(at, { epoch, ancestors }) {
-    return at.epoch >= epoch || ancestors.some((a) => a.epoch === at.epoch && at.index <= a.index);
+    return at.epoch === epoch || ancestors.some((a) => a.epoch === at.epoch && at.index <= a.index);
   }
 
   /**
-   * detach replaces a command about a message that a restore has removed, as another message gets that number. It says whether it did.
+   * detach replaces a command about a message that the cluster has lost, as another message gets that number. It says whether it did.
    * @param {Line} line @param {Session} session
    */
   function detach(line, session) {
-    if (!line.about || survived(line.about, session)) return false;
+    if (!line.about || (!line.about.lost && survived(line.about, session))) return false;
     line.command = line.about.instead;
     line.about = null;
     return true;
@@ -106,30 +166,33 @@ const Outbox = (() => {
    */
   function attempt(box, session, now, passwords) {
     if (!hasWork(box, session) || wait(box, now) > 0) return null;
-    if (box.next === 0) return begin(box, now, '', { dseq: PROBE, void: {} });
+    if (box.next === 0 || unchecked(box, session)) return begin(box, session, now, '', { dseq: PROBE, void: {} });
 
     const line = box.lines[0];
-    if (detach(line, session) && !line.givenUp) line.givenUp = 'E_RESTORED';
+    if (detach(line, session) && !line.givenUp) line.givenUp = box.notice || 'E_RESTORED';
     if (line.secret && !line.givenUp && !passwords.includes(line.id)) {
       if (Math.abs(now - line.added) < PASSWORD_MS) return null;
       line.givenUp = 'E_CANCELLED';
     }
     if (line.dseq === 0) line.dseq = box.next;
     if (line.tries === 0) line.after = session.index; // its place in the log can only be a later one
+    anchorAt(box, session); // so the box hears if that position is lost
     line.tries++;
     const command = line.givenUp ? { void: {} } : line.command;
-    return begin(box, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
+    return begin(box, session, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
   }
 
-  /** @param {Box} box @param {number} now @param {string} id @param {Sent.Call} call @returns {Attempt} */
-  function begin(box, now, id, call) {
+  /** @param {Box} box @param {Session} session @param {number} now @param {string} id @param {Sent.Call} call @returns {Attempt} */
+  function begin(box, { connection }, now, id, call) {
     box.due = now + REPEAT_MS;
-    return { id, device: box.device, call: { ...call, epoch: box.epoch } };
+    const { index = 0, check = 0 } = box.anchor?.epoch === box.epoch ? box.anchor : {};
+    return { id, device: box.device, connection, rollbacks: box.rollbacks, call: { ...call, epoch: box.epoch, anchor: index, check } };
   }
 
   /** @param {Box} box @param {Session} session */
   function hasWork(box, session) {
-    return box.device === session.device && box.epoch === session.epoch && !box.stopped && (box.next === 0 || box.lines.length > 0);
+    if (box.device !== session.device || box.epoch !== session.epoch) return false;
+    return unchecked(box, session) || (!box.stopped && (box.next === 0 || box.lines.length > 0));
   }
 
   /**
@@ -145,18 +208,26 @@ const Outbox = (() => {
    * @param {Box} box @param {Attempt} sent @param {Received.Reply} reply @param {number} now @returns {Settled[]}
    */
   function answer(box, sent, reply, now) {
-    if (sent.device !== box.device || sent.call.epoch !== box.epoch) return [];
+    if (sent.device !== box.device || sent.call.epoch !== box.epoch || sent.rollbacks !== box.rollbacks) return [];
+    if (reply.code === 'E_OTHER_HISTORY' && reply.epoch === box.epoch) return wentBack(box, Number(sent.call.anchor));
+    if (['E_SEQ_GAP', 'E_NO_SESSION'].includes(reply.code) || isDecided(reply)) {
+      box.checked = [...box.checked.filter((c) => c !== sent.connection), sent.connection].slice(-MAX_TABS);
+    }
     if (reply.code === 'E_NO_SESSION') return stop(box, reply.code);
-    if (sent.call.dseq === PROBE) return box.next === 0 ? probed(box, reply, now) : [];
+    if (sent.call.dseq === PROBE) return probed(box, reply, now);
 
     const line = box.lines[0];
     if (!line || line.id !== sent.id || line.dseq !== sent.call.dseq) return [];
-    if (reply.class !== 'CLASS_APPLIED' && reply.class !== 'CLASS_REJECTED') {
+    if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity); // a server of version 0.2 refuses no anchor
+    if (!isDecided(reply)) {
       if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);
       return later(box, reply, now);
     }
     return decided(box, line, sent, reply);
   }
+
+  /** @param {Received.Reply} reply */
+  const isDecided = (reply) => reply.class === 'CLASS_APPLIED' || reply.class === 'CLASS_REJECTED';
 
   /**
    * decided takes a final answer for the line's number. That number may have gone to a command of which this box knows nothing:
@@ -166,6 +237,7 @@ const Outbox = (() => {
   function decided(box, line, sent, reply) {
     const forgotten = reply.code === 'E_WINDOW';
     const reused = reply.code === 'E_SEQ_REUSED';
+    anchorAt(box, { epoch: box.epoch, index: reply.index, check: reply.check });
     box.next = forgotten ? 0 : line.dseq + 1;
     box.due = 0;
     box.waiting = '';
@@ -184,14 +256,15 @@ const Outbox = (() => {
   }
 
   /**
-   * probed takes the next free number. After a restore, a line beyond it cannot have been applied, and is numbered anew.
+   * probed takes the next free number. If the cluster has lost entries, a line beyond it cannot have been applied, and is numbered anew.
    * @param {Box} box @param {Received.Reply} reply @param {number} now
    */
   function probed(box, reply, now) {
     if (reply.code !== 'E_SEQ_GAP') return later(box, reply, now);
-    box.next = reply.expected;
     box.due = 0;
     box.waiting = '';
+    if (box.next !== 0) return []; // the probe was for the anchor, or another tab was faster
+    box.next = reply.expected;
 
     const line = box.lines[0];
     if (line && line.dseq > box.next) line.dseq = line.tries = 0;
@@ -218,7 +291,9 @@ const Outbox = (() => {
    */
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
-    if (line.text && !code && reply) box.receipts = box.receipts.concat({ ...line, epoch: box.epoch, index: reply.index }).slice(-MAX_RECEIPTS);
+    if (line.text && !code && reply) {
+      box.receipts = box.receipts.concat({ ...line, epoch: box.epoch, index: reply.index, check: reply.check }).slice(-MAX_RECEIPTS);
+    }
     if (line.text && code && code !== 'E_CANCELLED') box.failed.push({ ...line, code });
     return { id: line.id, code, reply };
   }
@@ -260,8 +335,9 @@ const Outbox = (() => {
   function resend(box, id, newID, now) {
     const line = box.failed.find((l) => l.id === id);
     discard(box, id);
+    if (line?.about?.lost) Object.assign(line, { command: line.about.instead, about: null });
     return line ? add(box, { ...line, id: newID, code: '' }, now) : [];
   }
 
-  return { empty, connected, add, attempt, hasWork, wait, answer, cancel, discard, resend };
+  return { empty, connected, supersedes, add, attempt, hasWork, wait, answer, cancel, discard, resend };
 })();

@@ -39,6 +39,7 @@ const TEXTS = {
   E_REGISTRATION_CLOSED: 'Nobody can sign up here at present.',
   E_REPLICAS_DIFFER: 'The servers hold different data. An operator has to look at them.',
   E_RESTORED: 'The cluster was restored from a backup that does not have it.',
+  E_WENT_BACK: 'The servers were put back to an older copy that does not have it.',
   E_RETRY: 'Something changed at the same moment. Try again.',
   E_ROOM_FULL: 'This room is full.',
   E_SHORT_PASSWORD: () => `A password needs at least ${state.hello.policy.minPassword} characters.`,

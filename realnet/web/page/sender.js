@@ -12,7 +12,10 @@ const waiting = new Map();
 let database = null;
 let timer = 0;
 
-const session = () => ({ device: state.device, epoch: state.hello.epoch, ancestors: state.hello.ancestors, index: state.index });
+function session() {
+  const { device, connection, index, check, hello: { epoch, ancestors } } = state;
+  return { device, connection, index, check, epoch, ancestors };
+}
 
 /** @returns {Promise<IDBDatabase>} */
 function openDatabase() {
@@ -42,8 +45,8 @@ function commit(db, change) {
     reading.onsuccess = () => {
       const before = reading.result;
       /** @type {Box} */
-      const box = before ? JSON.parse(before) : Outbox.empty();
-      if (!box.device) Outbox.connected(box, session());
+      const box = { ...Outbox.empty(), ...JSON.parse(before ?? '{}') }; // a box of version 0.2 has fewer fields
+      if (!box.device) Outbox.connected(box, session(), Date.now());
       const result = change(box);
       const after = JSON.stringify(box);
       if (after !== before) boxes.put(after, accountKey());
@@ -101,9 +104,10 @@ async function pump() {
 }
 
 export function startSender() {
-  const connected = () => update((box) => Outbox.connected(box, session()));
+  const connected = () => update((box) => Outbox.connected(box, session(), Date.now()));
   tabs.onmessage = (event) => heard(event.data);
   on('online', connected);
+  on('wentBack', () => setNotice('E_WENT_BACK').finally(() => location.reload())); // nothing on the screen can be relied on
   return connected();
 }
 
@@ -139,6 +143,8 @@ export const cancel = (id) => update((box) => Outbox.cancel(box, id));
 export const discard = (id) => update((box) => Outbox.discard(box, id));
 /** @param {string} id */
 export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
+/** @param {string} code */
+export const setNotice = (code) => update((box) => { box.notice = code; });
 export const forgetOutbox = () => transact((box) => Object.assign(box, Outbox.empty()));
 
 /** @param {Box} box */

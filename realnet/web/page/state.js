@@ -9,7 +9,9 @@ export const state = {
   me: /** @type {Received.Identity} */ ({}), // main.js sets me and hello before it starts the other parts
   hello: /** @type {Hello} */ ({}),
   device: '',
-  index: 0, // the highest position in the log that a server has named
+  index: 0, // the highest position in the log that a server has named …
+  check: 0, // … and its check of the log up to there
+  connection: '', // names the socket
   url: '', // under which others open the page
   online: false, // the feed is attached
   /** @type {Conversation | null} the one that the address names; its id is 0 until something is said in it */
@@ -21,6 +23,7 @@ export const state = {
  * @property {[]} online the feed is attached, and anything may have been missed before
  * @property {[why: string]} offline
  * @property {[code: string, by?: string]} ended the device is signed out
+ * @property {[]} wentBack the cluster lacks something that this tab has shown
  * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while the page was away
  * @property {[summary: Received.Summary, index: number]} summary a server tells how a conversation stands
  * @property {[c: Conversation]} changed the page has taken a new summary of c
@@ -29,7 +32,7 @@ export const state = {
  */
 
 /** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
-const listeners = { online: [], offline: [], ended: [], push: [], summary: [], changed: [], reconnected: [], outbox: [] };
+const listeners = { online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], reconnected: [], outbox: [] };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
 export const on = (event, listener) => listeners[event].push(listener);
