@@ -106,10 +106,24 @@ func write(w io.Writer, h Head, from io.Reader, ancestors ...realnet.Ancestor) e
 // is open.
 func Read(file io.ReaderAt, size int64) (*Backup, error) {
 	b := &Backup{file: file}
-	if err := b.read(size); err != nil {
+	err := b.read(size)
+	if err == nil {
+		err = b.check()
+	}
+	if err != nil {
 		return nil, fmt.Errorf("read backup: %w", err)
 	}
 	return b, nil
+}
+
+// ReadHead reads a file of so many bytes, and checks its length and its SHA-256 but no rows. That shows whether a backup
+// which was verified once is still the same.
+func ReadHead(file io.ReaderAt, size int64) (Head, error) {
+	b := &Backup{file: file}
+	if err := b.read(size); err != nil {
+		return Head{}, err
+	}
+	return b.Head, nil
 }
 
 func (b *Backup) read(size int64) error {
@@ -149,7 +163,7 @@ func (b *Backup) read(size int64) error {
 	if bad != nil {
 		return fmt.Errorf("its head: %w", bad)
 	}
-	return b.check()
+	return nil
 }
 
 // take reads n bytes at offset, which must be there.

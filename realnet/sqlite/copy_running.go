@@ -1,0 +1,86 @@
+package sqlite
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"parley/realnet/progress"
+)
+
+// ErrChanging says that a store was written to each time that it was being copied.
+var ErrChanging = errors.New("the store keeps changing")
+
+// CopyRunning is Copy for a store that another process has open. It takes no lock. Instead it reads all files a second time: if
+// none has changed, the copy is what a crash of that process would have left.
+func CopyRunning(ctx context.Context, dir, to string) (err error) {
+	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 { return DatabaseSize(to) })()
+	for range 3 {
+		if err = copyUnchanged(ctx, dir, to); !errors.Is(err, ErrChanging) {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("copy store %q: %w", dir, err)
+	}
+	return nil
+}
+
+func copyUnchanged(ctx context.Context, dir, to string) error {
+	if err := errors.Join(findStore(system{}, dir), os.RemoveAll(to), os.Mkdir(to, 0o700)); err != nil {
+		return err
+	}
+	copied, err := sumFiles(dir, func(name string) (string, error) {
+		return filepath.Join(to, name), copyFile(ctx, filepath.Join(dir, name), filepath.Join(to, name))
+	})
+	if err != nil {
+		return err
+	}
+	again, err := sumFiles(dir, func(name string) (string, error) { return filepath.Join(dir, name), ctx.Err() })
+	if err == nil && !maps.Equal(copied, again) {
+		err = ErrChanging
+	}
+	return err
+}
+
+// sumFiles gives a SHA-256 for each file of the store in dir. path says which file to read for a name.
+func sumFiles(dir string, path func(name string) (string, error)) (map[string]string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	sums := map[string]string{}
+	for _, e := range entries {
+		if !e.Type().IsRegular() || strings.HasSuffix(e.Name(), "-shm") { // SQLite makes that anew
+			continue
+		}
+		file, err := path(e.Name())
+		if err == nil {
+			sums[e.Name()], err = sumFile(file)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, ErrChanging
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return sums, nil
+}
+
+func sumFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	return string(sum.Sum(nil)), err
+}
