@@ -8,11 +8,14 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"parley/core/replica"
 	"parley/realnet"
@@ -30,7 +33,7 @@ func newBackup(io stdio) *cobra.Command {
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newBackupCreate(io), newBackupVerify(io), newBackupRestore(io))
+	cmd.AddCommand(newBackupCreate(io), newBackupVerify(io), newBackupRestore(io), newBackupSchedule(io))
 	return cmd
 }
 
@@ -44,32 +47,38 @@ func oneFile(cmd *cobra.Command, args []string) error {
 
 // creation is how a backup is made.
 type creation struct {
-	data, scratch string
-	damaged       bool
-	missing       []string // from the backup of a damaged server
+	file, data, scratch string
+	damaged, alone      bool
+	scheduled           bool          // serve asks
+	patience            time.Duration // for a running server to hear from a majority
+	err                 io.Writer     // standard error
+	missing             []string      // from the backup of a damaged server
 }
 
 func newBackupCreate(io stdio) *cobra.Command {
-	var c creation
+	c := creation{patience: majorityLimit}
 	cmd := &cobra.Command{
 		Use:   "create FILE --data DIR",
 		Short: "Write a backup, and verify it",
 		Long: "create asks the server that runs in DIR, which goes on serving; the backup has everything that was\n" +
 			"acknowledged before. If none runs there, it reads the server's files, changes nothing, and says where they end.\n" +
-			"FILE is - for standard output.",
+			"A server that runs needs a majority; --alone reads its files instead. FILE is - for standard output.",
 		Args: oneFile,
-		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), io, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c.file, c.err = args[0], io.err
+			return c.run(cmd.Context(), io)
+		},
 	}
 	cmd.Flags().StringVar(&c.data, "data", "", "the server's directory")
 	cmd.Flags().BoolVar(&c.damaged, "damaged", false, "take all that is sound in a stopped server that is damaged, and list in FILE.missing.txt what is not")
+	cmd.Flags().BoolVar(&c.alone, "alone", false, "take what a running server has, without a majority; another server may have more")
+	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "make a scheduled backup")
+	_ = cmd.Flags().MarkHidden("scheduled") // for serve
 	scratchFlag(cmd, &c.scratch, "beside FILE")
 	return cmd
 }
 
-// backupLimit is how long a backup may take to arrive.
-const backupLimit = 10 * time.Minute
-
-func (c *creation) run(ctx context.Context, io stdio, file string) error {
+func (c *creation) run(ctx context.Context, io stdio) error {
 	if c.data == "" {
 		return usage("backup create needs --data DIR")
 	}
@@ -77,29 +86,55 @@ func (c *creation) run(ctx context.Context, io stdio, file string) error {
 	if err != nil {
 		return refuse(c.data, err)
 	}
-	if file == "-" {
+	signal.Ignore(syscall.SIGPIPE) // it would end the process, and leave a copy of all data behind
+	if c.file == "-" {
+		if out, is := io.out.(*os.File); is && term.IsTerminal(int(out.Fd())) {
+			return &exitError{exitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "name a file, or use a pipe. With ssh, leave out -t"}
+		}
 		return inScratch(ctx, elsewhere, []string{tempDir(c.scratch)}, func(own string) error {
-			if err := c.create(ctx, io, home, own, standardOutput(io)); err != nil {
+			if err := c.create(ctx, io, home, own, standardOutput(ctx, io)); err != nil {
 				return err
 			}
-			return c.report(io, file)
+			return c.report(io, c.file)
 		})
 	}
-	beside, err := besideOf(file)
+	if c.scheduled {
+		return c.toFolder(ctx, io, home)
+	}
+	beside, err := besideOf(c.file)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(mustNotExist(file), c.mustNotExist(file)); err != nil {
+	if err := errors.Join(mustNotExist(c.file), c.mustNotExist(c.file)); err != nil {
 		return err
 	}
-	return inScratch(ctx, "choose another place for the backup", []string{beside}, func(own string) error {
-		return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
-			if err := giveName(draft, file); err != nil {
-				return fmt.Errorf("rename the finished backup: %w", err)
-			}
-			describeBackup(io.out, file, b)
-			return c.report(io, file)
-		})
+	return inScratch(ctx, "choose another place for the backup", []string{beside}, func(own string) error { return c.toFile(ctx, io, home, own) })
+}
+
+// toFolder makes a scheduled backup, and its folder if need be. Its temporary data has the same place each time, so it removes what kill -9 has left.
+func (c *creation) toFolder(ctx context.Context, io stdio, home *realnet.Home) error {
+	dir := filepath.Dir(c.file)
+	work := filepath.Join(dir, "."+backupPrefix(home)+"work")
+	_ = os.RemoveAll(work) // if that fails, the next steps tell why
+	if err := os.MkdirAll(work, 0o700); err != nil {
+		return fmt.Errorf("cannot write in %s: %w", dir, cmp.Or(errors.Unwrap(err), err))
+	}
+	defer os.RemoveAll(work)
+	err := c.toFile(ctx, io, home, work)
+	if realnet.DiskFull(err) {
+		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", dir,
+			size(4*storeSize(filepath.Join(c.data, "store"))).about())
+	}
+	return err
+}
+
+func (c *creation) toFile(ctx context.Context, io stdio, home *realnet.Home, own string) error {
+	return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
+		if err := giveName(draft, c.file); err != nil {
+			return fmt.Errorf("rename the finished backup: %w", err)
+		}
+		describeBackup(io.out, c.file, b)
+		return c.report(io, c.file)
 	})
 }
 
@@ -154,21 +189,7 @@ func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch 
 	if c.damaged {
 		return "", errors.Join(c.salvage(ctx, scratch, take), f.Sync())
 	}
-	limited, cancel := context.WithTimeout(ctx, backupLimit)
-	defer cancel()
-	exported := showExport(ctx, c.data, filepath.Join(c.data, "store"))
-	err = realnet.TakeBackup(limited, c.data, take)
-	exported()
-	if errors.Is(err, realnet.ErrNotRunning) {
-		err = realnet.ReadWhole(ctx, c.data, scratch, func(w *realnet.Whole) error {
-			end = describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "in the backup") + whoHasMore(w.Home)
-			defer showExport(ctx, c.data, scratch)()
-			return w.Export(take)
-		})
-		if !realnet.DiskFull(err) {
-			err = refuse(c.data, err)
-		}
-	}
+	end, err = c.fetch(ctx, home, scratch, take)
 	return end, errors.Join(err, f.Sync())
 }
 
@@ -178,25 +199,47 @@ func giveName(draft, file string) error {
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		var place *os.File
 		if place, err = os.OpenFile(file, os.O_CREATE|os.O_EXCL, 0o600); err == nil {
-			err = errors.Join(place.Close(), os.Rename(draft, file))
+			if err = errors.Join(place.Close(), os.Rename(draft, file)); err != nil {
+				err = errors.Join(err, os.Remove(file)) // an empty file would look like a backup
+			}
 		}
 	}
 	return errors.Join(err, syncDir(filepath.Dir(file)))
 }
 
 // standardOutput delivers a backup there, and all words to standard error.
-func standardOutput(std stdio) func(draft string, b *backup.Backup) error {
+func standardOutput(ctx context.Context, std stdio) func(draft string, b *backup.Backup) error {
 	return func(draft string, b *backup.Backup) error {
 		f, err := os.Open(draft)
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		if _, err := io.Copy(std.out, f); err != nil {
-			return fmt.Errorf("write the backup to standard output: %w", err)
+		if err := copyUntil(ctx, std.out, f); err != nil {
+			return &exitError{exitNo, fmt.Errorf("write the backup to standard output: %w", err), "what was written is not a whole backup: delete it"}
 		}
 		describeBackup(std.err, "standard output", b)
 		return nil
+	}
+}
+
+// copyUntil copies until ctx ends, and syncs a regular file: some disks say only then that they are full.
+func copyUntil(ctx context.Context, to io.Writer, from io.Reader) error {
+	copied := make(chan error, 1)
+	go func() { // nothing ends a wait for a terminal or a pipe but its other side, or the end of the process
+		_, err := io.Copy(to, from)
+		if f, is := to.(*os.File); is && err == nil {
+			if info, unknown := f.Stat(); unknown == nil && info.Mode().IsRegular() {
+				err = f.Sync()
+			}
+		}
+		copied <- err
+	}()
+	select {
+	case err := <-copied:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -255,17 +298,7 @@ func withBackup(ctx context.Context, std stdio, file, scratch string, do func(*b
 		if err != nil {
 			return err
 		}
-		copied := make(chan error, 1)
-		go func() { // nothing ends a read from a terminal but its end, or that of the process
-			_, err := io.Copy(f, std.in)
-			copied <- errors.Join(err, f.Close())
-		}()
-		select {
-		case err = <-copied:
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
-		if err != nil {
+		if err := errors.Join(copyUntil(ctx, f, std.in), f.Close()); err != nil {
 			return scratchError(fmt.Errorf("read the backup from standard input: %w", err), own, 4*storeSize(own))
 		}
 		b, done, err := openBackup(ctx, kept, "standard input")
@@ -363,6 +396,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 					return notMade(dir, err, "restore never touches existing data; nothing was changed")
 				}
 				fmt.Fprintf(io.err, "restored index %d of %s\n", b.Head.Index, file)
+				fmt.Fprintln(io.err, "a backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
 				if f.token == "" && !cmd.Flags().Changed("peers") {
 					fmt.Fprintf(io.err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
 						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, dir, f.name)

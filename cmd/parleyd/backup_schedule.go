@@ -1,186 +1,209 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
-	"sync"
+	"strconv"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"parley/realnet"
-	"parley/realnet/wire"
 )
 
-// schedule makes backups while a server runs. The files are all that it remembers: each is named after its cluster, server and time.
-type schedule struct {
-	dir    string
-	every  realnet.Lifetime
-	keep   int
-	prefix string
+// backupPlan says where and how often a server makes backups. The server remembers it.
+type backupPlan struct {
+	dir   string // absolute; empty: it makes none
+	every realnet.Lifetime
+	keep  int
 
-	mu     sync.Mutex // never held while a disk works
-	last   time.Time  // of the newest good backup
-	failed error      // the last attempt
+	// These two show that the folder has lost something, also after a restart.
+	last  string // the name of the latest backup
+	mount string // the mount point of the disk that has it
 }
 
-const (
-	backupName  = "20060102T150405Z.backup"
-	retryBackup = 10 * time.Minute
-)
+var defaultPlan = backupPlan{every: realnet.Lifetime(24 * time.Hour), keep: 7}
+
+// recallPlan gives the plan of the server in data, after the changes that its flags ask for.
+func recallPlan(data string, flags remembered) (backupPlan, error) {
+	old, err := recall(data)
+	dir, named := flags["backups"]
+	if !named {
+		dir = old["backups"]
+	}
+	p := defaultPlan
+	if p.dir = dir; dir == old["backups"] {
+		p.last, p.mount = old["last-backup"], old["backup-mount"]
+	}
+	if text := cmp.Or(flags["backup-every"], old["backup-every"]); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
+		p.every, err = defaultPlan.every, fmt.Errorf("%s is damaged: backup-every is %q", rememberedFile(data), text)
+	}
+	if text := cmp.Or(flags["backup-keep"], old["backup-keep"]); text != "" {
+		if p.keep, _ = strconv.Atoi(text); p.keep < 1 {
+			p.keep, err = defaultPlan.keep, fmt.Errorf("%s is damaged: backup-keep is %q", rememberedFile(data), text)
+		}
+	}
+	if err != nil && !named {
+		return defaultPlan, fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, or with --backups off", err)
+	}
+	return p, nil
+}
+
+func (p backupPlan) save(data string) error {
+	return remember(data, remembered{"backups": p.dir, "backup-every": p.every.String(), "backup-keep": strconv.Itoa(p.keep),
+		"last-backup": p.last, "backup-mount": p.mount})
+}
+
+// schedule is the part of serve that makes backups.
+type schedule struct {
+	given backupPlan // what the flags are parsed into
+	flags remembered // those that were given
+	backupState
+}
 
 func (s *schedule) add(cmd *cobra.Command) {
-	s.every = realnet.Lifetime(24 * time.Hour)
-	cmd.Flags().StringVar(&s.dir, "backups", "", "make verified backups in `DIR`, best on another disk")
-	cmd.Flags().Var(&s.every, "backup-every", "time between scheduled backups, such as 6h")
-	cmd.Flags().IntVar(&s.keep, "backup-keep", 7, "keep the newest `N` scheduled backups")
+	s.given = defaultPlan
+	cmd.Flags().StringVar(&s.given.dir, "backups", "", "make verified backups in `DIR`, best on another disk; remembered until --backups off")
+	cmd.Flags().Var(&s.given.every, "backup-every", "time between scheduled backups, such as 6h; remembered")
+	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups; remembered")
+	cmd.PostRunE = func(cmd *cobra.Command, _ []string) error { // join --no-serve leaves the flags to the first start
+		if noServe, _ := cmd.Flags().GetBool("no-serve"); !noServe {
+			return nil
+		}
+		if err := s.check(cmd); err != nil || len(s.flags) == 0 {
+			return err
+		}
+		data := cmd.Flag("data").Value.String()
+		plan, err := recallPlan(data, s.flags)
+		if err != nil {
+			return err
+		}
+		return refuse(data, plan.save(data))
+	}
 }
 
+// check takes the flags that were given. Each changes its own part of the plan.
 func (s *schedule) check(cmd *cobra.Command) error {
-	if s.dir == "" && (cmd.Flags().Changed("backup-every") || cmd.Flags().Changed("backup-keep")) {
+	s.flags = remembered{}
+	for _, name := range []string{"backup-every", "backup-keep"} {
+		if flag := cmd.Flag(name); flag.Changed {
+			s.flags[name] = flag.Value.String()
+		}
+	}
+	needsFolder, dir := len(s.flags) > 0, s.given.dir
+	switch named := cmd.Flags().Changed("backups"); {
+	case named && (dir == "off" || dir == ""):
+		dir, s.flags["backups"] = "", ""
+	case named:
+		whole, err := absolute(dir)
+		if err != nil {
+			return usage("--backups: %v", err)
+		}
+		s.flags["backups"] = whole
+	case needsFolder:
+		plan, _ := recallPlan(cmd.Flag("data").Value.String(), nil) // --backups also mends a damaged one
+		dir = plan.dir
+	}
+	if needsFolder && dir == "" {
 		return usage("say where backups go: --backups DIR")
 	}
-	if s.keep < 1 || time.Duration(s.every) < time.Second {
-		return usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s", s.keep, s.every)
+	if s.given.keep < 1 || time.Duration(s.given.every) < time.Second {
+		return usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s", s.given.keep, s.given.every)
 	}
 	return nil
 }
 
-// run makes backups of the server in data until ctx ends.
+// absolute is filepath.Abs, but .. means what it means to the system, also if a link led to the working directory.
+func absolute(path string) (string, error) {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path), nil
+	}
+	wd, err := os.Getwd()
+	if err == nil {
+		wd, err = filepath.EvalSymlinks(wd)
+	}
+	return filepath.Join(wd, path), err
+}
+
+// run makes backups of the server in data until ctx ends. That server is open, so a start that is refused changes no plan.
 func (s *schedule) run(ctx context.Context, data string, log *slog.Logger) {
+	before, _ := recallPlan(data, nil)
+	plan, err := recallPlan(data, s.flags)
+	home, unknown := realnet.LoadHome(data)
+	err = errors.Join(err, unknown)
+	if err == nil && plan.dir == "" && len(s.flags) > 0 {
+		if err = plan.save(data); err != nil {
+			err = fmt.Errorf("they are off only until the next start: %w", err)
+		}
+	}
+	if before.dir != "" && before.dir != plan.dir {
+		log.Warn("no more backups go to this folder; those in it stay", "folder", before.dir)
+	}
+	switch {
+	case err != nil:
+		log.Error("this server makes no backups", "err", err)
+		s.report.Store(&backupReport{every: plan.every, problems: []string{err.Error()}})
+	case plan.dir == "":
+		log.Info("this server makes no backups; --backups DIR schedules them")
+	default:
+		log.Info("backups are scheduled; --backups off ends them", "folder", plan.dir, "every", plan.every.String(), "keep", plan.keep)
+		newScheduler(data, home, plan, &s.backupState, log).run(ctx)
+	}
+}
+
+func newBackupSchedule(io stdio) *cobra.Command {
+	var data string
+	cmd := &cobra.Command{
+		Use:   "schedule --data DIR",
+		Short: "Show a server's backup schedule, and check its backups",
+		Long: "schedule shows what the server in DIR remembers of serve's --backups, --backup-every and --backup-keep, and\n" +
+			"checks each of its backups. It exits with 1 if there is a schedule but no good backup.\n" +
+			"parleyd serve --backups off ends the schedule.",
+		Args:    noArgs,
+		PreRunE: findData,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
+	}
+	cmd.Flags().StringVar(&data, "data", "", "the server's directory")
+	return cmd
+}
+
+func showSchedule(ctx context.Context, io stdio, data string) error {
+	if data == "" {
+		return usage("backup schedule needs --data DIR")
+	}
 	home, err := realnet.LoadHome(data)
-	if s.dir == "" || err != nil {
-		s.note(time.Time{}, err)
-		return
-	}
-	s.prefix = fmt.Sprintf("parley-%.4x-%s-", home.Cluster, realnet.NodeName(home.ID))
-	every, wait := time.Duration(s.every), time.Duration(0)
-	if made := s.made(); len(made) > 0 {
-		s.note(made[len(made)-1], nil)
-		wait = every - time.Since(made[len(made)-1])
-	}
-	for {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return
-		}
-		now := time.Now()
-		switch err := s.create(ctx, data, now); {
-		case ctx.Err() != nil:
-			return
-		case err != nil:
-			wait = min(every, retryBackup)
-			s.note(time.Time{}, err)
-			log.Error("the backup has failed", "err", err, "again in", wait)
-		default:
-			wait = every - time.Since(now)
-			s.note(now, s.prune())
-			log.Info("backup made and verified", "file", s.file(now))
-		}
-	}
-}
-
-func (s *schedule) file(at time.Time) string {
-	return filepath.Join(s.dir, s.prefix+at.UTC().Format(backupName))
-}
-
-// made lists this server's backups, oldest first. Those that a wrong clock has dated ahead do not count.
-func (s *schedule) made() (times []time.Time) {
-	entries, _ := os.ReadDir(s.dir) // the next backup tells what is wrong there
-	for _, e := range entries {
-		rest, ours := strings.CutPrefix(e.Name(), s.prefix)
-		if at, err := time.Parse(backupName, rest); ours && err == nil && !at.After(time.Now()) {
-			times = append(times, at)
-		}
-	}
-	return times
-}
-
-// create runs backup create as a process of its own, so that its memory is not the server's.
-func (s *schedule) create(ctx context.Context, data string, at time.Time) error {
-	work := filepath.Join(s.dir, "."+s.prefix+"work") // the same each time: what kill -9 leaves goes
-	self, err := os.Executable()
-	if err = errors.Join(err, os.RemoveAll(work)); err == nil {
-		err = os.MkdirAll(work, 0o700)
-	}
 	if err != nil {
-		return err
+		return refuse(data, err)
 	}
-	defer os.RemoveAll(work)
-	draft := filepath.Join(work, "backup")
-	if said, err := exec.CommandContext(ctx, self, "backup", "create", "--data="+data, "--", draft).CombinedOutput(); err != nil {
-		why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
-		return fmt.Errorf("%s (%w)", why, err)
+	plan, err := recallPlan(data, nil)
+	if err != nil {
+		return config(err, "")
 	}
-	return giveName(draft, s.file(at))
-}
-
-// prune is for the moment after a good backup.
-func (s *schedule) prune() (err error) {
-	made := s.made()
-	for _, at := range made[:max(0, len(made)-s.keep)] {
-		err = errors.Join(err, os.Remove(s.file(at)))
-	}
-	return err
-}
-
-func (s *schedule) note(good time.Time, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.failed = err; !good.IsZero() {
-		s.last = good
-	}
-}
-
-// status is nil without a schedule.
-func (s *schedule) status() *wire.BackupStatus {
-	if s.dir == "" {
+	if plan.dir == "" {
+		fmt.Fprintf(io.out, "%s makes no backups; start it once with --backups DIR\n", realnet.NodeName(home.ID))
 		return nil
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	b := &wire.BackupStatus{EveryMs: time.Duration(s.every).Milliseconds(), AgeMs: -1}
-	if !s.last.IsZero() {
-		b.AgeMs = max(0, time.Since(s.last).Milliseconds())
+	fmt.Fprintf(io.out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.dir, plan.keep)
+	folder, now := newBackupFolder(plan.dir, data, home), time.Now()
+	if err := folder.list(); err != nil {
+		return err
 	}
-	if s.failed != nil {
-		b.Error = strings.ToValidUTF8(s.failed.Error(), "?")
+	t := tabwriter.NewWriter(io.out, 0, 0, 2, ' ', 0)
+	for _, b := range folder.files {
+		folder.read(ctx, b, now)
+		fmt.Fprintf(t, "%s\t%s\n", b.name, cmp.Or(b.fault(now), "good"))
 	}
-	return b
-}
-
-// backupView is what parleyd status has of a schedule.
-type backupView struct {
-	EveryMs int64  `json:"every_ms"`
-	AgeMs   int64  `json:"age_ms"` // of the last good backup; -1: there is none
-	Error   string `json:"error,omitempty"`
-}
-
-func (m *memberView) backupProblems() []string {
-	switch b := m.Backups; {
-	case b == nil:
-	case b.Error != "":
-		return []string{"the last backup of " + m.ID + " has failed: " + b.Error}
-	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+backupLimit.Milliseconds():
-		return []string{"the backup of " + m.ID + " is overdue: does its disk hang?"}
+	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
+		return err
+	}
+	if folder.newestGood(now) == nil {
+		return &exitError{exitNo, errors.New("there is no good backup"), "parleyd status --data " + shellWord(data) + "  says why"}
 	}
 	return nil
-}
-
-func (m *memberView) printBackup(w io.Writer) {
-	switch b := m.Backups; {
-	case b == nil:
-	case b.AgeMs < 0:
-		fmt.Fprintf(w, "%s has no good backup yet\n", m.ID)
-	default:
-		fmt.Fprintf(w, "the last good backup of %s is %v old\n", m.ID, (time.Duration(b.AgeMs) * time.Millisecond).Round(time.Second))
-	}
 }

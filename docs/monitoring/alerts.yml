@@ -25,8 +25,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has damaged or different data. Run parleyd status, and look at that disk."
       - alert: ParleyBackupMissing
-        expr: parley_backup_failed == 1 or parley_backup_age_seconds > 2 * parley_backup_interval_seconds or absent(parley_backup_age_seconds)
+        expr: parley_backup_failed == 1 or parley_backup_age_seconds > 2 * parley_backup_interval_seconds + 600 or absent(parley_backup_age_seconds)
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "A backup has failed or is overdue, or no server has --backups. Run parleyd status."
+          summary: "A backup has failed, is lost or is overdue, or no server makes backups. Run parleyd status."

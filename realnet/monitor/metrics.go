@@ -47,7 +47,7 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
 	if b := r.GetBackups(); b != nil {
 		gauge("backup_interval_seconds", "How often this server makes a backup.", float64(b.GetEveryMs())/1e3)
-		gauge("backup_failed", "1 if the last attempt has failed.", one(b.GetError() != ""))
+		gauge("backup_failed", "1 if the last attempt has failed, its file is lost, or the folder is gone or hangs.", one(b.GetError() != ""))
 		if b.GetAgeMs() >= 0 {
 			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
 		}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"parley/realnet/realnettest"
+)
+
+// Each flag changes its own part of what is remembered, and what others remember stays.
+func TestBackupFlagsAreRemembered(t *testing.T) {
+	t.Parallel()
+	data, a, b := t.TempDir(), t.TempDir(), t.TempDir()
+	write := func(text string) {
+		if err := os.WriteFile(rememberedFile(data), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	start := func(want string, flags ...string) {
+		t.Helper()
+		var s schedule
+		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, Run: func(*cobra.Command, []string) {}}
+		s.add(cmd)
+		cmd.Flags().String("data", data, "")
+		cmd.Flags().Bool("no-serve", true, "")
+		cmd.SetArgs(append([]string{}, flags...))
+		err := cmd.Execute()
+		plan, damaged := recallPlan(data, nil)
+		if got := fmt.Sprint(cmp.Or(err, damaged), " [", plan.dir, "] ", plan.every, " ", plan.keep); !strings.Contains(got, want) {
+			t.Errorf("%q: %s, want %s", flags, got, want)
+		}
+	}
+	write(`{"other": "stays"}`)
+	start("say where backups go", "--backup-keep", "2")
+	start("<nil> ["+a+"] 1d 7", "--backups", a)
+	start("<nil> ["+a+"] 6h0m0s 7", "--backup-every", "6h")
+	start("<nil> ["+a+"] 6h0m0s 30", "--backup-keep", "30")
+	start("<nil> ["+b+"] 6h0m0s 30", "--backups", b)
+	start("want at least 1", "--backup-keep", "0")
+	start("say where backups go", "--backups", "off", "--backup-keep", "2")
+	start("<nil> [" + b + "] 6h0m0s 30")
+	start("<nil> [] ", "--backups", "off")
+	if r, err := recall(data); r["other"] != "stays" {
+		t.Errorf("remembered is %v, %v", r, err)
+	}
+	for _, text := range []string{"", `{"backups": "/b", "backup-keep": "0"}`, `{"backups": "/b", "backup-every": "1ms"}`} {
+		write(text)
+		start("is damaged")
+		start("<nil> ["+a+"] 1d 7", "--backups", a)
+	}
+}
+
+// The schedule outlasts a restart from another working directory, a start that is refused, and recover. It ends with --backups off.
+func TestBackupScheduleOutlastsRestarts(t *testing.T) {
+	t.Parallel()
+	s, here := found(t, 1), t.TempDir()
+	data := s.dirs[0]
+	serve := func(wd, awaited string, flags ...string) {
+		t.Helper()
+		if s.running[0].runs() {
+			s.signal(0, syscall.SIGTERM)
+			s.wait(0)
+		}
+		cmd := parleyd(append([]string{"serve", "--data", data, "--ballast", "0"}, flags...)...)
+		cmd.Dir, s.running[0] = wd, nil
+		s.launch(0, cmd)
+		s.logs(0, awaited)
+	}
+	backups := func() []string {
+		files, _ := filepath.Glob(filepath.Join(here, "b", "parley-*"))
+		return files
+	}
+	serve(here, "backup made", "--backups", "b", "--backup-keep", "1")
+	says(t, exitConfig, "", "serve", "--data", data, "--backups", "off")
+	says(t, exitOK, "every 1d in ", "backup", "schedule", "--data", data)
+	first := backups()
+	s.kill(0)
+	says(t, exitOK, "", "recover", "--data", data)
+	serve(t.TempDir(), "backup made")
+	s.logs(0, "backups are scheduled")
+	if left := backups(); len(first) != 1 || len(left) != 1 || left[0] == first[0] {
+		t.Errorf("before the recover there was %q, and after it %q", first, left)
+	}
+	serve(here, "makes no backups", "--backups", "off")
+	says(t, exitOK, "n1 makes no backups", "backup", "schedule", "--data", data)
+	realnettest.Until(t, "status to say so", func() bool {
+		code, out, _ := outcome(t, "status", "--data", data)
+		return code == exitOK && strings.Contains(out, "no server makes backups")
+	})
+}

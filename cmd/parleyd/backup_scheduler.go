@@ -1,0 +1,290 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/realnet"
+)
+
+// scheduler carries out a plan. Each second it looks at the folder, makes a backup if one is due, and reports to status.
+// It trusts no backup that it has not read.
+type scheduler struct {
+	data   string
+	plan   backupPlan
+	folder *backupFolder
+	state  *backupState
+	log    *slog.Logger
+	now    func() time.Time
+	create func(ctx context.Context, file string) error
+
+	saved   backupPlan // what the server's directory has
+	unsaved error      // why that is not the plan
+	failed  error      // the last attempt, or the pruning after it
+	blocked error      // why no attempt can be made
+
+	// A loss is reported until a backup is made that does not replace a lost one.
+	lost      string // the latest backup that went bad, and how
+	wasFolder bool   // the whole folder was gone
+
+	pause   time.Duration // between attempts. It doubles while they fail, or while their files vanish
+	retryAt time.Time
+}
+
+const (
+	retryBackup = 10 * time.Minute // the longest pause
+
+	slowestDisk = 256 << 10        // bytes a second; a disk that does less is said to hang
+	diskAnswers = 10 * time.Second // and so is one that takes longer to begin
+	rereadRate  = 64 << 10         // bytes a second that are spent on finding decay
+	readPerLook = 64 << 20         // bytes after which a look begins no further file
+)
+
+func newScheduler(data string, home *realnet.Home, plan backupPlan, state *backupState, log *slog.Logger) *scheduler {
+	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.dir, data, home), state: state, log: log, now: time.Now}
+	s.create = s.runCreate
+	return s
+}
+
+func (s *scheduler) run(ctx context.Context) {
+	s.report() // before the folder is touched: it may hang
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		s.step(ctx)
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *scheduler) step(ctx context.Context) {
+	s.look(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	s.report()
+	now := s.now()
+	last, name := s.folder.find(s.plan.last), s.folder.nameAt(now)
+	due := !last.good(now) || last.prefix != s.folder.prefix || now.Sub(last.at) >= time.Duration(s.plan.every)
+	if due && s.blocked == nil && !now.Before(s.retryAt) && name != s.plan.last && s.folder.find(name) == nil {
+		s.attempt(ctx, name, s.plan.last != "" && !last.good(now))
+	}
+}
+
+// look finds out what the folder holds, and what has become of the latest backup.
+func (s *scheduler) look(ctx context.Context) {
+	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.good(s.now()) })
+	done := s.expect(0, s.plan.dir+" does not answer")
+	listed := s.folder.list()
+	done()
+	s.readFiles(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	defer s.expect(0, s.plan.dir+" does not answer")()
+	now := s.now()
+	for _, b := range before {
+		if why := s.folder.find(b.name).fault(now); why != "" && b.name != s.plan.last {
+			s.log.Warn("an earlier backup is lost", "file", s.folder.path(b.name), "why", why)
+		}
+	}
+	if slices.Contains(s.folder.inherited, s.plan.last) { // it is there, but of the cluster before a recover
+		s.plan.last = ""
+	}
+	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" { // of an older version, or from before --backups off
+		s.plan.last = b.name
+	}
+	mount, blocked := mountPoint(s.plan.dir), error(nil)
+	if why := s.folder.find(s.plan.last).fault(now); why == "" {
+		s.plan.mount = mount
+		if strings.Contains(s.lost, s.plan.last) { // it is back
+			s.lost, s.wasFolder, s.failed = "", false, nil
+		}
+	} else {
+		blocked = s.obstacle(listed, mount)
+		if s.plan.last != "" && !strings.Contains(s.lost, s.plan.last) {
+			s.lost = fmt.Sprintf("%s is lost: %s", s.folder.path(s.plan.last), why)
+			s.wasFolder = s.wasFolder || listed != nil || mount != s.plan.mount
+			s.log.Warn("the latest backup is lost", "file", s.folder.path(s.plan.last), "why", why)
+		}
+	}
+	if blocked != nil && fmt.Sprint(blocked) != fmt.Sprint(s.blocked) {
+		s.log.Error("the backup has failed", "err", blocked)
+	}
+	s.blocked = blocked
+}
+
+// readFiles reads files that are new or have changed. It reads the others again from time to time, because decay changes no date.
+func (s *scheduler) readFiles(ctx context.Context) {
+	var total, read int64
+	for _, b := range s.folder.files {
+		total += max(b.info.Size(), rereadRate)
+	}
+	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
+	for _, b := range s.folder.files {
+		if now := s.now(); now.Sub(b.readAt) > period && (read < readPerLook || b.name == s.plan.last) {
+			done := s.expect(b.info.Size(), "reading "+s.folder.path(b.name)+" does not end")
+			s.folder.read(ctx, b, now)
+			done()
+			read += b.info.Size()
+		}
+	}
+}
+
+// obstacle says why no backup may go into a folder that lacks the latest one. listed is the result of reading the folder, and
+// mount is where its disk is mounted. Backups below an empty mount point would fill the wrong disk, and vanish at the next mount.
+func (s *scheduler) obstacle(listed error, mount string) error {
+	const otherwise = "or start the server with another --backups DIR"
+	dir, gone := s.plan.dir, errors.Is(listed, fs.ErrNotExist)
+	if listed != nil && !gone {
+		return fmt.Errorf("%w. Make that a folder which this server may use, %s", listed, otherwise)
+	}
+	if below, err := filepath.Rel(mount, s.plan.mount); err == nil && below != "." && filepath.IsLocal(below) {
+		return fmt.Errorf("the disk that held the backups is not mounted at %s. Mount it, %s", s.plan.mount, otherwise)
+	}
+	if !gone {
+		return nil
+	}
+	for path := dir; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if to, err := os.Readlink(path); err == nil {
+			if _, err := os.Stat(path); err != nil {
+				return fmt.Errorf("%s is a link to %s, which is not there. Mount its disk, %s", path, to, otherwise)
+			}
+		}
+	}
+	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
+		return fmt.Errorf("%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s", dir, shellWord(dir))
+	}
+	return nil
+}
+
+// attempt makes a backup, and deletes the oldest once it has read the new one in its place.
+func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
+	done := s.expect(3*storeSize(filepath.Join(s.data, "store")), "the backup into "+s.plan.dir+" does not end")
+	err := s.create(ctx, s.folder.path(name))
+	if err == nil {
+		err = s.confirm(ctx, name)
+	}
+	done()
+	if ctx.Err() != nil {
+		return
+	}
+	defer s.report()
+	s.pause = min(max(2*s.pause, time.Second), time.Duration(s.plan.every), retryBackup)
+	if s.retryAt = s.now().Add(s.pause); err != nil {
+		s.failed = fmt.Errorf("the last attempt has failed: %w", err)
+		s.log.Error("the backup has failed", "err", err, "again in", s.pause)
+		return
+	}
+	if !replaces {
+		s.lost, s.wasFolder, s.pause, s.retryAt = "", false, 0, time.Time{}
+	}
+	defer s.expect(0, s.plan.dir+" does not answer")()
+	s.plan.last, s.plan.mount, s.failed = name, mountPoint(s.plan.dir), nil
+	s.save() // before the one that it names is deleted
+	if err := s.folder.prune(s.plan.keep, s.now()); err != nil {
+		s.failed = fmt.Errorf("old backups pile up: %w", err)
+		s.log.Error("an old backup cannot be deleted", "err", err)
+	}
+	s.report()
+	s.log.Info("backup made and verified", "file", s.folder.path(name))
+}
+
+// confirm reads a new backup under its name.
+func (s *scheduler) confirm(ctx context.Context, name string) error {
+	if err := s.folder.list(); err != nil {
+		return err
+	}
+	b := s.folder.find(name)
+	if b != nil {
+		s.folder.read(ctx, b, s.now())
+	}
+	if why := b.fault(s.now()); why != "" {
+		return fmt.Errorf("%s was written, but %s", s.folder.path(name), why)
+	}
+	return nil
+}
+
+// runCreate runs backup create as a process of its own. So its memory is not the server's, and a write that hangs cannot
+// keep the server from ending.
+func (s *scheduler) runCreate(ctx context.Context, file string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, self, "backup", "create", "--data="+s.data, "--scheduled", "--", file)
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, openGrace // it removes its files
+	said, err := cmd.CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
+	return errors.New(cmp.Or(why, err.Error()))
+}
+
+// expect warns if work on so many bytes takes too long. Call done when it has ended.
+func (s *scheduler) expect(bytes int64, what string) (done func()) {
+	limit := diskAnswers + time.Duration(bytes/slowestDisk)*time.Second
+	wait := &diskWait{until: s.now().Add(limit), warning: what + ": does its disk hang?"}
+	s.state.waiting.Store(wait)
+	late := time.AfterFunc(limit, func() { s.log.Warn(wait.warning) })
+	return func() {
+		late.Stop()
+		s.state.waiting.CompareAndSwap(wait, nil)
+	}
+}
+
+func (s *scheduler) save() {
+	if s.plan == s.saved {
+		return
+	}
+	err := s.plan.save(s.data)
+	if err == nil {
+		s.saved = s.plan
+	} else if s.unsaved == nil {
+		s.log.Error("the backup schedule cannot be remembered", "err", err)
+	}
+	s.unsaved = err
+}
+
+// report saves the plan, and tells status what is known.
+func (s *scheduler) report() {
+	s.save()
+	now := s.now()
+	r := &backupReport{every: s.plan.every, notes: s.folder.notes(now)}
+	last := s.folder.find(s.plan.last)
+	if last.good(now) && last.prefix == s.folder.prefix {
+		r.newest = last.at
+	} else if b := s.folder.newestGood(now); b != nil {
+		r.newest = b.at
+	}
+	if err := cmp.Or(s.blocked, s.failed); err != nil {
+		r.problems = append(r.problems, err.Error())
+	}
+	switch {
+	case s.lost == "":
+	case !last.good(now):
+		r.problems = append(r.problems, s.lost)
+	case s.wasFolder:
+		r.problems = append(r.problems, "the earlier backups in "+s.plan.dir+" are gone, and a new one was made. Check that this is the right disk. "+
+			"This warning ends with the next backup or restart")
+	default:
+		r.notes = append(r.notes, s.lost+". A new one was made")
+	}
+	if s.unsaved != nil {
+		r.problems = append(r.problems, "the schedule cannot be remembered: "+s.unsaved.Error())
+	}
+	s.state.report.Store(r)
+}

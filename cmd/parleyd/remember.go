@@ -1,0 +1,66 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"unicode/utf8"
+)
+
+// remembered is what a server keeps from one start to the next: values as a command line has them, most under the name of
+// their flag. Versions 0.1 and 0.2 ignore the file, and recover leaves it in place.
+type remembered map[string]string
+
+func rememberedFile(data string) string { return filepath.Join(data, "serve.json") }
+
+// recall reads what the server in data remembers. A server without the file remembers nothing.
+func recall(data string) (remembered, error) {
+	text, err := os.ReadFile(rememberedFile(data))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	var r remembered
+	if err := json.Unmarshal(text, &r); err != nil {
+		return nil, fmt.Errorf("%s is damaged: %w", rememberedFile(data), err)
+	}
+	return r, nil
+}
+
+// remember changes some values durably, and keeps the others. An empty value is forgotten, and a damaged file is replaced.
+// Calls for one directory must not overlap.
+func remember(data string, changes remembered) error {
+	old, err := recall(data)
+	if errors.As(err, new(*fs.PathError)) {
+		return err
+	}
+	next := remembered{}
+	maps.Copy(next, old)
+	for name, value := range changes {
+		if !utf8.ValidString(value) { // JSON would keep another text
+			return fmt.Errorf("%q is not UTF-8", value)
+		}
+		if next[name] = value; value == "" {
+			delete(next, name)
+		}
+	}
+	if err == nil && maps.Equal(next, old) {
+		return nil
+	}
+	text, _ := json.MarshalIndent(next, "", "  ") // plain data
+	file := rememberedFile(data)
+	f, err := os.OpenFile(file+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(append(text, '\n'))
+	if err = errors.Join(err, giveToOwnerOf(data, f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(f.Name(), file), syncDir(data))
+}
