@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -191,7 +192,7 @@ func showSchedule(ctx context.Context, io stdio, data string) error {
 	}
 	fmt.Fprintf(io.out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.dir, plan.keep)
 	folder, now := newBackupFolder(plan.dir, data, home), time.Now()
-	if err := folder.list(); err != nil {
+	if err := folder.list(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	t := tabwriter.NewWriter(io.out, 0, 0, 2, ' ', 0)

@@ -95,3 +95,13 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 		return code == exitOK && strings.Contains(out, "no server makes backups")
 	})
 }
+
+// Status names a failed backup also when it has to report a lost majority.
+func TestStatusWithoutMajorityNamesBackups(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	v := view{Members: []memberView{{ID: "n1", Backups: &backupView{AgeMs: -1, Error: "it has failed"}}}}
+	if v.printBackups(&out); out.String() != "n1 has no good backup\nbackups of n1: it has failed\n" {
+		t.Errorf("it prints %q", out.String())
+	}
+}

@@ -33,16 +33,21 @@ type scheduler struct {
 	failed  error      // the last attempt, or the pruning after it
 	blocked error      // why no attempt can be made
 
-	// A loss is reported until a backup is made that does not replace a lost one.
-	lost      string // the latest backup that went bad, and how
-	wasFolder bool   // the whole folder was gone
+	lost backupLoss // is reported until a backup is made that replaces none
 
 	pause   time.Duration // between attempts. It doubles while they fail, or while their files vanish
 	retryAt time.Time
 }
 
+// backupLoss is the latest backup, after it went bad.
+type backupLoss struct {
+	name, why string
+	folder    bool // the whole folder was gone, or is on another disk
+}
+
 const (
-	retryBackup = 10 * time.Minute // the longest pause
+	retryBackup   = 10 * time.Minute // the longest pause
+	retryMajority = 30 * time.Second // the same while the server has no majority: such attempts write nothing
 
 	slowestDisk = 256 << 10        // bytes a second; a disk that does less is said to hang
 	diskAnswers = 10 * time.Second // and so is one that takes longer to begin
@@ -109,14 +114,13 @@ func (s *scheduler) look(ctx context.Context) {
 	mount, blocked := mountPoint(s.plan.dir), error(nil)
 	if why := s.folder.find(s.plan.last).fault(now); why == "" {
 		s.plan.mount = mount
-		if strings.Contains(s.lost, s.plan.last) { // it is back
-			s.lost, s.wasFolder, s.failed = "", false, nil
+		if s.lost.name == s.plan.last { // it is back
+			s.lost, s.failed = backupLoss{}, nil
 		}
 	} else {
 		blocked = s.obstacle(listed, mount)
-		if s.plan.last != "" && !strings.Contains(s.lost, s.plan.last) {
-			s.lost = fmt.Sprintf("%s is lost: %s", s.folder.path(s.plan.last), why)
-			s.wasFolder = s.wasFolder || listed != nil || mount != s.plan.mount
+		if s.plan.last != "" && s.lost.name != s.plan.last {
+			s.lost = backupLoss{s.plan.last, why, s.lost.folder || listed != nil || mount != s.plan.mount}
 			s.log.Warn("the latest backup is lost", "file", s.folder.path(s.plan.last), "why", why)
 		}
 	}
@@ -183,13 +187,16 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	}
 	defer s.report()
 	s.pause = min(max(2*s.pause, time.Second), time.Duration(s.plan.every), retryBackup)
+	if exit := new(exitError); errors.As(err, &exit) && exit.code == exitNobody {
+		s.pause = min(s.pause, retryMajority)
+	}
 	if s.retryAt = s.now().Add(s.pause); err != nil {
 		s.failed = fmt.Errorf("the last attempt has failed: %w", err)
 		s.log.Error("the backup has failed", "err", err, "again in", s.pause)
 		return
 	}
 	if !replaces {
-		s.lost, s.wasFolder, s.pause, s.retryAt = "", false, 0, time.Time{}
+		s.lost, s.pause, s.retryAt = backupLoss{}, 0, time.Time{}
 	}
 	defer s.expect(0, s.plan.dir+" does not answer")()
 	s.plan.last, s.plan.mount, s.failed = name, mountPoint(s.plan.dir), nil
@@ -231,7 +238,7 @@ func (s *scheduler) runCreate(ctx context.Context, file string) error {
 		return nil
 	}
 	why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
-	return errors.New(cmp.Or(why, err.Error()))
+	return &exitError{code: cmd.ProcessState.ExitCode(), err: errors.New(cmp.Or(why, err.Error()))}
 }
 
 // expect warns if work on so many bytes takes too long. Call done when it has ended.
@@ -273,15 +280,15 @@ func (s *scheduler) report() {
 	if err := cmp.Or(s.blocked, s.failed); err != nil {
 		r.problems = append(r.problems, err.Error())
 	}
-	switch {
-	case s.lost == "":
+	switch lost := s.folder.path(s.lost.name) + " is lost: " + s.lost.why; {
+	case s.lost.name == "":
 	case !last.good(now):
-		r.problems = append(r.problems, s.lost)
-	case s.wasFolder:
+		r.problems = append(r.problems, lost)
+	case s.lost.folder:
 		r.problems = append(r.problems, "the earlier backups in "+s.plan.dir+" are gone, and a new one was made. Check that this is the right disk. "+
 			"This warning ends with the next backup or restart")
-	default:
-		r.notes = append(r.notes, s.lost+". A new one was made")
+	case s.folder.find(s.lost.name) == nil: // else the folder's notes cover it
+		r.notes = append(r.notes, lost+". A new one was made")
 	}
 	if s.unsaved != nil {
 		r.problems = append(r.problems, "the schedule cannot be remembered: "+s.unsaved.Error())
