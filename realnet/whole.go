@@ -30,6 +30,16 @@ var errNoDataYet = errors.New("this server is new, and has not got the cluster's
 // ReadWhole gives look all that the server in dir holds, and changes nothing there. The copy is made in a new directory in
 // scratch, which is removed again; empty is the one for temporary files.
 func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error) (err error) {
+	return readWhole(ctx, dir, scratch, sqlite.Copy, look)
+}
+
+// ReadWholeRunning is ReadWhole for a server that runs but stores nothing, as one without a majority does. If it keeps
+// writing, the error is sqlite.ErrChanging.
+func ReadWholeRunning(ctx context.Context, dir, scratch string, look func(*Whole) error) error {
+	return readWhole(ctx, dir, scratch, sqlite.CopyRunning, look)
+}
+
+func readWhole(ctx context.Context, dir, scratch string, copyStore func(ctx context.Context, dir, to string) error, look func(*Whole) error) (err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return err
@@ -40,7 +50,7 @@ func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
 	path := filepath.Join(made, datadir.StoreName)
-	if err := sqlite.Copy(ctx, datadir.StorePath(dir), path); err != nil {
+	if err := copyStore(ctx, datadir.StorePath(dir), path); err != nil {
 		return err
 	}
 	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), replica.Catalogue())

@@ -305,7 +305,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 		d.State = "mending"
 	}
 	if b := r.GetBackups(); b != nil {
-		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError()}
+		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
 	d.Aside, d.Warnings = r.GetAside(), r.GetWarnings()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
@@ -494,9 +494,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	if v.Leader != "" {
 		fmt.Fprintln(w, v.margin())
 	}
-	for _, m := range v.Members {
-		m.printBackup(w)
-	}
+	v.printBackups(w)
 	v.printKeys(w)
 	v.printRollbacks(w)
 	if len(v.Older) == 0 {

@@ -7834,7 +7834,8 @@ type BackupStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	EveryMs       int64                  `protobuf:"varint,1,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
 	AgeMs         int64                  `protobuf:"varint,2,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"` // of the last good one; -1: there is none
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`               // of the last attempt
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`               // why the backups cannot be relied on: the last attempt has failed, its file is lost, the disk hangs
+	Notes         []string               `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`               // about files in the folder that need no action
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7888,6 +7889,13 @@ func (x *BackupStatus) GetError() string {
 		return x.Error
 	}
 	return ""
+}
+
+func (x *BackupStatus) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
 }
 
 type BackupRequest struct {
@@ -8729,11 +8737,12 @@ const file_parley_proto_rawDesc = "" +
 	"instead_of\x18R \x01(\x04R\tinsteadOf\x12\x1d\n" +
 	"\n" +
 	"link_error\x18S \x01(\tR\tlinkError\x12\x10\n" +
-	"\x03met\x18T \x01(\bR\x03met\"V\n" +
+	"\x03met\x18T \x01(\bR\x03met\"l\n" +
 	"\fBackupStatus\x12\x19\n" +
 	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error\"\x0f\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x14\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notes\"\x0f\n" +
 	"\rBackupRequest\"\x10\n" +
 	"\x0eUpgradeRequest\"$\n" +
 	"\fUpgradeReply\x12\x14\n" +
