@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -98,7 +99,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	}
 	t := &from.Tickets[i]
 	used, known := slices.Contains(t.UsedBy, s.Key), WithKey(from, s.Key)
-	neighbour := slices.IndexFunc(from.Servers, func(o raft.Server) bool { return o.Address == s.Address && o.ID != t.InsteadOf })
+	taken := addressTaken(from, s.Address, t.InsteadOf)
 	switch {
 	case used && known != 0 && !from.Votes(known): // a voter that asks again has lost its directory
 		return nil, ""
@@ -108,9 +109,8 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 		return nil, "this token has expired" + another
 	case known != 0:
 		return nil, fmt.Sprintf("this server has joined as %v with another token: use that one, or parleyd members remove %[1]v", known)
-	case neighbour >= 0:
-		return nil, fmt.Sprintf("%v has the address %s: choose another, or replace it with parleyd invite server --instead-of %[1]v",
-			from.Servers[neighbour].ID, s.Address)
+	case taken != "":
+		return nil, taken
 	}
 	to := from.Clone()
 	to.Servers = slices.DeleteFunc(to.Servers, func(o raft.Server) bool { return o.ID == t.InsteadOf && !from.Votes(o.ID) })
@@ -126,6 +126,36 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 		endTickets(to) // a learner has made way
 	}
 	return to, ""
+}
+
+// addressTaken says why a server that comes instead of another, or of none, cannot have an address. Who replaces a learner also
+// replaces the voter that the learner came for. A learner is named before that voter, because it has to go first.
+func addressTaken(c *raft.Members, address string, insteadOf raft.ID) string {
+	for _, o := range slices.Backward(c.Servers) {
+		switch {
+		case !SameAddress(o.Address, address), o.ID == insteadOf, !c.Votes(insteadOf) && o.ID == c.Server(insteadOf).InsteadOf:
+		case !c.Votes(o.ID) && c.Votes(o.InsteadOf):
+			return fmt.Sprintf("%v has the address %s, and has joined to replace %v: start it, or choose another address. If it is lost, "+
+				"run parleyd members remove %[1]v, and join with a new token from parleyd invite server --instead-of %[3]v", o.ID, address, o.InsteadOf)
+		default:
+			return fmt.Sprintf("%v has the address %s: choose another, or replace it with parleyd invite server --instead-of %[1]v", o.ID, address)
+		}
+	}
+	return ""
+}
+
+// SameAddress says that two addresses differ at most in capitals, or in the final dot of a name.
+func SameAddress(a, b string) bool { return plainAddress(a) == plainAddress(b) }
+
+// plainAddress needs no tables of Unicode: addresses are ASCII.
+func plainAddress(address string) string {
+	plain := []byte(strings.Replace(address, ".:", ":", 1))
+	for i, c := range plain {
+		if 'A' <= c && c <= 'Z' {
+			plain[i] += 'a' - 'A'
+		}
+	}
+	return string(plain)
 }
 
 // endTickets goes with every removal: who goes may have made a token, and would come back with it. A finished join can still be repeated.

@@ -27,6 +27,13 @@ func ticketed(c *raft.Members, insteadOf raft.ID, usedBy ...raft.Key) *raft.Memb
 	return c
 }
 
+// replacedInPlace has a learner n4 that replaces n3 at the same address.
+func replacedInPlace() *raft.Members {
+	c := cluster(3, 3)
+	c.Servers[3].Address = "h3"
+	return c
+}
+
 func planned(c *raft.Members) string {
 	if c == nil {
 		return "nothing to do"
@@ -71,6 +78,12 @@ func TestRulesOfChanges(t *testing.T) {
 		{"join with a second token", ticketed(cluster(3, 0), 0), join(4, "h4"), 0, "has joined as n4"},
 		{"join at a member's address", ticketed(cluster(3), 0), join(20, "h2"), 0, "n2 has the address h2"},
 		{"join at the address of the replaced", ticketed(cluster(3), 2), join(20, "h2"), 0, "learners [n4], the last instead of n2"},
+		{"join at a member's address in capitals", ticketed(cluster(3), 0), join(20, "H2"), 0, "n2 has the address H2"},
+		{"join at the address of a replacement", ticketed(replacedInPlace(), 3), join(20, "h3"), 0, "parleyd members remove n4"},
+		{"join there with a plain token", ticketed(replacedInPlace(), 0), join(20, "h3"), 0, "parleyd members remove n4"},
+		{"join there after its removal", ticketed(without(replacedInPlace(), 4), 3), join(20, "h3"), 0, "learners [n5], the last instead of n3"},
+		{"join there instead of it", ticketed(replacedInPlace(), 4), join(20, "h3"), 0, "learners [n5], the last instead of n3"},
+		{"join instead of a learner at another's address", ticketed(cluster(3, 3), 4), join(20, "h2"), 0, "n2 has the address h2"},
 		{"join instead of a learner", ticketed(cluster(3, 2), 4), join(20, "new"), 0, "learners [n5], the last instead of n2"},
 		{"join instead of one that has gone", ticketed(without(cluster(3), 3), 3), join(20, "new"), 0, "learners [n4], the last instead of n0"},
 		{"join as the tenth", ticketed(cluster(7, 0, 0), 1), join(20, "new"), 0, "at most 9 servers"},
@@ -127,6 +140,15 @@ func TestRemovalEndsUnusedTokens(t *testing.T) {
 		}
 		if to, why := planJoin(c, [32]byte{1}, from.Server(5), 0); to != nil || why != "" {
 			t.Errorf("%s: n5 asks again, and is told %q", name, why)
+		}
+	}
+}
+
+// Capitals and a final dot do not make another address.
+func TestSameAddress(t *testing.T) {
+	for other, want := range map[string]bool{"Chat.Example:1": true, "chat.example.:1": true, "chat.example:2": false, "chat:1": false} {
+		if SameAddress("chat.example:1", other) != want {
+			t.Errorf("%s: want %t", other, want)
 		}
 	}
 }
