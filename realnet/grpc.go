@@ -36,8 +36,7 @@ func (s *Server) beginStream(ctx context.Context, info *tap.Info) (context.Conte
 // nothing came in time, says nothing about the other; nor does a TLS handshake that fails.
 func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		var dialer net.Dialer
-		conn, err := dialer.DialContext(ctx, "tcp", address)
+		conn, err := socket.Dial(ctx, address)
 		if err != nil {
 			if !errors.Is(err, context.Canceled) {
 				p.noLink(dialTrouble(err))
@@ -47,8 +46,11 @@ func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn
 			}
 			return nil, err
 		}
-		c, err := p.secure(ctx, socket.Raw(conn))
+		c, err := p.secure(ctx, conn)
 		if err != nil {
+			if p.tlsError.Load() == nil && ctx.Err() == nil { // else secure has said it
+				p.noLink("something takes the connection, but TLS fails: " + dialTrouble(err))
+			}
 			return nil, err
 		}
 		c.Conn = &watchedConn{Conn: c.Conn, gone: sync.OnceFunc(gone)}
@@ -56,26 +58,27 @@ func watchedDialer(p *peer, gone func()) func(context.Context, string) (net.Conn
 	}
 }
 
-// dialTrouble is the same text for the same cause: that of a failed lookup has a new port each time.
+// dialTrouble is the same text for the same cause: that of a failed lookup or read has a new port each time.
 func dialTrouble(err error) string {
 	if lookup := (*net.DNSError)(nil); errors.As(err, &lookup) {
 		return "the name " + lookup.Name + " does not resolve"
+	}
+	if op := (*net.OpError)(nil); errors.As(err, &op) && op.Source != nil {
+		return op.Err.Error()
 	}
 	return err.Error()
 }
 
 // dialOnce makes one TLS connection to a server, and shows it a key.
 func dialOnce(ctx context.Context, address string, own tls.Certificate, accept func([]*x509.Certificate) error) (cc *grpc.ClientConn, hangUp func(), err error) {
-	ctx, stop := context.WithTimeout(ctx, transport.ConnectWithin)
-	defer stop()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := socket.Dial(ctx, address)
 	if err == nil {
 		conn, err = startTLS(ctx, conn, address, trust.Key{}, accept, own)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if cc, err = transport.DialPeer(address, func(context.Context, string) (net.Conn, error) { return conn, nil }); err != nil {
+	if cc, err = transport.DialPeerOnce(address, func(context.Context, string) (net.Conn, error) { return conn, nil }); err != nil {
 		return nil, nil, errors.Join(err, conn.Close())
 	}
 	return cc, func() { _, _ = cc.Close(), conn.Close() }, nil

@@ -52,7 +52,7 @@ func (p *Pool) askForKeys(refused transport.Target) {
 		key := refused
 		key.Address = address
 		p.running.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 2*transport.ConnectWithin)
+			ctx, cancel := context.WithTimeout(context.Background(), transport.ConnectWithin)
 			defer cancel()
 			if cc, err := p.conn(key); err == nil {
 				_, _ = key.AskStatus(ctx, cc) // the next refusal asks again
@@ -156,7 +156,7 @@ func (p *Pool) find(key transport.Target, fits func(*sharedConn) bool) (*sharedC
 	if p.perConn == 1 { // clients that share a stream make long frames
 		buffers = transport.SmallBuffers()
 	}
-	cc, err := key.Dial(buffers...)
+	cc, err := key.DialLasting(buffers...)
 	if err != nil {
 		return nil, err
 	}

@@ -1,13 +1,16 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 )
 
@@ -74,4 +77,20 @@ func (c *Client) cause(code string) error {
 		}
 	}
 	return c.trouble
+}
+
+// askAgain waits a moment and says yes if no server has answered, one of them was too slow, and the caller has given more time.
+// The next connection to that server has a longer deadline.
+func askAgain(ctx context.Context, list ...ServerStatus) bool {
+	end, _ := ctx.Deadline()
+	if time.Until(end) < transport.MaxBackoff || slices.ContainsFunc(list, func(s ServerStatus) bool { return s.Err == nil }) ||
+		!slices.ContainsFunc(list, func(s ServerStatus) bool { return transport.TimedOut(s.Err) }) {
+		return false
+	}
+	select {
+	case <-time.After(2 * transport.MinBackoff):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

@@ -1,8 +1,14 @@
 package client
 
 import (
+	"context"
 	"errors"
+	"net"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"parley/realnet/internal/transport"
 )
 
 // A leader that others name again and again, and that cannot be reached, is the cause. One that has just died is not.
@@ -18,4 +24,18 @@ func TestLeaderOutOfReach(t *testing.T) {
 	if r.lost("n2:2056", refused); r.obstacle() != nil {
 		t.Errorf("when who named it is gone, too: %v", r.obstacle())
 	}
+}
+
+// Servers are asked again for their status only if none has answered, one was too slow, and the caller has time.
+func TestStatusIsAskedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent, _ := net.Pipe()
+		_, late := transport.StartTLS(transport.WithGrowingDeadline(t.Context()), silent, "chat.test:1", nil, nil)
+		slow, refused := ServerStatus{Err: late}, ServerStatus{Err: errors.New("connection refused")}
+		long, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		if !askAgain(long, refused, slow) || askAgain(long, refused) || askAgain(long, slow, ServerStatus{}) || askAgain(t.Context(), slow) {
+			t.Error("want another round for a slow server alone")
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 )
 
@@ -25,7 +26,7 @@ func Complete(list []string) ([]string, error) {
 			host, port, err = strings.Trim(text, "[]"), DefaultPort, nil
 		}
 		switch {
-		case err != nil && net.ParseIP(text) != nil:
+		case err != nil && !IsName(text):
 			return nil, fmt.Errorf("%s: an IPv6 address stands in brackets: [%s]:%s", text, text, DefaultPort)
 		case err != nil || host == "" || strings.ContainsAny(text, "/ \t"):
 			return nil, fmt.Errorf("%q is no server: write HOST:PORT, or HOST for port %s", text, DefaultPort)
@@ -50,4 +51,16 @@ func IsLoopback(address string) bool {
 	}
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
+}
+
+// MeansLoopback says that whoever wrote an address meant this machine alone. It takes more spellings than IsLoopback, such as
+// LOCALHOST and ip6-localhost. A name server could answer anything for those, so nothing may be trusted because of it.
+func MeansLoopback(address string) bool {
+	return IsLoopback(address) || strings.Contains(strings.ToLower(address), "localhost")
+}
+
+// IsName says that a host has to be looked up.
+func IsName(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return host != "" && err != nil
 }

@@ -14,6 +14,8 @@ func TestServerAddresses(t *testing.T) {
 		" a:1, b ,":            "a:1 b:2056",
 		"[::1]:3056,[::1]":     "[::1]:3056 [::1]:2056",
 		"::1":                  "! [::1]:2056",
+		"fe80::1%eth0":         "! [fe80::1%eth0]:2056",
+		"[fe80::1%eth0]":       "[fe80::1%eth0]:2056",
 		"localhost:99999":      "! is no port",
 		"localhost:0":          "! is no port",
 		"localhost:":           "! is no port",

@@ -1,20 +1,12 @@
 package socket
 
-import (
-	"context"
-	"net"
-	"syscall"
-)
+import "syscall"
 
-// Dial makes a connection that ends when the other machine acknowledges nothing for 3 s. gRPC sees to that only for
+// endWithoutAcks has a connection end when the other machine acknowledges nothing for ackWithin. gRPC sees to that only for
 // connections that it gets bare.
-func Dial(ctx context.Context, address string) (net.Conn, error) {
+func endWithoutAcks(_, _ string, c syscall.RawConn) error {
 	const tcpUserTimeout = 18 // package syscall lacks it on some architectures
-	d := net.Dialer{Control: func(_, _ string, c syscall.RawConn) error {
-		return c.Control(func(fd uintptr) {
-			_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, 3000) // else keepalive ends it later
-		})
-	}}
-	conn, err := d.DialContext(ctx, "tcp", address)
-	return Raw(conn), err
+	return c.Control(func(fd uintptr) {
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(ackWithin.Milliseconds())) // else keepalive ends it later
+	})
 }

@@ -2,12 +2,7 @@
 
 package socket
 
-import (
-	"context"
-	"net"
-)
+import "syscall"
 
-// Dial makes a connection.
-func Dial(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
-}
+// endWithoutAcks leaves that to keepalive.
+func endWithoutAcks(_, _ string, _ syscall.RawConn) error { return nil }

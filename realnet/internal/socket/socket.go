@@ -1,4 +1,4 @@
-// Package socket dials TCP connections, and reads and writes them past Go's scheduler where the system allows it.
+// Package socket dials and accepts TCP connections, and reads and writes them past Go's scheduler where the system allows it.
 package socket
 
 import (

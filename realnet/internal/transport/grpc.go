@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
@@ -30,20 +29,12 @@ const (
 	MaxOpenCalls = 16 << 10 // that are not answered
 )
 
-// The pauses between attempts to connect, and the time for one attempt.
-const (
-	MinBackoff = 50 * time.Millisecond
-	MaxBackoff = time.Second
-
-	ConnectWithin = 2 * time.Second // three round trips: TCP, TLS and HTTP/2
-)
-
 // ServerOptions are those of a server that closes a connection which has had no stream for the time idle.
 func ServerOptions(idle time.Duration) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.Codec{}),
 		grpc.MaxRecvMsgSize(wire.MaxFrame), grpc.MaxSendMsgSize(wire.MaxServerFrame),
-		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(5 * time.Second),
+		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(longestDeadline),
 		grpc.MaxHeaderListSize(16 << 10),
 		// Static windows: gRPC would otherwise ping to estimate them.
 		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
@@ -59,21 +50,19 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 // maxStreams is how many sessions one TCP connection may carry.
 const maxStreams = 4096
 
-// DialPeer makes a connection to another server. It does not wait, and goes on trying for ever.
+// DialPeer makes a connection to another server. It does not wait, and goes on trying for ever. dial makes a *Conn.
 func DialPeer(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}), grpc.WithContextDialer(dial),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: MinBackoff, Multiplier: 1.6, Jitter: 0.2, MaxDelay: MaxBackoff},
-			MinConnectTimeout: ConnectWithin,
-		}),
+	return DialPeerOnce(address, withDeadlines(dial))
+}
+
+// DialPeerOnce is DialPeer without deadlines of its own, for a single call whose context has one.
+func DialPeerOnce(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
+	return newClient(address, dial, grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
 			Time: 10 * time.Second, Timeout: 3 * time.Second, PermitWithoutStream: true,
 		}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{}),
-			grpc.MaxCallRecvMsgSize(wire.MaxFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)),
-		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
-		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
+			grpc.MaxCallRecvMsgSize(wire.MaxFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)))
 }
 
 // SmallBuffers are the options for a connection that only one client uses.

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/socket"
 	"parley/realnet/wire"
 )
 
@@ -25,35 +25,34 @@ type Target struct {
 	Insecure bool
 }
 
-// Dial makes a connection by the rules of docs: quick to notice, quick to try again, and no
-// retries behind the session's back.
-func (t Target) Dial(more ...grpc.DialOption) (*grpc.ClientConn, error) {
+// Dial makes a connection for a single call, whose context says how long that may take.
+func (t Target) Dial() (*grpc.ClientConn, error) { return t.newClient(t.connect) }
+
+// DialLasting makes a connection that is kept: quick to notice a server that hangs, and quick to try again.
+func (t Target) DialLasting(more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return t.newClient(withDeadlines(t.connect), more...)
+}
+
+func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
+	if t.TLS == nil {
+		return t.Keys.Dial(ctx, address, t.Insecure)
+	}
+	conn, err := socket.Dial(ctx, address)
+	return &Conn{Conn: conn}, err
+}
+
+func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if t.TLS != nil || !t.Insecure && !hostport.IsLoopback(t.Address) { // a proxy may want to see the scheme https
-		creds = rawCredentials{credentials.NewTLS(t.TLS)}
+		creds = credentials.NewTLS(t.TLS)
 	}
-	dialer := grpc.DialOption(grpc.EmptyDialOption{})
 	if t.TLS == nil {
 		creds = dialerCredentials{creds}
-		dialer = grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-			return t.Keys.Dial(ctx, address, t.Insecure)
-		})
 	}
-	return grpc.NewClient("passthrough:///"+t.Address, append(more,
-		grpc.WithTransportCredentials(creds), dialer,
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff: backoff.Config{
-				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
-			},
-			MinConnectTimeout: ConnectWithin,
-		}),
+	return newClient(t.Address, dial, append(more, grpc.WithTransportCredentials(creds),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire.Codec{}),
-			grpc.MaxCallRecvMsgSize(wire.MaxServerFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)),
-		// Static windows: gRPC would otherwise ping to estimate them.
-		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
-		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),
-		grpc.WithNoProxy())...)
+			grpc.MaxCallRecvMsgSize(wire.MaxServerFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)))...)
 }
 
 // AskStatus asks the server how it is, and learns the keys that it tells.

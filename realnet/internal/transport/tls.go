@@ -11,7 +11,6 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/realnet/internal/fingerprint"
-	"parley/realnet/internal/socket"
 )
 
 // TLSConfig is what both ends have in common. Connections last long, so sessions are not resumed.
@@ -31,7 +30,7 @@ func StartTLS(ctx context.Context, conn net.Conn, address string, noTLS error, a
 	cfg.InsecureSkipVerify = true // VerifyConnection does it instead
 	cfg.VerifyConnection = func(s tls.ConnectionState) error { return accept(s.PeerCertificates) }
 	c := tls.Client(conn, cfg)
-	if err := c.HandshakeContext(ctx); err != nil {
+	if err := step(ctx, c.HandshakeContext); err != nil {
 		_ = conn.Close()
 		if errors.As(err, new(tls.RecordHeaderError)) {
 			err = noTLS
@@ -67,15 +66,6 @@ type dialerCredentials struct {
 
 func (dialerCredentials) ClientHandshake(_ context.Context, _ string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return conn, conn.(*Conn), nil
-}
-
-// rawCredentials are for connections that gRPC dials itself. They put a raw socket below TLS.
-type rawCredentials struct {
-	credentials.TransportCredentials
-}
-
-func (r rawCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return r.TransportCredentials.ClientHandshake(ctx, authority, socket.Raw(conn))
 }
 
 // OfOtherCluster says that a certificate names a cluster, and not the given one. An empty cluster is not known.

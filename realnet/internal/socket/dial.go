@@ -1,0 +1,85 @@
+package socket
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"parley/realnet/internal/hostport"
+)
+
+const (
+	// ackWithin is how long the other machine may take to acknowledge anything, the first packet included. It does not grow: the
+	// system repeats that packet ever more rarely, so a new attempt finds a machine sooner that has come back.
+	ackWithin = 3 * time.Second
+	// nextAddressAfter is the head start of each address of a name over the next (RFC 8305, section 5).
+	nextAddressAfter = 250 * time.Millisecond
+)
+
+// lookup gives the addresses of a name.
+type lookup func(ctx context.Context, name string) ([]netip.Addr, error)
+
+func systemLookup(ctx context.Context, name string) (list []netip.Addr, err error) {
+	found, err := net.DefaultResolver.LookupIPAddr(ctx, name) // LookupNetIP drops zones
+	for _, a := range found {
+		ip, _ := netip.AddrFromSlice(a.IP)
+		list = append(list, ip.Unmap().WithZone(a.Zone))
+	}
+	return list, err
+}
+
+// Dial connects to whichever address of a host answers first. A name is looked up each time, for as long as the system's resolver
+// and ctx allow: it asks its second name server only after some seconds.
+func Dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := dialAny(ctx, address, systemLookup, (&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
+	return Raw(conn), err
+}
+
+// dialAny differs from net.Dialer, which tries the addresses of one family one after the other, and gives each at least 2 s.
+func dialAny(ctx context.Context, address string, find lookup, dial func(ctx context.Context, network, address string) (net.Conn, error)) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || !hostport.IsName(host) {
+		return dial(ctx, "tcp", address)
+	}
+	ips, err := find(ctx, host)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	type attempt struct {
+		conn net.Conn
+		err  error
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := make(chan attempt)
+	var first attempt
+	for running := 0; running > 0 || len(ips) > 0; {
+		var next <-chan time.Time
+		if len(ips) > 0 {
+			go func(ip netip.Addr) {
+				conn, err := dial(ctx, "tcp", net.JoinHostPort(ip.String(), port))
+				ended <- attempt{conn, err}
+			}(ips[0])
+			ips, running, next = ips[1:], running+1, time.After(nextAddressAfter)
+		}
+		select {
+		case <-next:
+		case a := <-ended:
+			switch running--; {
+			case a.err != nil:
+				first.err = cmp.Or(first.err, a.err)
+			case first.conn != nil:
+				_ = a.conn.Close()
+			default:
+				first.conn, ips = a.conn, nil
+				stop()
+			}
+		}
+	}
+	if first.conn != nil {
+		return first.conn, nil
+	}
+	return nil, first.err
+}
