@@ -23,6 +23,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/filelock"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/transport"
 	"parley/realnet/sqlite"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -174,26 +175,33 @@ func joinKey(dir string) (tls.Certificate, error) {
 	return certify(private, &Home{})
 }
 
-// ErrNoMember says that none of the servers that a token names has let a newcomer in or refused it.
+// ErrNoMember says that none of the servers that a token names has let a newcomer in or refused it. If none was reached, it is
+// joined with the errors of the network.
 var ErrNoMember = errors.New("no server of the cluster can take a new member")
 
 // ask tries the servers in turn, until one decides or ctx ends.
 func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
-	troubles := make([]error, len(t.Keys))
-	for i := 0; ctx.Err() == nil; i = (i + 1) % len(t.Keys) {
+	troubles, reached := make([]error, len(t.Keys)), false
+	ctx = transport.WithGrowingDeadline(ctx)
+	for i, again := 0, true; again; i = (i + 1) % len(t.Keys) {
 		reply, err := askToJoin(ctx, t.Servers[i], t.Keys[i], cert, request)
+		answer, called := status.FromError(err)
 		switch {
 		case err == nil:
 			return reply, nil
-		case status.Code(err) == codes.FailedPrecondition:
-			return nil, &ChangeRefused{status.Convert(err).Message()}
-		case ctx.Err() == nil || troubles[i] == nil:
-			troubles[i] = fmt.Errorf("  %s", status.Convert(err).Message())
+		case answer.Code() == codes.FailedPrecondition:
+			return nil, &ChangeRefused{answer.Message()}
+		case ctx.Err() != nil:
+			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no answer: %w", t.Servers[i], ctx.Err()))
+		case called:
+			troubles[i], reached = fmt.Errorf("  %s: %s", t.Servers[i], answer.Message()), true
+		default:
+			troubles[i] = fmt.Errorf("  %s: %w", t.Servers[i], err)
 		}
-		select {
-		case <-time.After(askAgain):
-		case <-ctx.Done():
-		}
+		again = rest(ctx, askAgain)
+	}
+	if reached { // so the network is not the cause
+		return nil, fmt.Errorf("%w\n%v", ErrNoMember, errors.Join(troubles...))
 	}
 	return nil, errors.Join(ErrNoMember, errors.Join(troubles...))
 }
@@ -212,15 +220,16 @@ func askToJoin(ctx context.Context, address string, want trust.Key, cert tls.Cer
 	return wire.NewPeersClient(cc).Join(ctx, request)
 }
 
-// LocalHost is the address of this machine from which the token's first server is reached.
-func (t JoinToken) LocalHost() (string, error) {
-	conn, err := net.Dial("udp", t.Servers[0]) // sends nothing
-	if err != nil {
-		return "", err
+// LocalHost is the address of this machine from which the first of the token's servers is reached that has a route.
+func (t JoinToken) LocalHost() (host string, err error) {
+	for _, address := range t.Servers {
+		var conn net.Conn
+		if conn, err = net.Dial("udp", address); err == nil { // sends nothing
+			host, _, err = net.SplitHostPort(conn.LocalAddr().String())
+			return host, errors.Join(err, conn.Close())
+		}
 	}
-	defer conn.Close()
-	host, _, err := net.SplitHostPort(conn.LocalAddr().String())
-	return host, err
+	return "", err
 }
 
 // ---- The member.

@@ -246,13 +246,24 @@ func (l *loop) noteLeaderless() {
 	if l.warnAt = cmp.Or(l.warnAt, now+leaderlessFor); now < l.warnAt {
 		return
 	}
-	l.warnAt = now + logfilter.Age
 	var missing []Member
+	alone := true
 	for _, m := range serversOf(l.roster.now()) {
-		if p := l.roster.peer(m.ID); p != nil && (p.linked.Load() == 0 || p.main.linked.Load() == nil) {
+		switch p := l.roster.peer(m.ID); {
+		case p == nil:
+		case p.oneWay(): // there may well be a leader: watchLinks says why it is not heard
+			l.warnAt = now + leaderlessFor
+			return
+		case p.main.linked.Load() == nil:
 			missing = append(missing, m)
+		default:
+			alone = false
 		}
 	}
-	l.log.Warn("there is no leader: nothing is acknowledged until a majority of the voters run and reach each other",
-		"members", l.roster.now().String(), "no link with", listMembers(missing))
+	l.warnAt = now + logfilter.Age
+	text := "there is no leader: nothing is acknowledged until a majority of the voters run and reach each other"
+	if alone && len(missing) > 0 {
+		text += ". If the others run at new addresses, start this server once with --peer HOST:PORT of any of them"
+	}
+	l.log.Warn(text, "members", l.roster.now().String(), "no link with", listMembers(missing))
 }

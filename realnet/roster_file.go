@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"parley/core/raft"
+	"parley/core/replica"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/trust"
@@ -122,11 +123,12 @@ func (h *Home) ListenFor(address string) string {
 	return h.Listen
 }
 
-// mayMoveTo says why this server cannot take an address.
-func (h *Home) mayMoveTo(address string) error {
+// mayMoveTo says why this server cannot take an address. If the others have moved too, it may have got one of their old ones.
+func (h *Home) mayMoveTo(address string, othersMoved bool) error {
 	for _, m := range h.Servers() {
-		if m.Address == address && address != h.Address(h.ID) {
-			return fmt.Errorf("%s is the address of %v, and this is %v: give --advertise an address of its own", address, m.ID, h.ID)
+		if replica.SameAddress(m.Address, address) && !replica.SameAddress(address, h.Address(h.ID)) && !othersMoved {
+			return fmt.Errorf("%s is the address of %v, and this is %v: give --advertise an address of its own. "+
+				"If %[2]v has moved too, add --peer HOST:PORT with the new address of any member", address, m.ID, h.ID)
 		}
 	}
 	return CheckAdvertised(address)
@@ -143,6 +145,8 @@ func serversOf(c *raft.Members) (list []Member) {
 func CheckAdvertised(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	switch n, _ := net.LookupPort("tcp", port); {
+	case err != nil && strings.Count(address, ":") > 1 && !strings.ContainsAny(address, "[/"):
+		return fmt.Errorf("%.80q is no address: an IPv6 address stands in brackets, as in [2001:db8::1]:%s", address, hostport.DefaultPort)
 	case err != nil || len(address) > raft.MaxAddress || strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("/,#=", r) }):
 		return fmt.Errorf("%.80q is no address: write HOST:PORT, without spaces", address)
 	case host == "" || net.ParseIP(host).IsUnspecified():

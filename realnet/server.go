@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -144,7 +146,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := h.mayMoveTo(cfg.Advertise); cfg.Advertise != "" && err != nil {
+	if err := h.mayMoveTo(cfg.Advertise, cfg.Peer != ""); cfg.Advertise != "" && err != nil {
 		return nil, err
 	}
 	if cfg.Advertise != "" && (cfg.Listen != "" || cfg.Advertise != h.Address(h.ID)) {
@@ -163,7 +165,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	if err := s.recover(); err != nil {
 		return nil, err
 	}
-	if s.listener, err = net.Listen("tcp", cfg.Listen); err != nil {
+	if s.listener, err = listenAt(context.Background(), cfg.Listen); err != nil {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	if s.admin, s.adminListener, err = listenAdmin(s); err != nil {
@@ -286,6 +288,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.roster.run(dialing) })
 	helpers.Go(func() { s.askForMembers(dialing) })
 	helpers.Go(func() { _ = s.grpc.Serve(guestListener{s.listener, s.guests}) }) // ends with Stop
+	helpers.Go(func() { s.watchLinks(dialing) })
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { s.keepIndex(dialing) })
@@ -358,7 +361,7 @@ const stopGrace = time.Second
 // hangUp ends all streams: when it is gentle, after what is queued for them is sent.
 func (s *Server) hangUp(gentle bool) {
 	if !gentle {
-		s.grpc.Stop()
+		s.cutConnections()
 		return
 	}
 	close(s.ending)
@@ -372,9 +375,21 @@ func (s *Server) hangUp(gentle bool) {
 	select {
 	case <-ended:
 	case <-timer.C:
-		s.grpc.Stop()
+		s.cutConnections()
 		<-ended
 	}
+}
+
+// cutConnections ends all connections at once. gRPC alone would wait for those that are still in their handshake.
+func (s *Server) cutConnections() {
+	_ = s.listener.Close()
+	s.guests.mu.Lock()
+	open := slices.Collect(maps.Keys(s.guests.open))
+	s.guests.mu.Unlock()
+	for _, c := range open {
+		_ = c.Conn.Close()
+	}
+	s.grpc.Stop()
 }
 
 // post tells the loop that something happened; false: it has ended, nobody listens.

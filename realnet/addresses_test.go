@@ -1,0 +1,88 @@
+package realnet
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet/internal/testport"
+)
+
+// A server that reaches a peer, and has no link from it, says so after a while and until there is one.
+func TestOneWayLinkIsAWarning(t *testing.T) {
+	t.Parallel()
+	birth := must(NewBirth("test", []Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}}, chat.DefaultSettings()))
+	s := newServer(ServerConfig{Logger: slog.New(slog.DiscardHandler)}, &Home{Birth: birth, ID: 1})
+	s.listener = testport.Listen(t)
+	n2, n3 := s.roster.peer(2), s.roster.peer(3)
+	var since map[*peer]time.Duration
+	at := func(now time.Duration, want string) {
+		t.Helper()
+		since = s.noteLinks(since, now)
+		if got := strings.Join(s.warnings.list(), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("at %v: %q, want %q", now, got, want)
+		}
+	}
+	at(0, "")
+	n2.main.linked.Store(&peerLink{})
+	n3.main.linked.Store(&peerLink{})
+	n3.heard.Store(1) // so it may just have died
+	at(time.Minute, "")
+	at(time.Minute+linkBackWithin, "n2 cannot reach me at 192.0.2.1:2056")
+	at(time.Minute+linkAgainWithin, "n2, n3 cannot reach me at 192.0.2.1:2056")
+	n2.linked.Add(1)
+	n3.main.linked.Store(nil)
+	at(2*time.Minute, "")
+}
+
+// A name that is loopback on this machine is a warning, unless that is what the operator meant.
+func TestOwnNameIsLoopback(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		own            ownAddress
+		reached, warns bool
+	}{
+		{ownAddress{"chat-a:2056", "chat-a:2056", "127.0.1.1:2056"}, false, true},
+		{ownAddress{"chat-a:2056", "chat-a:2056", "[::1]:2056"}, false, true},
+		{ownAddress{"chat-a:2056", "chat-a:2056", "127.0.1.1:2056"}, true, false},
+		{ownAddress{"chat-a:2056", "127.0.1.1:2056", "127.0.1.1:2056"}, false, false},
+		{ownAddress{"chat-a:2056", ":2056", "[::]:2056"}, false, false},
+		{ownAddress{"chat-a:2056", "chat-a:2056", "192.0.2.1:2056"}, false, false},
+		{ownAddress{"LocalHost.:2056", "LocalHost.:2056", "127.0.0.1:2056"}, false, false},
+		{ownAddress{"127.0.0.1:2056", "127.0.0.1:2056", "127.0.0.1:2056"}, false, false},
+	} {
+		if got := c.own.loopbackWarning(c.reached); strings.Contains(got, "--advertise chat-a:2056 --listen :2056") != c.warns || !c.warns && got != "" {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+// When all servers move, one may get the old address of another.
+func TestMoveToOldAddressOfPeer(t *testing.T) {
+	t.Parallel()
+	h := Home{Birth: Birth{Members: []Member{{1, "a.test:1"}, {2, "b.test:1"}}}, ID: 1}
+	if err := h.mayMoveTo("B.test.:1", false); err == nil || !strings.Contains(err.Error(), "add --peer") {
+		t.Errorf("without --peer: %v", err)
+	}
+	if err := errors.Join(h.mayMoveTo("b.test:1", true), h.mayMoveTo("A.test:1", false)); err != nil {
+		t.Error(err)
+	}
+}
+
+// A newcomer that has run out of time before it reached a server can tell that from a refusal, and try for longer.
+func TestJoinSaysThatTimeRanOut(t *testing.T) {
+	t.Parallel()
+	silent, cert := testport.Listen(t), certificate(Birth{}, 2)
+	token := JoinToken{Servers: []string{silent.Addr().String()}, Keys: []Key{{1}}}
+	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer stop()
+	_, err := token.ask(ctx, cert, nil)
+	if !errors.Is(err, ErrNoMember) || !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, new(net.Error)) {
+		t.Error(err)
+	}
+}
