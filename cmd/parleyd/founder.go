@@ -70,6 +70,7 @@ func (f *founder) found(cmd *cobra.Command, io stdio, how founding) error {
 			return err
 		}
 	}
+	noteAddress(cmd.Context(), io.err, birth.Address(id), home.Listen)
 	fmt.Fprintf(io.err, "run it with:  %s\n", startCommand(dir))
 	return nil
 }

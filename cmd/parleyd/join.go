@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,6 +38,9 @@ func newInviteServer(io stdio) *cobra.Command {
 				if err == nil {
 					tellToken(io, "the new machine", token)
 				}
+				if err == nil && onlyLoopback(token) {
+					fmt.Fprintln(io.err, "only this machine can reach the addresses in it: "+loopbackRemedy)
+				}
 				return err
 			})
 		},
@@ -44,6 +48,12 @@ func newInviteServer(io stdio) *cobra.Command {
 	cmd.Flags().StringVar(&data, "data", "", "a server's directory")
 	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
 	return cmd
+}
+
+const loopbackRemedy = "for other machines, start the servers once with --advertise HOST:PORT, and make a new token"
+
+func onlyLoopback(token realnet.JoinToken) bool {
+	return !slices.ContainsFunc(token.Servers, func(address string) bool { return !realnet.MeansLoopback(address) })
 }
 
 func tellToken(io stdio, where string, token realnet.JoinToken) {
@@ -81,30 +91,35 @@ func newJoin(io stdio) *cobra.Command {
 	return cmd
 }
 
-// joinWithin is how long join tries to get an answer.
-const joinWithin = 10 * time.Second
+const (
+	joinWithin       = 10 * time.Second // join tries so long to get an answer …
+	joinSlowlyWithin = 30 * time.Second // … and then so long, if there was no time to connect
+)
 
 func join(ctx context.Context, io stdio, token realnet.JoinToken, data, listen, advertise string) error {
 	if home, err := realnet.LoadHome(data); err == nil && home.JoinedWith(token) {
 		fmt.Fprintf(io.err, "%s has joined already\n", data)
 		return nil
 	}
-	address, err := joinAddress(token, listen, advertise)
+	address, err := joinAddress(ctx, token, listen, advertise) // before the token is used
 	if err != nil {
 		return err
 	}
-	listen = cmp.Or(listen, address)
-	if err := canListen(listen); err != nil { // before the token is used
-		return config(err, "choose an address of this machine and a free port with --listen HOST:PORT")
+	try := func(within time.Duration) (*realnet.Home, error) {
+		ctx, stop := context.WithTimeout(ctx, within)
+		defer stop()
+		return realnet.JoinCluster(ctx, data, token, cmp.Or(listen, address), address)
 	}
-	ctx, stop := context.WithTimeout(ctx, joinWithin)
-	defer stop()
-	home, err := realnet.JoinCluster(ctx, data, token, listen, address)
+	home, err := try(joinWithin)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		fmt.Fprintf(io.err, "no answer from %s within %v: trying for %v more\n", strings.Join(token.Servers, ", "), joinWithin, joinSlowlyWithin)
+		home, err = try(joinSlowlyWithin)
+	}
 	switch {
 	case errors.As(err, new(*realnet.ChangeRefused)):
 		return err
 	case errors.Is(err, realnet.ErrNoMember):
-		return &exitError{exitNobody, err, "a majority must run, and be reachable from here. Then give the same command again"}
+		return &exitError{exitNobody, err, noMemberRemedy(token, err)}
 	case err != nil:
 		return notMade(data, err, "a new member needs an empty directory: choose another --data, or move this one away")
 	}
@@ -113,39 +128,58 @@ func join(ctx context.Context, io stdio, token realnet.JoinToken, data, listen, 
 	return nil
 }
 
-// joinAddress is what the others are told.
-func joinAddress(token realnet.JoinToken, listen, advertise string) (string, error) {
+// noMemberRemedy tells a cluster that cannot be reached from one that cannot decide.
+func noMemberRemedy(token realnet.JoinToken, err error) string {
+	switch {
+	case !errors.As(err, new(net.Error)):
+		return "a majority must run, and be reachable from here. Then give the same command again"
+	case onlyLoopback(token):
+		return "start the servers, and give the same command again. The token's addresses work on their own machine only: " + loopbackRemedy
+	}
+	return "run parleyd status on a server. If that finds a majority and has no warning about --listen, check the name and the " +
+		"firewall between here and there. Then give the same command again"
+}
+
+// joinAddress is what the others are told. It refuses an address at which they could not reach this server.
+func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
 	local, unknown := token.LocalHost()
 	address := cmp.Or(advertise, listen)
 	if host, port, _ := net.SplitHostPort(listen); advertise == "" && (listen == "" || port != "" && (host == "" || net.ParseIP(host).IsUnspecified())) {
 		if unknown != nil {
 			return "", config(fmt.Errorf("find this machine's address: %w", unknown), "say it with --advertise HOST:PORT")
 		}
-		address = net.JoinHostPort(local, cmp.Or(port, defaultPort(local, token.Servers)))
+		address = net.JoinHostPort(local, cmp.Or(port, defaultPort(ctx, local, token.Servers)))
 	}
 	if err := realnet.CheckAdvertised(address); err != nil {
 		return "", usage("%v", err)
 	}
-	if host, _, _ := net.SplitHostPort(address); unknown == nil && net.ParseIP(host).IsLoopback() && !net.ParseIP(local).IsLoopback() {
+	elsewhere := unknown == nil && !net.ParseIP(local).IsLoopback()
+	if elsewhere && realnet.MeansLoopback(address) {
 		return "", usage("other machines cannot reach %s: this one is %s to them", address, local)
+	}
+	host, port, _ := net.SplitHostPort(address)
+	remedy := fmt.Sprintf("give  --advertise %s --listen :%s", address, port)
+	switch loopback, err := realnet.TryListen(ctx, cmp.Or(listen, address)); {
+	case listen == "" && errors.As(err, new(*realnet.MissingAddressError)):
+		return "", config(err, "correct --advertise. If the others do reach this machine there, as behind NAT or in most clouds, "+remedy)
+	case err != nil:
+		return "", config(err, "choose an address of this machine and a free port with --listen HOST:PORT")
+	case elsewhere && loopback && cmp.Or(listen, address) == address:
+		return "", config(fmt.Errorf("other machines could not reach this server: %s is a loopback address here (see /etc/hosts)", host), remedy)
 	}
 	return address, nil
 }
 
 // defaultPort is 2056. On loopback, where all servers share a machine, it is the first free one of 2056, 3056, and so on.
-func defaultPort(host string, taken []string) string {
+func defaultPort(ctx context.Context, host string, taken []string) string {
 	for port := 2056; net.ParseIP(host).IsLoopback() && port < 20000; port += 1000 {
-		if address := net.JoinHostPort(host, strconv.Itoa(port)); !slices.Contains(taken, address) && canListen(address) == nil {
+		address := net.JoinHostPort(host, strconv.Itoa(port))
+		if slices.Contains(taken, address) {
+			continue
+		}
+		if _, err := realnet.TryListen(ctx, address); err == nil {
 			return strconv.Itoa(port)
 		}
 	}
 	return realnet.DefaultPort
-}
-
-func canListen(address string) error {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return err
-	}
-	return l.Close()
 }

@@ -126,8 +126,11 @@ func showMembers(ctx context.Context, io stdio, data string, asJSON bool) error 
 	}
 	v := lookWith(ctx, addressesOf(home), keys)
 	switch {
+	case v.Size == 0 && realnet.Runs(data):
+		return &exitError{exitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s", home.Address(home.ID)),
+			"check the firewall and --advertise. Behind NAT, parleyd status --server HOST:PORT asks it where it listens"}
 	case v.Size == 0:
-		return &exitError{exitNobody, fmt.Errorf("no server answers at %s", strings.Join(addressesOf(home), ", ")), "start it: parleyd serve --data " + data}
+		return &exitError{exitNobody, fmt.Errorf("no server answers at %s", strings.Join(addressesOf(home), ", ")), "start it: parleyd serve --data " + data + ". " + movedRemedy}
 	case asJSON:
 		return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, "leader": v.Leader, "members": v.Members})
 	}
@@ -141,21 +144,23 @@ func showMembers(ctx context.Context, io stdio, data string, asJSON bool) error 
 	return t.Flush()
 }
 
-// remark says what a member lacks.
-func (v *view) remark(m *memberView) string {
+// remark says what a member lacks, and whom it replaces.
+func (v *view) remark(m *memberView) (text string) {
 	switch {
 	case m.NeverHeard:
-		return ", never heard"
+		text = ", never heard"
 	case m.State == "down" && m.HeardMs > 0:
-		return fmt.Sprintf(", last heard %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
+		text = fmt.Sprintf(", last heard %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
 	case m.InsteadOf != "":
-		return ", replaces " + m.InsteadOf + " when it has all data"
 	case m.Role == "learner" && m.State == "follower" && v.voters()%2 == 1:
-		return ", votes when a second new server is ready, or a voter is removed"
+		text = ", votes when a second new server is ready, or a voter is removed"
 	case m.Behind > 0:
-		return fmt.Sprintf(", behind by %d", m.Behind)
+		text = fmt.Sprintf(", behind by %d", m.Behind)
 	}
-	return ""
+	if m.InsteadOf != "" {
+		text += ", replaces " + m.InsteadOf + " when it has all data"
+	}
+	return text
 }
 
 func (v *view) voters() (n int) {
@@ -192,7 +197,11 @@ func (v *view) noteLink(m, by *memberView, said *wire.MemberStatus) {
 	if m.State == "down" && heard > 0 && (m.HeardMs == 0 || heard < m.HeardMs) {
 		m.HeardMs = heard
 	}
-	if why := said.GetLinkError(); why != "" && said.GetTlsError() == "" && min(m.UptimeMs, by.UptimeMs) > linkWithinMs {
+	switch why := said.GetLinkError(); {
+	case why == "" || said.GetTlsError() != "":
+	case m.State == "down" && said.GetLinked():
+		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do", by.ID, m.ID, m.Address, why))
+	case min(m.UptimeMs, by.UptimeMs) > linkWithinMs:
 		m.unlinked = m.unlinked || by.ID == v.Leader
 		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
 	}

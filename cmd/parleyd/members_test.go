@@ -244,7 +244,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 		says(t, exitConfig, "parleyd join", "serve", "--data", s.dirs[2])
 	}
 	says(t, exitConfig, "was removed", "recover", "--data", s.dirs[2])
-	for _, address := range []string{"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1"} {
+	for _, address := range []string{"0.0.0.0:22801", "[::]:1", ":22801", "127.0.0.1:0", "127.0.0.1:70000", " 127.0.0.1:1", "::1:2056"} {
 		says(t, exitUsage, address, "init", "--name", "n1", "--peers", "n1="+address, spare)
 		says(t, exitUsage, address, "init", "--advertise", address, spare)
 		says(t, exitUsage, address, "serve", "--advertise", address, n1)
@@ -286,6 +286,7 @@ func TestServerThatWasAway(t *testing.T) {
 	s.move(2)
 	s.logs(2, "connection refused")
 	s.logs(2, "there is no leader")
+	s.logs(2, "once with --peer")
 	s.move(2, "--peer", s.addresses[4])
 	s.vote(2, 3, 4)
 }

@@ -101,8 +101,6 @@ func openError(err error, alone bool) error {
 		return config(err, "run parleyd as the user who owns the directory, or have root give it all of it: chown -R USER DIR")
 	case errors.Is(err, syscall.EADDRINUSE):
 		return config(err, "is the server running already? If something else listens there, --advertise HOST:PORT moves this server, and tells the others")
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return config(err, "this machine does not have that address. If it has a new one: --advertise HOST:PORT. Behind NAT or a proxy, add --listen")
 	case what != "":
 		return &exitError{exitDisk, err, fmt.Sprintf("it has run out of %s. Nothing acknowledged is lost; %s, then try again", what, more)}
 	case replica.EndingOf(err) == replica.TryAgain, errors.As(err, new(*realnet.FatalError)):

@@ -53,7 +53,7 @@ func newServe(io stdio) *cobra.Command {
 	fl.StringVar(&f.data, "data", "", "the server's directory")
 	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as init was told, else the advertised address)")
 	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
-	fl.StringVar(&f.peer, "peer", "", "`host:port` of a member: for a server that was away while its own address and all others changed")
+	fl.StringVar(&f.peer, "peer", "", "`host:port` of a member: for a server that knows the address of no other, because all have changed")
 	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
 	fl.BoolVar(&f.noSearch, "no-search", false, "keep no search index, and refuse searches")
 	fl.StringVar(&f.log, "log", "text", "`text` or json")
@@ -120,6 +120,12 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 	for tries := 1; ; tries++ {
 		begin := time.Now()
 		err := realnet.Judged(f.live(ctx, io, logger))
+		if missing, ok := errors.AsType[*realnet.MissingAddressError](err); ok {
+			if err := f.addressWait(logger).await(ctx, missing); err != nil || ctx.Err() != nil {
+				return err
+			}
+			continue
+		}
 		pause, again := restarts.Next(err, time.Since(begin))
 		if !again {
 			if replica.EndingOf(err) == replica.TryAgain {

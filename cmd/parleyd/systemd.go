@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -34,13 +35,31 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 	})
 }
 
+const (
+	// holdBootFor is how long a server that waits for its address keeps systemd waiting, too.
+	holdBootFor = time.Minute
+	// startWithin is the TimeoutStartSec of the unit.
+	startWithin = 30 * time.Minute
+)
+
+// waitingState is what systemd is told while the server waits for its address. At first the wait only does not count against the time
+// to start. Then the server says that it is ready: the boot waits for that, and what brings the address may wait for the boot.
+func waitingState(why error, waited time.Duration) string {
+	state := fmt.Sprint("EXTEND_TIMEOUT_USEC=", startWithin.Microseconds())
+	if waited >= holdBootFor {
+		state = "READY=1"
+	}
+	return fmt.Sprintf("%s\nSTATUS=waiting: %v", state, why)
+}
+
+func underSystemd() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
+
 // notifySystemd is sd_notify(3). It does nothing unless systemd has started this process.
 func notifySystemd(state string) error {
-	socket := os.Getenv("NOTIFY_SOCKET")
-	if socket == "" {
+	if !underSystemd() {
 		return nil
 	}
-	conn, err := net.Dial("unixgram", socket)
+	conn, err := net.Dial("unixgram", os.Getenv("NOTIFY_SOCKET"))
 	if err != nil {
 		return err
 	}
