@@ -86,7 +86,7 @@ var rooms = []room{
 	{name: "realnet/internal/heap"},
 	{name: "realnet/internal/hostport"},
 	{name: "realnet/internal/logfilter"},
-	{name: "realnet/internal/socket", tests: "golang.org/x/net/nettest"},
+	{name: "realnet/internal/socket", ours: inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/wire", tests: inRealnet("testport")},

@@ -191,7 +191,7 @@ func (g *Gateway) dial(ctx context.Context, to forwardTarget) (net.Conn, error) 
 	if !fingerprint.Known(to.key) && !hostport.IsLoopback(to.address) && !g.server.cfg.Insecure {
 		return nil, &trust.TLSError{Server: to.address, Problem: trust.NoTLS}
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.address)
+	conn, err := socket.Dial(ctx, to.address)
 	if err != nil {
 		return nil, err
 	}

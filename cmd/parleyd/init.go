@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -71,7 +72,7 @@ func newInit(io stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch fl := cmd.Flags(); {
 			case !fl.Changed("name") && !fl.Changed("peers") && !fl.Changed("cluster"):
-				return f.foundAlone(io, advertise, &policy)
+				return f.foundAlone(cmd.Context(), io, advertise, &policy)
 			case advertise != "":
 				return usage("--advertise is for a server that begins alone: founders have their addresses in --peers")
 			}
@@ -87,7 +88,7 @@ func newInit(io stdio) *cobra.Command {
 }
 
 // foundAlone makes a cluster of one server, which others join.
-func (f *founder) foundAlone(io stdio, advertise string, policy *policyFlags) error {
+func (f *founder) foundAlone(ctx context.Context, io stdio, advertise string, policy *policyFlags) error {
 	address, dir := cmp.Or(advertise, f.listen, realnet.DefaultServers[0]), cmp.Or(f.data, filepath.Join("parley-data", "n1"))
 	if err := realnet.CheckAdvertised(address); err != nil {
 		return &exitError{exitUsage, err, "--advertise is what others are told, --listen where the server listens"}
@@ -106,6 +107,7 @@ func (f *founder) foundAlone(io stdio, advertise string, policy *policyFlags) er
 		fmt.Fprintln(io.err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
 		where = "this machine, twice,"
 	}
+	noteAddress(ctx, io.err, address, cmp.Or(f.listen, address))
 	fmt.Fprintf(io.err, "run it with:  %s\n", startCommand(dir))
 	tellToken(io, where, token)
 	return tellFirstInvite(io, dir, &birth)

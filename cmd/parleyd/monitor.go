@@ -29,27 +29,45 @@ func (m *monitoring) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&m.profiles, "profiles", false, "serve /debug/pprof/ there even if that is not loopback")
 }
 
-// start begins to serve. A port that is taken never stops the server.
+// start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried again and again.
 func (m *monitoring) start(log *slog.Logger) (stop func(), err error) {
 	if m.address == "off" {
 		return func() {}, nil
 	}
-	address, err := net.ResolveTCPAddr("tcp", cmp.Or(m.address, defaultMetrics))
+	_, port, err := net.SplitHostPort(cmp.Or(m.address, defaultMetrics))
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
 	if err != nil {
 		return nil, usage("--metrics wants HOST:PORT or off: %v", err)
 	}
-	l, err := net.Listen("tcp", address.String())
-	if err != nil && m.address == "" {
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	if err != nil {
-		log.Error("no metrics and no health checks: choose another address with --metrics", "err", err)
-		return func() {}, nil
-	}
-	log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
 	return background(func(ctx context.Context) {
-		monitor.Serve(ctx, l, monitor.Handler(m.status, m.profiles || address.IP.IsLoopback()))
+		if l := m.listen(ctx, log); l != nil {
+			log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
+			monitor.Serve(ctx, l, monitor.Handler(m.status, m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()))
+		}
 	}), nil
+}
+
+// listen gives nil if ctx ends first.
+func (m *monitoring) listen(ctx context.Context, log *slog.Logger) net.Listener {
+	for first := true; ; first = false {
+		l, err := new(net.ListenConfig).Listen(ctx, "tcp", cmp.Or(m.address, defaultMetrics))
+		if err != nil && m.address == "" {
+			l, err = net.Listen("tcp", "127.0.0.1:0")
+		}
+		if err == nil {
+			return l
+		}
+		if first && ctx.Err() == nil {
+			log.Error("no metrics and no health checks until their address is there and free: --metrics chooses another", "err", err)
+		}
+		select {
+		case <-time.After(tryAddressEvery):
+		case <-ctx.Done():
+			return nil
+		}
+	}
 }
 
 func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {

@@ -166,7 +166,7 @@ func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) error {
 		return err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, answerSlowlyWithin)
 	defer cancel()
 	var running []string
 	for _, s := range c.Status(ctx) {

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"text/tabwriter"
 	"time"
 
@@ -102,7 +102,7 @@ func addressesOf(h *realnet.Home) (addresses []string) {
 	for _, m := range h.Servers() {
 		addresses = append(addresses, m.Address)
 	}
-	return addresses
+	return append(addresses, localAddresses(h)...)
 }
 
 // view is the cluster as it looks from here.
@@ -227,15 +227,10 @@ func commonCluster(answers []*wire.StatusReply) (cluster string) {
 }
 
 func askAll(ctx context.Context, addresses []string, asked map[string]bool, keys realnet.ClusterKeys) ([]*wire.StatusReply, []error) {
-	ctx, cancel := context.WithTimeout(ctx, 1500*time.Millisecond) // four round trips
-	defer cancel()
-	replies, errs := make([]*wire.StatusReply, len(addresses)), make([]error, len(addresses))
-	var wait sync.WaitGroup
-	for i, address := range addresses {
+	replies, errs := askPatiently(ctx, keys.AskStatus, addresses, slices.Collect(maps.Keys(asked)))
+	for _, address := range addresses {
 		asked[address] = true
-		wait.Go(func() { replies[i], errs[i] = keys.AskStatus(ctx, address) })
 	}
-	wait.Wait()
 	return slices.DeleteFunc(replies, func(r *wire.StatusReply) bool { return r == nil }), errs
 }
 
@@ -458,7 +453,7 @@ func (v *view) verdict() error {
 		return &exitError{exitNoQuorum, errors.New("no server answers"), "parleyd dev starts three on this machine; --server names others"}
 	case v.Health == "no majority":
 		return &exitError{code: exitNoQuorum, err: errors.New("no leader that a majority follows: nothing is acknowledged until there is one"),
-			hint: "start the servers that are down. " + majorityRemedy}
+			hint: "start the servers that are down. " + movedRemedy + ". " + majorityRemedy}
 	case v.Health == "degraded":
 		return &exitError{code: exitNo, err: errors.New(strings.Join(v.Wrong, "; "))}
 	}

@@ -79,11 +79,13 @@ func (c *Client) Status(ctx context.Context) []ServerStatus {
 		return append(list, c.spare...)
 	})
 	list := make([]ServerStatus, len(known))
-	var wait sync.WaitGroup
-	for i, address := range known {
-		wait.Go(func() { list[i] = c.serverStatus(ctx, address) })
+	for again := true; again; again = askAgain(ctx, list...) {
+		var wait sync.WaitGroup
+		for i, address := range known {
+			wait.Go(func() { list[i] = c.serverStatus(ctx, address) })
+		}
+		wait.Wait()
 	}
-	wait.Wait()
 	return list
 }
 
@@ -94,7 +96,13 @@ func (c *Client) AnyStatus(ctx context.Context) (ServerStatus, error) {
 	defer cancel()
 	results := make(chan ServerStatus, len(c.cfg.Servers))
 	for _, address := range c.cfg.Servers {
-		go func() { results <- c.serverStatus(ctx, address) }()
+		go func() {
+			s := c.serverStatus(ctx, address)
+			for askAgain(ctx, s) {
+				s = c.serverStatus(ctx, address)
+			}
+			results <- s
+		}()
 	}
 	var last ServerStatus
 	for range c.cfg.Servers {

@@ -32,7 +32,7 @@ func (e *TLSError) Error() string { return e.Server + ": " + e.Reason() }
 func (e *TLSError) Reason() string {
 	switch {
 	case e.Problem == NoTLS && fingerprint.Known(e.Want):
-		return "it speaks without TLS, though it has had a key"
+		return "it speaks without TLS, though it has had a key: another program may have that port"
 	case e.Problem == NoTLS:
 		return "it speaks without TLS"
 	case e.Problem == UnknownKey:

@@ -84,13 +84,16 @@ func (a *App) AnyServer(ctx context.Context) (client.ServerStatus, error) {
 	return a.AnyServerOf(ctx, visitor)
 }
 
-// AnyServerOf is what some server says. A round of Status gives each of them a second; those that are slow get another one,
-// for as long as an answer may take.
+// AnyServerOf is what some server says. A round of Status gives each of them a second; those that are slow get twice as long in
+// the next, for as long as an answer may take.
 func (a *App) AnyServerOf(ctx context.Context, link Link) (client.ServerStatus, error) {
-	for late := time.Now().Add(a.Settings.Timeout); ; {
+	for late, round := time.Now().Add(a.Settings.Timeout), time.Second; ; round = min(2*round, 4*time.Second) {
 		var none []client.Unreachable
 		slow := false
-		for _, server := range link.Status(ctx) {
+		short, stop := context.WithTimeout(ctx, min(round, max(time.Until(late), time.Second)))
+		list := link.Status(short)
+		stop()
+		for _, server := range list {
 			if server.Err == nil {
 				return server, nil
 			}
