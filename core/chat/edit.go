@@ -89,6 +89,9 @@ func (s *State) revise(at Stamp, a *account, c Edit, unsend bool, said *Message,
 		s.touchUnsent(msg.Index)
 	}
 	v.thread.edited = true
+	if v.room != nil && (unsend || at.Level >= Teams) {
+		s.reviseMentions(at, v.room, a, &msg)
+	}
 	s.tellEdit(v, &msg, out)
 }
 
@@ -128,9 +131,6 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 	if v.room != nil {
 		s.touchRoom(v.room)
 		for _, m := range v.room.members {
-			if msg.Unsent() {
-				s.forgetMention(m, msg.Seq)
-			}
 			if m.first() <= msg.Seq && s.follows(m) {
 				s.tell(m.account, e, out)
 			}
@@ -144,6 +144,21 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 	if p := v.thread.partner(v.viewer); p != v.viewer && p.ended == 0 && !p.blocks(v.viewer) && s.feedOpen(p) {
 		s.tell(p, e, out)
 	}
+}
+
+// FollowsEdits says whether the feed of an account may show a message with a text that is newer than its event. It may not once
+// the account has left a private room, or blocks its partner. Deleting an account ends the blocks against it, so a deleted
+// partner counts as blocked.
+func (s *State) FollowsEdits(uid UID, msg *Message) bool {
+	a, author := s.byUID(uid), s.byUID(msg.Author)
+	v, code := s.view(a, Where{ID: msg.Conversation})
+	switch {
+	case code != OK || msg.Seq < v.first():
+		return false
+	case v.room != nil || author == nil:
+		return true
+	}
+	return author.ended == 0 && !a.blocks(author)
 }
 
 // expireUnsent forgets the messages that are too old to be edited.

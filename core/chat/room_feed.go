@@ -9,7 +9,7 @@ func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
 	r := s.room(Where{Name: c.To})
 	if out.Result.Code = s.refuseRoomSend(r, from, c); out.Result.Code == OK {
 		s.post(at, r, from, Message{Body: c.Body, ReplyTo: c.ReplyTo}, out)
-		s.mention(r, from, c.Body)
+		s.mention(at, r, from, c.Body)
 	}
 }
 

@@ -9,20 +9,27 @@ import (
 	"parley/core/row"
 )
 
-// readMark says how far an account has read a conversation. The last KeptNumbers own messages and mentions are kept on both
-// sides of the mark, because it can go back.
+// readMark says how far an account has read a conversation. The last own messages and mentions are kept on both sides of the
+// mark, because it can go back.
 type readMark struct {
 	read          uint64
 	own, mentions numberSet
+	// older is how many own messages behind the mark are not in own: see own_count.go.
+	// Invariant: older = 0, or all of own is behind the mark.
+	older uint64
 }
+
+// keptMentions is how many mentions a read mark keeps from level Teams on. Up to KeptNumbers the count must be exact, also when
+// many of the newest are taken back.
+const keptMentions = 4 * KeptNumbers
 
 // numberSet holds rising message numbers, each as its distance from the one before: about a byte each.
 type numberSet string
 
-// setOf keeps the last KeptNumbers of a rising list.
-func setOf(list []uint64) numberSet {
+// setOf keeps the last n of a rising list.
+func setOf(list []uint64, n int) numberSet {
 	b, before := make([]byte, 0, 2*KeptNumbers), uint64(0)
-	for _, seq := range list[max(len(list)-KeptNumbers, 0):] {
+	for _, seq := range list[max(len(list)-n, 0):] {
 		b, before = appendNumber(b, seq-before), seq
 	}
 	return numberSet(b)
@@ -44,13 +51,17 @@ func (n numberSet) countAfter(seq uint64) uint64 {
 	return uint64(len(list) - i)
 }
 
-// wrote notes own messages. The mark passes those that are not kept, or they would count as unread.
+// wrote notes own messages. The mark passes those that are not kept, or they would count as unread. A mark that was put before
+// the kept ones counts them, and stays.
 func (m *readMark) wrote(seqs ...uint64) {
 	list := append(m.own.list(), seqs...)
-	if dropped := len(list) - KeptNumbers; dropped > 0 {
+	switch dropped := len(list) - KeptNumbers; {
+	case dropped > 0 && m.older > 0:
+		m.older += uint64(dropped)
+	case dropped > 0:
 		m.read = max(m.read, list[dropped-1])
 	}
-	m.own = setOf(list)
+	m.own = setOf(list, KeptNumbers)
 }
 
 // A direct message must not cost a further row. So its author is noted as one bit in the conversation's row, which is written
@@ -118,9 +129,11 @@ func (MarkRead) decode(r *reader) Command {
 	return MarkRead{In: r.where(), Seq: r.number(), Back: r.flag()}
 }
 
-func (c MarkRead) apply(s *State, x execution) { s.markRead(x.caller(), c, x.out) }
+func (c MarkRead) apply(s *State, x execution) {
+	s.markRead(x.at, x.caller(), c, x.evidence.Own, x.out)
+}
 
-func (s *State) markRead(a *account, c MarkRead, out *Outcome) {
+func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Outcome) {
 	v, code := s.memberView(a, c.In)
 	if out.Result.Code = code; code != OK {
 		return
@@ -132,8 +145,13 @@ func (s *State) markRead(a *account, c MarkRead, out *Outcome) {
 		s.settleMarks(v.thread)
 		m = &v.thread.marks[v.thread.sideOf(a)]
 	}
-	if seq := min(max(c.Seq, v.first()-1), v.thread.last); c.Back == (seq < m.read) {
-		m.read = seq
+	if seq := v.clamp(c.Seq); c.Back == (seq < m.read) {
+		if at.Level < Teams {
+			m.read = seq
+		} else if seq != m.read && !v.placeMark(m, seq, c.Back, own) {
+			out.Result.Code = Retry
+			return
+		}
 		s.touchMark(a, v.thread.id)
 	}
 	out.Result = Result{Conversation: v.thread.id, Seq: m.read}
@@ -170,29 +188,55 @@ func Mentions(body, name string) bool {
 }
 
 // mention counts the room's last message for the members that it names.
-func (s *State) mention(r *room, from *account, body string) {
-	for name := range mentioned(body) {
-		a := s.recipient(name)
-		if a == nil || a == from || a.blocks(from) {
-			continue
-		}
-		if m := r.member(a); m != nil && m.mentions.countAfter(r.thread.last-1) == 0 {
-			m.mentions = setOf(append(m.mentions.list(), r.thread.last))
-			s.touchMark(a, r.thread.id)
+func (s *State) mention(at Stamp, r *room, from *account, body string) {
+	for _, m := range s.named(r, from, body) {
+		if !m.account.blocks(from) {
+			s.setMention(at, m, r.thread.last, true)
 		}
 	}
 }
 
-func (s *State) forgetMention(m *membership, seq uint64) {
-	list := m.mentions.list()
-	if i, found := slices.BinarySearch(list, seq); found {
-		m.mentions = setOf(slices.Delete(list, i, i+1))
-		s.touchMark(m.account, m.room.thread.id)
+// reviseMentions counts a message whose text has changed for the members that it names, and for no others.
+func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message) {
+	named := s.named(r, from, msg.Body)
+	for _, m := range r.members {
+		if lookup(named, m.account.uid, compareMember) == nil {
+			s.setMention(at, m, msg.Seq, false)
+		} else if m.joined < msg.Seq && !m.account.blocks(from) {
+			s.setMention(at, m, msg.Seq, true)
+		}
 	}
+}
+
+// named gives the other members that a body mentions, by uid.
+func (s *State) named(r *room, from *account, body string) (list []*membership) {
+	for name := range mentioned(body) {
+		if a := s.recipient(name); a != nil && a != from && r.member(a) != nil && lookup(list, a.uid, compareMember) == nil {
+			list = insert(list, r.member(a), a.uid, compareMember)
+		}
+	}
+	return list
+}
+
+// setMention notes whether message seq mentions a member.
+func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) {
+	list, kept := m.mentions.list(), KeptNumbers
+	if at.Level >= Teams {
+		kept = keptMentions
+	}
+	switch i, found := slices.BinarySearch(list, seq); {
+	case found == mentions:
+		return
+	case mentions:
+		m.mentions = setOf(slices.Insert(list, i, seq), kept)
+	default:
+		m.mentions = setOf(slices.Delete(list, i, i+1), kept)
+	}
+	s.touchMark(m.account, m.room.thread.id)
 }
 
 // readMarkTable has no row for a member whose mark is as it was at the join. A direct conversation has rows for all of
-// its members, or for none.
+// its members, or for none. If a mark counts older own messages, own begins with a 0, which no distance is, and their count.
 var readMarkTable = &row.Table{
 	Name: "read_mark", Key: 2, Hot: true, Later: true,
 	Columns: append(numberColumns("account", "conversation", "read"),
@@ -242,6 +286,9 @@ func (m *membership) hasMarkRow() bool { return m.readMark != readMark{read: m.j
 func markRow(a *account, id ConversationID, m readMark) row.Row {
 	r := numberRow(readMarkTable, uint64(a.uid), uint64(id), m.read)
 	r.Values[3].Str, r.Values[4].Str = string(m.own), string(m.mentions)
+	if m.older > 0 {
+		r.Values[3].Str = string(appendNumber([]byte{0}, m.older)) + string(m.own)
+	}
 	return r
 }
 
@@ -254,7 +301,14 @@ func (s *State) loadMark(v []row.Value) error {
 	if code != OK {
 		return fmt.Errorf("account %d is no member of conversation %d", a.uid, id)
 	}
-	m, t := readMark{uint64(v[2].Int), numberSet(v[3].Str), numberSet(v[4].Str)}, in.thread
+	m, t := readMark{read: uint64(v[2].Int), own: numberSet(v[3].Str), mentions: numberSet(v[4].Str)}, in.thread
+	if rest, counts := strings.CutPrefix(v[3].Str, "\x00"); counts {
+		r := reader{rest: []byte(rest)}
+		if m.older = r.number(); m.older == 0 {
+			return fmt.Errorf("kept numbers %x begin with no count", v[3].Str)
+		}
+		m.own = numberSet(r.rest)
+	}
 	if err := m.check(in.first(), t.last-t.notedAuthors()); err != nil {
 		return err
 	}
@@ -273,14 +327,20 @@ func (m *readMark) check(first, last uint64) error {
 	if m.read < first-1 || m.read > last {
 		return fmt.Errorf("read mark %d, messages %d to %d", m.read, first, last)
 	}
-	for _, set := range []numberSet{m.own, m.mentions} {
+	for i, set := range []numberSet{m.own, m.mentions} {
 		if set == "" {
 			continue
 		}
 		list := slices.Compact(set.list())
-		if setOf(list) != set || !slices.IsSorted(list) || list[0] < first || list[len(list)-1] > last {
+		if setOf(list, [...]int{KeptNumbers, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first || list[len(list)-1] > last {
 			return fmt.Errorf("kept numbers %x, messages %d to %d", string(set), first, last)
 		}
+	}
+	if m.older == 0 {
+		return nil
+	}
+	if kept := m.own.countAfter(0); m.own.countAfter(m.read) != kept || m.older > last-m.read-kept {
+		return fmt.Errorf("%d older own messages and %d kept ones behind read mark %d, last %d", m.older, kept, m.read, last)
 	}
 	return nil
 }

@@ -54,6 +54,17 @@ func (v view) first() uint64 {
 	return 1
 }
 
+// clamp gives the read mark that is nearest to seq.
+func (v view) clamp(seq uint64) uint64 { return min(max(seq, v.first()-1), v.thread.last) }
+
+// mark is the viewer's read mark. The viewer must be a member.
+func (v view) mark() readMark {
+	if v.room != nil {
+		return v.member.readMark
+	}
+	return v.thread.markOf(v.thread.sideOf(v.viewer))
+}
+
 func (v view) summary() Summary {
 	t := v.thread
 	sum := Summary{ID: t.id, First: v.first(), Last: t.last}
@@ -64,19 +75,19 @@ func (v view) summary() Summary {
 		sum.Name, sum.Topic, sum.Members, sum.Private, sum.Archived = r.name, r.topic, len(r.members), r.private, r.archived
 		if v.member != nil {
 			sum.Owner = v.member.owner
-			sum.count(v.member.readMark)
+			sum.count(v.mark())
 		}
 		return sum
 	}
 	p := t.partner(v.viewer)
 	sum.Name, sum.Partner = p.shownName(), p.uid
-	sum.count(t.markOf(t.sideOf(v.viewer)))
+	sum.count(v.mark())
 	return sum
 }
 
 func (sum *Summary) count(m readMark) {
 	sum.Member, sum.Read = true, m.read
-	sum.Unread, sum.Mentions = sum.Last-m.read-m.own.countAfter(m.read), m.mentions.countAfter(m.read)
+	sum.Unread, sum.Mentions = sum.Last-m.read-m.own.countAfter(m.read)-m.older, m.mentions.countAfter(m.read)
 }
 
 func (a *account) shownName() string {

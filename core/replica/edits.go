@@ -19,6 +19,8 @@ type lookup struct {
 	seq          uint64
 	index        uint64 // of the message; 0: its place is read first
 	fetch        uint64 // that is under way; 0: none is
+
+	count counting // for a chat.MarkRead, in place of one message
 }
 
 // maxLookups is how many of these fetches may be under way.
@@ -28,7 +30,7 @@ const maxLookups = 16
 func (m *Machine) lookupFor(c *Call) lookup {
 	info := chat.InfoOf(c.Command)
 	if !info.NeedsMessage {
-		return lookup{}
+		return lookup{count: m.countingFor(c)}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	in, code := m.chat.Find(uid, info.In)
@@ -46,11 +48,11 @@ func (m *Machine) lookupFor(c *Call) lookup {
 // refuses a number that comes before its turn.
 func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []waiting) {
 	first := 0
-	for first < len(batch) && batch[first].lookup.seq == 0 {
+	for first < len(batch) && batch[first].lookup.seq == 0 && batch[first].lookup.count.To == 0 {
 		first++
 	}
 	ready = batch[:first]
-	fetches, stopped := 0, map[session.DeviceID]bool{}
+	fetches, countings, stopped := 0, 0, map[session.DeviceID]bool{}
 	for _, w := range batch[first:] {
 		if fetches < maxLookups {
 			m.lookUp(&w, out)
@@ -59,9 +61,19 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 			fetches++
 			stopped[w.call.Device] = true
 		}
+		if w.lookup.count.open() && !stopped[w.call.Device] {
+			if countings < maxCountings {
+				m.count(&w, out)
+			}
+			if w.lookup.count.open() {
+				countings++
+				stopped[w.call.Device] = true
+			}
+		}
 		if stopped[w.call.Device] {
 			later = append(later, w)
 		} else {
+			w.evidence.Own = w.lookup.count.OwnCount
 			ready = append(ready, w)
 		}
 	}
@@ -79,16 +91,24 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 			m.lookedUp(w, rows)
 			continue
 		}
-		m.fetches.nextID++
-		l.fetch = m.fetches.nextID
-		out.Fetches = append(out.Fetches, Fetch{ID: l.fetch, At: m.store.durable, Ranges: []row.Range{r}})
+		m.askStore(l, []row.Range{r}, out)
 	}
+}
+
+func (m *Machine) askStore(l *lookup, ranges []row.Range, out *Output) {
+	m.fetches.nextID++
+	l.fetch = m.fetches.nextID
+	out.Fetches = append(out.Fetches, Fetch{ID: l.fetch, At: m.store.durable, Ranges: ranges})
 }
 
 // lookupFetched takes the store's answer, unless its command was sent to another leader meanwhile.
 func (m *Machine) lookupFetched(in Fetched) {
 	for i := range m.door.batch {
-		if w := &m.door.batch[i]; w.lookup.fetch != 0 && w.lookup.fetch == in.ID {
+		switch w := &m.door.batch[i]; {
+		case w.lookup.fetch == 0 || w.lookup.fetch != in.ID:
+		case w.lookup.count.open():
+			m.counted(w, slices.Concat(in.Rows.Sets...))
+		default:
 			m.lookedUp(w, slices.Concat(in.Rows.Sets...))
 		}
 	}
@@ -193,13 +213,12 @@ func (m *Machine) updatePage(c *Call, r *Reply) bool {
 	return true
 }
 
-// shown is the message of an event as its account gets it. Who has left a private room gets no text that is newer than the event.
+// shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the event, it
+// gets the first one: those between are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits) *chat.Message {
 	msg := edits.applied(first)
-	if msg.Edited > e.Index && !msg.Unsent() {
-		if in, code := m.chat.Find(e.Account, chat.Where{ID: e.Conversation}); code != chat.OK || msg.Seq < in.First {
-			msg = first
-		}
+	if msg.Edited > e.Index && !msg.Unsent() && !m.chat.FollowsEdits(e.Account, &msg) {
+		msg = first
 	}
 	return &msg
 }

@@ -1,0 +1,81 @@
+package chat
+
+// A read mark keeps the numbers of only the last KeptNumbers own messages, and none from before a join. When the mark is put
+// before those, the leader counts the own messages behind it in the store, and the mark keeps that count.
+
+// MaxCounted is how many messages of a conversation the leader reads for one MarkRead. A mark that needs more stops there.
+const MaxCounted = 10_000
+
+// OwnCount is the evidence of a MarkRead: its caller wrote Own of the messages After+1…To of a conversation.
+type OwnCount struct {
+	Conversation ConversationID
+	After, To    uint64
+	Own          uint64
+}
+
+// ToCount says which messages the leader is to read for a MarkRead. Zero: none. It also names messages that the mark still
+// keeps, because commands that are not applied yet may push them out.
+func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
+	a := s.byUID(uid)
+	if a == nil || s.level < Teams {
+		return OwnCount{}
+	}
+	v, code := s.memberView(a, c.In)
+	if code != OK || !c.Back && v.mark().older == 0 {
+		return OwnCount{}
+	}
+	last := v.thread.last
+	return OwnCount{Conversation: v.thread.id, After: max(v.clamp(c.Seq), last-min(last, MaxCounted)), To: last}
+}
+
+// placeMark moves the mark m to seq, and counts the own messages behind it that it does not keep. It says false if the evidence
+// does not suffice: too much has happened since the leader looked.
+func (v view) placeMark(m *readMark, seq uint64, back bool, ev OwnCount) bool {
+	last := v.thread.last
+	if !back && m.older == 0 || v.keepsOwnAfter(m, seq) {
+		m.read, m.older = seq, 0
+		return true
+	}
+	if ev.Conversation != v.thread.id || ev.After < seq || ev.To < ev.After || ev.To > last || !v.keptSince(m, ev.To) {
+		return false
+	}
+	kept := m.own.countAfter(ev.After) - m.own.countAfter(ev.To)
+	if ev.Own < kept || ev.Own > ev.To-ev.After {
+		return false
+	}
+	if ev.Own > kept && m.own.countAfter(ev.After) < m.own.countAfter(0) { // the older ones are all before the kept ones
+		return false
+	}
+	if !back || ev.After <= m.read {
+		m.read, m.older = ev.After, ev.Own-kept
+	}
+	return true
+}
+
+// keepsOwnAfter says whether m has the numbers of all own messages after seq. A direct conversation may have messages from
+// before there were read marks, and nothing says where they end.
+func (v view) keepsOwnAfter(m *readMark, seq uint64) bool {
+	own := m.own.list()
+	return seq == v.thread.last || len(own) > 0 && own[0] <= seq+1 || v.room != nil && v.keptSince(m, seq)
+}
+
+// keptSince is keepsOwnAfter for a seq that was the last number while there were read marks.
+func (v view) keptSince(m *readMark, seq uint64) bool {
+	own := m.own.list()
+	return (v.room == nil || seq >= v.member.joined) && (len(own) < KeptNumbers || own[0] <= seq+1)
+}
+
+func (c OwnCount) appendTo(b []byte) []byte {
+	for _, n := range [...]uint64{uint64(c.Conversation), c.After, c.To, c.Own} {
+		b = appendNumber(b, n)
+	}
+	return b
+}
+
+func (r *reader) ownCount() OwnCount {
+	c := OwnCount{ConversationID(r.number()), r.number(), r.number(), r.number()}
+	if c == (OwnCount{}) {
+		r.fail(errCanonical)
+	}
+	return c
+}

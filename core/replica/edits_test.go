@@ -1,0 +1,72 @@
+package replica_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// A feed that is read late shows the present text, but none that was written after a block. Taking back always shows.
+func TestFeedShowsNoEditFromAfterABlock(t *testing.T) {
+	edit := func(body string) chat.Command { return chat.Edit{In: chat.Where{Name: "bob"}, Seq: 1, Body: body} }
+	block, unblock, unsend := chat.Block{Name: "ada"}, chat.Unblock{Name: "ada"}, chat.Unsend{In: chat.Where{Name: "bob"}, Seq: 1}
+	for _, test := range []struct {
+		commands    []chat.Command
+		want, want1 string // with this version's client, and with one of version 0.1
+	}{
+		{[]chat.Command{edit("new")}, "new|new", "new|ada edited a message: new"},
+		{[]chat.Command{block, edit("rude")}, "hi", "hi"},
+		{[]chat.Command{edit("new"), block}, "hi|new", "hi|ada edited a message: new"},
+		{[]chat.Command{edit("new"), block, edit("rude")}, "hi|hi", "hi|ada edited a message"},
+		{[]chat.Command{block, edit("rude"), chat.DeleteAccount{}}, "hi", "hi"},
+		{[]chat.Command{block, edit("sorry"), unblock}, "sorry", "sorry"},
+		{[]chat.Command{block, unsend}, "", ""},
+	} {
+		a := start(t, nil)
+		a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+		ada, bob := a.signup(1, "ada"), a.signup(2, "bob")
+		a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
+		a.apply(ada, chat.Send{To: "bob", Body: "hi"})
+		for _, cmd := range test.commands {
+			if cmd == chat.Command(block) || cmd == chat.Command(unblock) {
+				a.apply(bob, cmd)
+			} else {
+				a.apply(ada, cmd)
+			}
+		}
+		a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok, Rooms: true})
+		a.wantBodies(a.pushedMessages(), test.want)
+		a.pushes = nil
+		a.step(replica.Attach{Conn: 10, Sub: 1, Device: bob.dev, Token: bob.tok})
+		if len(a.pushedMessages()) > 1 {
+			test.want1 += " [upgrade parley to use rooms and edits]"
+		}
+		a.wantBodies(a.pushedMessages(), test.want1)
+	}
+}
+
+// The leader counts own messages wherever they are: in the store, in memory, or both.
+func TestLeaderCountsOwnMessagesForAMark(t *testing.T) {
+	a, ada, bob := inRoom(t, nil)
+	a.call(replica.Call{Query: replica.Require{Level: chat.Teams}})
+	for i := range 200 { // messages 2 to 201; ada writes 2, 6, 10, …
+		if i == 130 {
+			a.wait(5 * time.Second)
+		}
+		a.apply([]*person{ada, bob, bob, bob}[i%4], toOps(fmt.Sprint(i)))
+	}
+	for _, test := range []struct {
+		mark   chat.MarkRead
+		unread uint64
+	}{{chat.MarkRead{Back: true}, 50}, {chat.MarkRead{Seq: 41}, 40}, {chat.MarkRead{Seq: 201}, 0}, {chat.MarkRead{Seq: 81, Back: true}, 30}} {
+		test.mark.In = ops
+		a.want(a.do(bob, test.mark), session.Applied, "")
+		if got := a.ask(bob, replica.ListConversations{Only: ops}).Listing.Conversations[0]; got.Unread != test.unread {
+			t.Errorf("after %+v: %+v, want %d unread", test.mark, got, test.unread)
+		}
+	}
+}
