@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,8 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/client"
 )
 
 // HistoryPage is how many messages are asked for at once; the cluster may give fewer.
@@ -24,26 +27,26 @@ func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([
 		}
 		q.With, q.Conversation = "", room.ID
 	}
-	var list []event.Event
-	for limit == 0 || len(list) < limit {
+	var pages [][]event.Event
+	for n := 0; limit == 0 || n < limit; {
 		q.Limit = HistoryPage
 		if limit > 0 {
-			q.Limit = min(HistoryPage, limit-len(list))
+			q.Limit = min(HistoryPage, limit-n)
 		}
 		reply, err := s.Ask(ctx, q)
 		if err != nil {
 			return nil, err
 		}
 		page := s.PageEvents(reply)
-		if q.Before != 0 || q.Latest {
-			list = append(page, list...)
-		} else {
-			list = append(list, page...)
-		}
+		pages, n = append(pages, page), n+len(page)
 		if len(page) == 0 || !turn(&q, page) {
 			break
 		}
 	}
+	if q.Before != 0 || q.Latest {
+		slices.Reverse(pages)
+	}
+	list := slices.Concat(pages...)
 	s.AddQuotes(ctx, list)
 	return list, nil
 }
@@ -73,6 +76,57 @@ func (s *Session) PageEvents(reply replica.Reply) []event.Event {
 		list[i] = s.Profile.Device.Event(t.Members, names, reply.Pos, &t.Messages[i])
 	}
 	return list
+}
+
+// wantedMessages are numbers of messages, by the query for their conversation.
+type wantedMessages map[replica.History][]uint64
+
+// add notes message seq of the conversation of e.
+func (w *wantedMessages) add(e *event.Event, seq uint64) {
+	if *w == nil {
+		*w = wantedMessages{}
+	}
+	(*w)[e.HistoryQuery()] = append((*w)[e.HistoryQuery()], seq)
+}
+
+// lookUp reads messages from the history, those that are near each other with one query. It leaves out what the account cannot
+// read. With an error it gives what it has.
+func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.Place]event.Event, error) {
+	found := map[event.Place]event.Event{}
+	for q, seqs := range wanted {
+		for slices.Sort(seqs); len(seqs) > 0; {
+			near, _ := slices.BinarySearch(seqs, seqs[0]+HistoryPage)
+			q.After, q.Limit = seqs[0]-1, int(seqs[near-1]-seqs[0])+1
+			reply, err := s.askQuietly(ctx, q)
+			if err != nil {
+				return found, err
+			}
+			page := s.PageEvents(reply)
+			if len(page) == 0 {
+				break
+			}
+			for _, e := range page {
+				if _, is := slices.BinarySearch(seqs, e.Seq); is {
+					found[event.Place{Members: e.Members, Seq: e.Seq}] = e
+				}
+			}
+			next, _ := slices.BinarySearch(seqs, max(page[len(page)-1].Seq, seqs[0])+1)
+			seqs = seqs[next:]
+		}
+	}
+	return found, nil
+}
+
+// askQuietly is Ask for what the user did not ask for: it says nothing of --stale, and what a cluster lacks is an empty answer.
+func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Reply, error) {
+	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
+	switch {
+	case errors.As(err, new(*client.UnknownError)): // a read leaves no trace
+		return reply, problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{})
+	case reply.Code == string(replica.OlderServer), reply.Code == string(chat.NotMember):
+		return replica.Reply{}, nil
+	}
+	return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 }
 
 // LastMessage stands for "last" where the number of a message is expected.

@@ -10,29 +10,34 @@ import (
 
 // AddQuotes gives replies their quotes, from among the events or from the servers. If those do not answer, the rest goes without.
 func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
-	known, direct := map[event.Place]*event.Quote{}, s.Painter().Quotes
+	s.addQuotes(ctx, events, func(*event.Event) bool { return false })
+}
+
+// addQuotes is AddQuotes, but quotes no message of the history that is hidden.
+func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden func(*event.Event) bool) {
+	known, direct := map[event.Place]*event.Event{}, s.Painter().Quotes
+	var wanted wantedMessages
+	var open []*event.Event
 	for i := range events {
 		e := &events[i]
-		if e.Kind != event.KindMessage || !e.InRoom() && !direct {
+		if !e.HasText() || !e.InRoom() && !direct {
 			continue
 		}
-		at := event.Place{Members: e.Members, Seq: e.ReplyTo}
-		if e.Quote != nil {
-			known[at] = e.Quote
+		switch quoted := known[event.Place{Members: e.Members, Seq: e.ReplyTo}]; {
+		case e.Kind != event.KindMessage || e.ReplyTo == 0 || e.Quote != nil:
+		case quoted != nil:
+			e.Quote = quoted.AsQuote()
+		default:
+			wanted.add(e, e.ReplyTo)
+			open = append(open, e)
 		}
-		if _, ok := known[at]; !ok && e.ReplyTo != 0 {
-			q := e.HistoryQuery()
-			q.After, q.Limit = e.ReplyTo-1, 1
-			reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
-			if err != nil {
-				return
-			}
-			known[at] = nil
-			if page := s.PageEvents(reply); len(page) > 0 && page[0].Seq == e.ReplyTo {
-				known[at] = page[0].AsQuote()
-			}
+		known[event.Place{Members: e.Members, Seq: e.Seq}] = e
+	}
+	found, _ := s.lookUp(ctx, wanted)
+	for _, e := range open {
+		if quoted, ok := found[event.Place{Members: e.Members, Seq: e.ReplyTo}]; ok && !hidden(&quoted) {
+			e.Quote = quoted.AsQuote()
 		}
-		e.Quote, known[event.Place{Members: e.Members, Seq: e.Seq}] = known[at], e.AsQuote()
 	}
 }
 

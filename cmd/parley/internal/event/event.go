@@ -62,6 +62,9 @@ func (e *Event) IsIn(name string) bool {
 	return format.SameName(e.Peer(), name)
 }
 
+// HasText reports whether the event shows a message: as it was said, or as an edit left it.
+func (e *Event) HasText() bool { return e.Kind == KindMessage || e.Kind == KindEdit }
+
 // Unsent reports whether the message was taken back.
 func (e *Event) Unsent() bool { return e.Edited && e.Body == "" }
 
@@ -77,7 +80,7 @@ func (e *Event) Peer() string {
 func (e *Event) Mine() bool { return e.From == e.Me && e.Members[0] != e.Members[1] }
 
 // Own reports whether this account wrote it, be it to itself.
-func (e *Event) Own() bool { return (e.Kind == KindMessage || e.Kind == KindEdit) && e.From == e.Me }
+func (e *Event) Own() bool { return e.HasText() && e.From == e.Me }
 
 // Author is the name of who said it.
 func (e *Event) Author() string {
@@ -110,15 +113,29 @@ func (e *Event) HistoryQuery() replica.History {
 	return replica.History{Members: [2]chat.UID{chat.UID(e.Members[0]), chat.UID(e.Members[1])}}
 }
 
-// ApplyEdit changes the events that still show the older text of a message.
-func ApplyEdit(events []Event, edit *Event) {
-	for i := range events {
-		switch e := &events[i]; {
-		case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
-		case e.Seq == edit.Seq && (e.Kind == KindMessage || e.Kind == KindEdit):
-			e.Body, e.Edited = edit.Body, true
-		case e.ReplyTo == edit.Seq && e.Quote != nil:
-			e.Quote = edit.AsQuote()
+// Follow takes the newer text of a message, if the event shows or quotes it.
+func (e *Event) Follow(edit *Event) {
+	switch {
+	case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
+	case e.Seq == edit.Seq && e.HasText():
+		e.Body, e.Edited, e.Mention = edit.Body, true, edit.Mention
+	case e.ReplyTo == edit.Seq && e.Quote != nil:
+		e.Quote = edit.AsQuote()
+	}
+}
+
+// DropUnsent takes the text out of the events that show or quote a message which a later one of them takes back.
+func DropUnsent(events []Event) {
+	unsent := map[Place]*Event{}
+	for i := len(events) - 1; i >= 0; i-- {
+		e := &events[i]
+		for _, seq := range [...]uint64{e.Seq, e.ReplyTo} {
+			if edit := unsent[Place{e.Members, seq}]; edit != nil {
+				e.Follow(edit)
+			}
+		}
+		if e.Kind == KindEdit && e.Unsent() {
+			unsent[Place{e.Members, e.Seq}] = e
 		}
 	}
 }

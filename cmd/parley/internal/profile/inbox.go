@@ -2,123 +2,65 @@ package profile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 
 	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
 )
 
-// Inbox keeps what was received until it has been shown, together with the cursor: an event is
-// acknowledged only when it stands here, so it can be neither lost nor received twice.
-//
-// The file is one JSON object a line: a base (account and cursor), events, and notes that events
-// have been shown. A torn last line is what a crash left, and was not acknowledged.
+// Inbox keeps what was received until it has been shown, together with the cursor: an event is acknowledged only when it stands
+// here, so it can be neither lost nor received twice. inbox_file.go has its format. Only the conversations that somebody asks for
+// are read from the file.
 type Inbox struct {
-	path   string
-	file   *os.File
-	uid    uint64        // whose feed it is; 0: nobody's yet
-	Cursor uint64        // all events up to here are stored
-	Unread []event.Event // stored, and not shown
-	lines  int
+	uid    uint64 // whose feed it is; 0: nobody's yet
+	Cursor uint64 // all events up to here are stored
 	inboxEpoch
+
+	inboxFile
+	folders map[[2]uint64]*folder // by Event.Members
+	count   uint64                // how many events were ever stored: each has its number, its order
+	earlier uint64                // count when the inbox was opened
 }
 
-// inboxLine is one line of the file: one of the three.
-type inboxLine struct {
-	Base  *inboxBase   `json:"base,omitempty"`
-	Event *event.Event `json:"event,omitempty"`
-	Shown *inboxShown  `json:"shown,omitempty"`
+// A folder has the unread events of one conversation.
+type folder struct {
+	section             // the part of the file that is not read yet; Bytes is 0 if there is none
+	later   []inboxLine // the lines that follow that part
+
+	entries []*entry            // in order, with those that were shown since the last rewrite
+	about   map[uint64][]*entry // by the number of a message: its events, and the replies to it
 }
 
-type inboxBase struct {
-	UID    uint64 `json:"uid"`
-	Cursor uint64 `json:"cursor"`
-	inboxEpoch
-}
-
-// inboxShown says that the first few of the unread events have been shown, or else a single one.
-type inboxShown struct {
-	First int    `json:"first,omitempty"`
-	N     uint64 `json:"n,omitempty"`
-	Seq   uint64 `json:"seq,omitempty"`
-	Epoch uint64 `json:"epoch,omitempty"`
+type entry struct {
+	event.Event
+	order uint64
+	shown bool
 }
 
 // OpenInbox reads the inbox at path, or makes an empty one.
 func OpenInbox(path string) (*Inbox, error) {
-	data, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("open inbox: %w", err)
+	in := &Inbox{inboxFile: inboxFile{path: path}, folders: map[[2]uint64]*folder{}}
+	err := in.read()
+	if errors.Is(err, os.ErrNotExist) {
+		err = in.rewrite()
 	}
-	in := &Inbox{path: path}
-	if err == nil {
-		if err := privateFile(path); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		in.closeFile()
+		return nil, err
 	}
-	if err := in.read(data); err != nil {
-		return nil, problem.BadConfig("move it away: everything is still in the history", "%s: %v", path, err)
-	}
-	return in, in.rewrite()
+	in.earlier = in.count
+	return in, nil
 }
 
-func (in *Inbox) read(data []byte) error {
-	for n := 1; ; n++ {
-		text, rest, whole := bytes.Cut(data, []byte("\n"))
-		if !whole {
-			in.Unread = slices.DeleteFunc(in.Unread, func(e event.Event) bool { return e.N > in.Cursor && max(e.Epoch, 1) == in.CurrentEpoch() })
-			return nil
-		}
-		var l inboxLine
-		if err := json.Unmarshal(text, &l); err != nil {
-			return fmt.Errorf("line %d: %w", n, err)
-		}
-		in.apply(l)
-		data = rest
-	}
-}
+// base is the position of the inbox in its feed, as the file has it. setBase is its inverse.
+func (in *Inbox) base() *inboxBase { return &inboxBase{in.uid, in.Cursor, in.inboxEpoch} }
 
-func (in *Inbox) apply(l inboxLine) {
-	switch {
-	case l.Base != nil:
-		in.uid, in.Cursor, in.inboxEpoch = l.Base.UID, l.Base.Cursor, l.Base.inboxEpoch
-	case l.Event != nil:
-		if l.Event.Kind == event.KindEdit {
-			event.ApplyEdit(in.Unread, l.Event)
-		}
-		in.Unread = append(in.Unread, *l.Event)
-		if !l.Event.More {
-			in.Cursor = max(in.Cursor, l.Event.N)
-		}
-	case l.Shown != nil && l.Shown.First > 0:
-		in.Unread = in.Unread[min(l.Shown.First, len(in.Unread)):]
-	case l.Shown != nil:
-		in.Unread = slices.DeleteFunc(in.Unread, func(e event.Event) bool {
-			return e.N == l.Shown.N && e.Seq == l.Shown.Seq && (l.Shown.Epoch == 0 || e.Epoch == l.Shown.Epoch)
-		})
-	}
-}
-
-// rewrite puts a short file in place of the long one and keeps it open for more.
-func (in *Inbox) rewrite() error {
-	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
-	err := enc.Encode(inboxLine{Base: &inboxBase{in.uid, in.Cursor, in.inboxEpoch}})
-	for i := range in.Unread {
-		err = errors.Join(err, enc.Encode(inboxLine{Event: &in.Unread[i]}))
-	}
-	if err := errors.Join(err, ReplaceFile(in.path, out.Bytes())); err != nil {
-		return fmt.Errorf("write inbox: %w", err)
-	}
-	in.Close()
-	in.lines = 1 + len(in.Unread)
-	in.file, err = os.OpenFile(in.path, os.O_WRONLY|os.O_APPEND, 0o600)
-	return err
+func (in *Inbox) setBase(b *inboxBase) {
+	in.uid, in.Cursor, in.inboxEpoch = b.UID, b.Cursor, b.inboxEpoch
 }
 
 // Begin makes it the inbox of an account, whose device continues after cursor. What another account
@@ -127,27 +69,27 @@ func (in *Inbox) Begin(uid, cursor uint64) error {
 	if in.uid == uid && cursor <= in.Cursor {
 		return nil
 	}
-	if in.uid != uid {
-		in.Unread, in.Cursor, in.Had = nil, 0, 0
+	if in.uid == uid {
+		return in.Store(nil, cursor)
 	}
-	in.uid, in.Cursor = uid, max(in.Cursor, cursor)
+	clear(in.folders)
+	in.uid, in.Cursor, in.Had = uid, cursor, 0
 	return in.rewrite()
 }
 
 // Store puts events on the disk, and that all up to number end are stored: there may be nothing to show of the last ones.
 func (in *Inbox) Store(events []event.Event, end uint64) error {
-	var fresh []event.Event
+	var lines []inboxLine
+	last := in.Cursor
 	for _, e := range events {
 		if e.N > in.Cursor {
-			fresh = append(fresh, e)
+			lines, last = append(lines, inboxLine{Event: &e}), e.N
 		}
 	}
-	lines := make([]inboxLine, len(fresh), len(fresh)+1)
-	for i := range fresh {
-		lines[i].Event = &fresh[i]
-	}
-	if last := len(fresh) - 1; end > in.Cursor && (last < 0 || fresh[last].N < end) {
-		lines = append(lines, inboxLine{Base: &inboxBase{in.uid, end, in.inboxEpoch}})
+	if last < end {
+		base := in.base()
+		base.Cursor = end
+		lines = append(lines, inboxLine{Base: base})
 	}
 	if len(lines) == 0 {
 		return nil
@@ -158,25 +100,47 @@ func (in *Inbox) Store(events []event.Event, end uint64) error {
 	return in.file.Sync()
 }
 
+// Unread gives the events that are stored and not shown, in their order: those of the conversations that are named, or else all.
+// The first few came to an earlier process, so their texts may have changed without an event.
+func (in *Inbox) Unread(names ...string) (events []event.Event, earlier int, err error) {
+	var list []*entry
+	for _, f := range in.folders {
+		if len(names) > 0 && !slices.ContainsFunc(names, f.mayBe) {
+			continue
+		}
+		if err := in.load(f); err != nil {
+			return nil, 0, err
+		}
+		for _, e := range f.entries {
+			if !e.shown && (len(names) == 0 || slices.ContainsFunc(names, e.IsIn)) {
+				list = append(list, e)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b *entry) int { return cmp.Compare(a.order, b.order) })
+	events = make([]event.Event, len(list))
+	for i, e := range list {
+		if events[i] = e.Event; e.order <= in.earlier {
+			earlier++
+		}
+	}
+	return events, earlier, nil
+}
+
 // MarkShown says that these unread events have been shown. It is not synced: after a power cut a line
 // may be printed again.
 func (in *Inbox) MarkShown(list ...event.Event) error {
-	same := func(a, b event.Event) bool { return a.N == b.N && a.Seq == b.Seq && a.Epoch == b.Epoch }
-	var lines []inboxLine
-	if n := len(list); n <= len(in.Unread) && slices.EqualFunc(list, in.Unread[:n], same) {
-		lines = []inboxLine{{Shown: &inboxShown{First: n}}}
-	} else {
-		for _, e := range list {
-			lines = append(lines, inboxLine{Shown: &inboxShown{N: e.N, Seq: e.Seq, Epoch: e.Epoch}})
-		}
-	}
 	if len(list) == 0 {
 		return nil
+	}
+	lines := make([]inboxLine, len(list))
+	for i, e := range list {
+		lines[i].Shown = &inboxShown{N: e.N, Seq: e.Seq, Epoch: e.Epoch, Members: &e.Members}
 	}
 	if err := in.append(lines...); err != nil {
 		return err
 	}
-	if in.lines > 1000 && in.lines > 4*len(in.Unread) {
+	if in.shown += len(list); in.shown >= 500 && in.size > 3*in.packed {
 		return in.rewrite()
 	}
 	return nil
@@ -191,19 +155,104 @@ func (in *Inbox) append(lines ...inboxLine) error {
 		}
 	}
 	if _, err := in.file.Write(out.Bytes()); err != nil {
-		return fmt.Errorf("write inbox: %w", err)
+		return fmt.Errorf("write inbox: %w", errors.Join(err, in.file.Truncate(in.size))) // a part would spoil the next line
 	}
+	in.size += int64(out.Len())
 	for _, l := range lines {
-		in.apply(l)
+		in.advance(l)
+		in.sort(l)
 	}
-	in.lines += len(lines)
 	return nil
 }
 
-// Close closes the file.
+// advance moves the position over a line. An unread event of an earlier epoch says nothing about it.
+func (in *Inbox) advance(l inboxLine) {
+	switch {
+	case l.Base != nil:
+		in.setBase(l.Base)
+	case l.Event != nil && !l.Event.More && max(l.Event.Epoch, 1) >= in.CurrentEpoch():
+		in.Cursor = max(in.Cursor, l.Event.N)
+	}
+}
+
+// sort gives a line to the folder of its conversation.
+func (in *Inbox) sort(l inboxLine) {
+	var f *folder
+	switch {
+	case l.Event != nil:
+		if f = in.folders[l.Event.Members]; f == nil {
+			f = &folder{section: section{Members: l.Event.Members}}
+			in.folders[f.Members] = f
+		}
+		if peer := l.Event.Peer(); !slices.Contains(f.Names, peer) {
+			f.Names = append(f.Names, peer)
+		}
+		in.count++
+		l.Order = in.count
+	case l.Shown != nil:
+		f = in.folders[*l.Shown.Members]
+	}
+	switch {
+	case f == nil:
+	case f.Bytes > 0:
+		f.later = append(f.later, l)
+	default:
+		f.apply(l)
+	}
+}
+
+func (f *folder) apply(l inboxLine) {
+	if s := l.Shown; s != nil {
+		for _, e := range f.about[s.Seq] {
+			e.shown = e.shown || s.names(&e.Event)
+		}
+		return
+	}
+	e := &entry{Event: *l.Event, order: l.Order}
+	if e.Kind == event.KindEdit {
+		for _, before := range f.about[e.Seq] {
+			before.Follow(&e.Event)
+		}
+	}
+	f.add(e)
+}
+
+func (f *folder) add(e *entry) {
+	if f.about == nil {
+		f.about = map[uint64][]*entry{}
+	}
+	f.entries, f.about[e.Seq] = append(f.entries, e), append(f.about[e.Seq], e)
+	if e.Quote != nil {
+		f.about[e.ReplyTo] = append(f.about[e.ReplyTo], e)
+	}
+}
+
+// forgetShown frees the entries that were shown.
+func (f *folder) forgetShown() {
+	all := f.entries
+	f.entries, f.about = nil, nil
+	for _, e := range all {
+		if !e.shown {
+			f.add(e)
+		}
+	}
+}
+
+// Close closes the file. It first takes out what was shown, and shortens the tail that the next process has to read, if that is
+// worth a copy of the file.
 func (in *Inbox) Close() {
-	if in.file != nil {
-		in.file.Close()
-		in.file = nil
+	if in.file == nil {
+		return
+	}
+	if tail := in.size - in.packed; tail > in.packed/64 && (in.shown > 0 || tail > 32<<10) {
+		_ = in.rewrite() // the file is whole without it
+	}
+	in.closeFile()
+}
+
+func (f *inboxFile) closeFile() {
+	if f.file != nil {
+		f.file.Close()
+		f.file = nil
 	}
 }

@@ -1,16 +1,21 @@
 package profile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
 )
 
 func reopen(t *testing.T, path string) *Inbox {
@@ -38,10 +43,18 @@ func numbered(ns ...uint64) []event.Event {
 	return list
 }
 
+func (in *Inbox) all(names ...string) []event.Event {
+	list, _, err := in.Unread(names...)
+	if err != nil {
+		panic(err)
+	}
+	return list
+}
+
 // state is an inbox in short: whose, up to where, and what is unread.
 func (in *Inbox) state() string {
 	var unread []string
-	for _, e := range in.Unread {
+	for _, e := range in.all() {
 		unread = append(unread, e.Body)
 	}
 	return fmt.Sprintf("uid %d cursor %d unread %s", in.uid, in.Cursor, strings.Join(unread, " "))
@@ -54,8 +67,8 @@ func TestInboxKeepsWhatWasNotShown(t *testing.T) {
 	ok(t, in.Begin(7, 10))
 	ok(t, in.Store(numbered(11, 12, 13, 14), 14))
 	ok(t, in.Store(numbered(13, 14, 15), 15)) // the feed repeats itself
-	ok(t, in.MarkShown(in.Unread[0], in.Unread[1]))
-	ok(t, in.MarkShown(in.Unread[1])) // 14: of another conversation
+	ok(t, in.MarkShown(in.all()[:2]...))
+	ok(t, in.MarkShown(in.all()[1])) // 14: of another conversation
 	for life := range 3 {
 		if got, want := in.state(), "uid 7 cursor 15 unread 13 15"; got != want {
 			t.Fatalf("life %d: %s, want %s", life, got, want)
@@ -125,9 +138,113 @@ func TestInboxStaysShort(t *testing.T) {
 	ok(t, in.Begin(7, 0))
 	for n := uint64(1); n <= 2000; n++ {
 		ok(t, in.append(inboxLine{Event: &numbered(n)[0]}))
-		ok(t, in.MarkShown(in.Unread[0]))
+		ok(t, in.MarkShown(in.all()[0]))
 	}
-	if in.lines > 1010 || in.Cursor != 2000 || len(in.Unread) != 0 {
-		t.Errorf("%d lines, %s", in.lines, in.state())
+	data, err := os.ReadFile(path)
+	ok(t, err)
+	if lines := bytes.Count(data, []byte("\n")); lines > 1010 || in.Cursor != 2000 || len(in.all()) != 0 {
+		t.Errorf("%d lines, %s", lines, in.state())
+	}
+}
+
+// inRoom is event n, as message seq of the room with that id.
+func inRoom(id, n, seq uint64) event.Event {
+	return event.Event{N: n, Seq: seq, Epoch: 1, Kind: event.KindMessage, Me: 7, Members: [2]uint64{0, id},
+		Names: [2]string{fmt.Sprint("#", id), "ada"}, Conversation: chat.ConversationID(id), Body: fmt.Sprint(n)}
+}
+
+// Whatever is stored, edited and shown, with or without a crash between, each conversation has what a plain list has.
+func TestInboxAgreesWithAList(t *testing.T) {
+	t.Parallel()
+	path, draw := filepath.Join(t.TempDir(), "inbox"), rand.New(rand.NewPCG(1, 2)).Uint64N
+	in := reopen(t, path)
+	ok(t, in.Begin(7, 0))
+	var want []event.Event
+	for step := range uint64(400) {
+		id := 1 + draw(3)
+		name := []string{fmt.Sprint("#", id), fmt.Sprint("#old:", id)}[draw(2)]
+		switch draw(12) {
+		case 0:
+			ok(t, in.rewrite())
+		case 1, 2:
+			in.closeFile()
+			in = reopen(t, path)
+		case 3:
+			if i := int(draw(uint64(len(want) + 1))); i < len(want) {
+				ok(t, in.MarkShown(want[i]))
+				want = slices.Delete(want, i, i+1)
+			}
+		case 4:
+			of := slices.DeleteFunc(slices.Clone(want), func(e event.Event) bool { return !e.IsIn(name) })
+			if got := in.all(name); !slices.EqualFunc(got, of, func(a, b event.Event) bool { return reflect.DeepEqual(a, b) }) {
+				t.Fatalf("step %d: %s has\n%v\nwant\n%v", step, name, got, of)
+			}
+		default:
+			e := inRoom(id, in.Cursor+1, 1+draw(20))
+			if e.ReplyTo = draw(20); e.ReplyTo != 0 && e.ReplyTo != e.Seq {
+				e.Quote = &event.Quote{From: "ada", Body: "quoted"}
+			}
+			if draw(4) == 0 {
+				e.Kind, e.Edited, e.Quote = event.KindEdit, true, nil
+				for i := range want {
+					want[i].Follow(&e)
+				}
+			}
+			ok(t, in.append(inboxLine{Event: &e}))
+			want = append(want, e)
+		}
+	}
+	if got := reopen(t, path).all(); !reflect.DeepEqual(got, want) {
+		t.Errorf("at the end\n%v\nwant\n%v", got, want)
+	}
+}
+
+// To read one conversation nothing of the others is decoded: damage there is met only by who asks for them.
+func TestInboxReadsOnlyWhatIsAskedFor(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "inbox")
+	in := reopen(t, path)
+	ok(t, in.Begin(7, 0))
+	var events []event.Event
+	for n := range uint64(1000) {
+		events = append(events, inRoom(1+n%2, n+1, n/2+1))
+	}
+	ok(t, in.Store(events, 1000))
+	in.Close()
+	data, err := os.ReadFile(path)
+	ok(t, err)
+	ok(t, os.WriteFile(path, bytes.Replace(data, []byte(`"body":"1"`), []byte(`"body":!!!`), 1), 0o600))
+	for _, want := range []int{500, 0} {
+		in = reopen(t, path)
+		list, earlier, err := in.Unread("#2")
+		if err != nil || len(list) != want || earlier != want {
+			t.Fatalf("%d events, %d earlier ones, want %d; %v", len(list), earlier, want, err)
+		}
+		ok(t, in.MarkShown(list...))
+		in.Close()
+	}
+	var p *problem.Error
+	if _, _, err := reopen(t, path).Unread("#1"); !errors.As(err, &p) || p.Exit != exit.Config {
+		t.Errorf("the damaged conversation: %v", err)
+	}
+}
+
+// A file of version 0.1 or 0.2 opens whole. Unread events from before a restore do not move the cursor.
+func TestInboxOfEarlierVersions(t *testing.T) {
+	line := func(n, epoch int, more bool) string {
+		return fmt.Sprintf(`{"event":{"n":%d,"epoch":%d,"kind":"msg","me":7,"members":[7,%d],"names":["me","you"],"seq":%[1]d,"body":"%[1]d","more":%[4]t}}`+"\n",
+			n, epoch, 8+n%2, more)
+	}
+	for file, want := range map[string]string{
+		`{"base":{"uid":7,"cursor":0}}` + "\n" + line(1, 1, false) + line(2, 1, false) + line(3, 1, false) + line(4, 1, false) + line(5, 1, false) +
+			`{"shown":{"n":2,"seq":2}}` + "\n" + `{"shown":{"first":2}}` + "\n" + line(6, 1, true) + `{"event":`: "uid 7 cursor 5 unread 4 5",
+		`{"base":{"uid":7,"cursor":3,"epoch":2,"had":9}}` + "\n" + line(9, 1, false) + line(4, 2, false): "uid 7 cursor 4 unread 9 4",
+	} {
+		path := filepath.Join(t.TempDir(), "inbox")
+		ok(t, os.WriteFile(path, []byte(file), 0o600))
+		for life := range 2 {
+			if got := reopen(t, path).state(); got != want {
+				t.Errorf("life %d: %s, want %s", life, got, want)
+			}
+		}
 	}
 }

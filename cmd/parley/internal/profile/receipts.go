@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
@@ -36,6 +37,10 @@ type Receipt struct {
 	Body         string `json:"body,omitempty"`
 
 	Closed bool `json:"closed,omitempty"` // unsent; or lost in a restore, and then sent again or dismissed
+
+	// Revises says that the line is no receipt, but gives the last one of Conversation and Seq another Body. An empty one closes
+	// it. If the line has a Date, it must be that of the message: a restore gives numbers to other messages.
+	Revises bool `json:"revises,omitempty"`
 }
 
 // KeepReceipt appends a receipt to the profile's.
@@ -75,6 +80,7 @@ func (p *Profile) Receipts(me chat.UID) (list []Receipt, torn int, err error) {
 	}
 	defer f.Close()
 	places := map[Receipt]int{} // two processes may get one answer, even in two epochs
+	last := map[[2]uint64]int{} // by conversation and number
 	for in := bufio.NewReader(f); err == nil; {
 		var line []byte
 		var r Receipt
@@ -83,11 +89,16 @@ func (p *Profile) Receipts(me chat.UID) (list []Receipt, torn int, err error) {
 		case len(line) == 0:
 		case json.Unmarshal(line, &r) != nil || r.Seq == 0:
 			torn++
+		case r.Revises:
+			if i, ok := last[[2]uint64{r.Conversation, r.Seq}]; ok && (r.Date == 0 || r.Date == list[i].Date) {
+				list[i].Closed, list[i].Body = list[i].Closed || r.Body == "", r.Body
+			}
 		case r.From == uint64(me) || r.From == 0 && slices.Contains(r.Members[:], uint64(me)):
 			message := Receipt{Pos: r.Pos, Chain: r.Chain, Date: r.Date}
 			if i, ok := places[message]; ok {
 				list[i].Closed, list[i].Body = list[i].Closed || r.Closed, cmp.Or(r.Body, list[i].Body)
 			} else {
+				last[[2]uint64{r.Conversation, r.Seq}] = len(list)
 				places[message], list = len(list), append(list, r)
 			}
 		}
@@ -108,16 +119,17 @@ func (r Receipt) String() string {
 // InRoom reports whether the message went to a room.
 func (r Receipt) InRoom() bool { return strings.HasPrefix(r.To, "#") }
 
-// ReviseReceipt keeps parley audit --resend from sending a text that was changed or taken back.
+// ReviseReceipt keeps parley audit --resend from sending a text that was changed or taken back on this profile.
 func (p *Profile) ReviseReceipt(of chat.Result, body string) error {
-	list, _, err := p.Receipts(p.Device.UID)
-	for _, r := range slices.Backward(list) {
-		if r.Conversation == uint64(of.Conversation) && r.Seq == of.Seq {
-			r.Body, r.Closed = body, body == ""
-			return p.AppendReceipt(r)
-		}
+	return p.AppendReceipt(Receipt{Revises: true, Conversation: uint64(of.Conversation), Seq: of.Seq, Body: body})
+}
+
+// FollowEdit is ReviseReceipt for what the feed tells of an own message.
+func (p *Profile) FollowEdit(e *event.Event) error {
+	if _, err := os.Stat(p.Path("receipts")); errors.Is(err, fs.ErrNotExist) {
+		return nil // nothing was sent from here
 	}
-	return err
+	return p.AppendReceipt(Receipt{Revises: true, Conversation: uint64(e.Conversation), Seq: e.Seq, Date: e.Date, Body: e.Body})
 }
 
 // Audited is the epoch in which the receipts were compared last; 0: never.

@@ -67,7 +67,10 @@ func readNew(ctx context.Context, s *cluster.Session, o reading) error {
 	if err := r.Receive(ctx); err != nil {
 		return err
 	}
-	list := unreadEvents(r, o)
+	list, err := unreadEvents(ctx, r, o)
+	if err != nil {
+		return err
+	}
 	if len(list) == 0 && chat.IsRoom(o.with) {
 		return nothingNew(ctx, s, o.with)
 	}
@@ -97,22 +100,26 @@ func nothingNew(ctx context.Context, s *cluster.Session, room string) error {
 
 // unreadEvents gives what o asks for, with one's own messages in between: they need not be shown, but
 // count as such.
-func unreadEvents(r *cluster.Reader, o reading) []event.Event {
-	var list []event.Event
+func unreadEvents(ctx context.Context, r *cluster.Reader, o reading) ([]event.Event, error) {
+	var names []string
+	if o.with != "" {
+		names = []string{o.with}
+	}
+	list, earlier, err := r.Inbox.Unread(names...)
+	if err != nil {
+		return nil, err
+	}
 	n := 0
-	for _, e := range r.Inbox.Unread {
-		if o.with != "" && !e.IsIn(o.with) {
-			continue
-		}
-		if !e.Mine() {
+	for i := range list {
+		if !list[i].Mine() {
 			n++
 		}
 		if o.limit > 0 && n > o.limit {
+			list = list[:i]
 			break
 		}
-		list = append(list, e)
 	}
-	return list
+	return list, r.Refresh(ctx, list[:min(earlier, len(list))])
 }
 
 // showEvent prints an event: data on stdout, what is to be known about it on stderr. Text may have to be a single line.

@@ -11,7 +11,6 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
@@ -49,7 +48,10 @@ her. A newline in a message is shown as \n.`,
 			if o.from != "cursor" && o.from != "now" {
 				return problem.Usage("--from %s: cursor or now", o.from)
 			}
-			o.with, a.Settings.JSON = list, !o.text
+			for _, name := range list {
+				o.with = append(o.with, strings.TrimPrefix(name, "@"))
+			}
+			a.Settings.JSON = !o.text
 			s, err := cluster.OpenLoggedIn(a, func(n client.Note) {
 				shape, text := render.ConnectionObject(n), render.ConnectionLine(n)
 				switch {
@@ -100,11 +102,15 @@ func watch(ctx context.Context, s *cluster.Session, o watching) error {
 	}
 	epoch := r.Inbox.CurrentEpoch()
 	wanted := func(e *event.Event) bool {
-		return (o.from != "now" || e.Epoch > epoch || e.Epoch == epoch && e.N > skip) && (len(o.with) == 0 || slices.ContainsFunc(o.with, func(name string) bool {
-			return format.SameName(strings.TrimPrefix(name, "@"), e.Peer())
-		}))
+		return (o.from != "now" || e.Epoch > epoch || e.Epoch == epoch && e.N > skip) && (len(o.with) == 0 || slices.ContainsFunc(o.with, e.IsIn))
 	}
-	for list := slices.Clone(r.Inbox.Unread); ; {
+	var list []event.Event
+	if o.from != "now" {
+		if list, err = r.Unread(ctx, o.with...); err != nil {
+			return err
+		}
+	}
+	for {
 		if err := printWatched(s, r, list, wanted, o); err != nil {
 			return err
 		}

@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/replica"
+)
+
+// The servers decide which text an event has when they send it. What the client adds from the history, and what waits in the inbox,
+// must follow the same rules: see "Which text is shown" in docs/chat.md.
+
+// Unread gives all that the inbox has to show of some conversations, or of all, with the texts that may be shown now.
+func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, error) {
+	events, earlier, err := r.Inbox.Unread(names...)
+	if err != nil {
+		return nil, err
+	}
+	return events, r.Refresh(ctx, events[:earlier])
+}
+
+// Refresh brings events that have waited in the inbox up to date. A long queue gets no events of edits, so it asks the history.
+// A message that is not there keeps its text: the account has left its private room, or a restore has lost it.
+func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
+	err := r.refresh(ctx, events)
+	for err != nil && r.WaitForServers && ctx.Err() == nil && problem.From(err).Exit == exit.NotApplied {
+		time.Sleep(app.BetweenRounds)
+		err = r.refresh(ctx, events)
+	}
+	return err
+}
+
+func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
+	var wanted wantedMessages
+	for i := range events {
+		if e := &events[i]; e.HasText() && !e.Notice {
+			if wanted.add(e, e.Seq); e.Quote != nil {
+				wanted.add(e, e.ReplyTo)
+			}
+		}
+	}
+	present, err := r.session.lookUp(ctx, wanted)
+	if err != nil {
+		return err
+	}
+	blocks := blockList{session: r.session}
+	for i := range events {
+		e := &events[i]
+		now, found := present[event.Place{Members: e.Members, Seq: e.Seq}]
+		if !e.HasText() || !found || now.Date != e.Date || now.From != e.From { // a restore gives numbers to other messages
+			continue
+		}
+		for _, now := range []event.Event{now, present[event.Place{Members: e.Members, Seq: e.ReplyTo}]} {
+			if now.Edited && !blocks.hideEdit(ctx, &now) {
+				now.Epoch = e.Epoch
+				e.Follow(&now)
+			}
+		}
+		blocks.dropMention(ctx, e)
+	}
+	return blocks.err
+}
+
+// complete prepares events that have just come for the inbox and the screen.
+func (r *Reader) complete(ctx context.Context, events []event.Event) {
+	s, blocks := r.session, blockList{session: r.session}
+	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.hideEdit(ctx, quoted) })
+	event.DropUnsent(events)
+	for i := range events {
+		e := &events[i]
+		blocks.dropMention(ctx, e)
+		if e.Own() && e.Edited { // perhaps on another device
+			s.Warn("a receipt keeps an older text", s.Profile.FollowEdit(e))
+		}
+	}
+}
+
+// blockList asks whom the account blocks when that first matters. Most events need no answer.
+type blockList struct {
+	session *Session
+	asked   bool
+	names   []string
+	err     error
+}
+
+func (b *blockList) has(ctx context.Context, name string) bool {
+	if !b.asked {
+		var reply replica.Reply
+		if reply, b.err = b.session.askQuietly(ctx, replica.ListBlocked{}); reply.Page != nil {
+			b.names = reply.Page.Names
+		}
+		b.asked = true
+	}
+	return slices.ContainsFunc(b.names, func(blocked string) bool { return format.SameName(blocked, name) })
+}
+
+// hideEdit says whether a message of the history has a text that the feed would not bring: see chat.State.FollowsEdits.
+func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
+	if !m.Edited || m.Unsent() || m.InRoom() || m.Own() {
+		return false
+	}
+	return strings.HasSuffix(m.Author(), " (deleted)") || b.has(ctx, m.Author()) || b.err != nil
+}
+
+// dropMention keeps a blocked account from calling for attention.
+func (b *blockList) dropMention(ctx context.Context, e *event.Event) {
+	e.Mention = e.Mention && !b.has(ctx, e.Author())
+}

@@ -1,0 +1,293 @@
+package profile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+)
+
+// The inbox file is one JSON object a line, in three parts:
+//
+//   - The first line has the position in the feed, and an index.
+//   - A section for each conversation has its unread events. The index says how long each is.
+//   - The tail has what came since: events, positions, and notes that events have been shown.
+//
+// The first two are only ever replaced as a whole. A torn last line is what a crash left, and was not acknowledged. Versions 0.1
+// and 0.2 take all of it for a tail, and write no index.
+
+type inboxFile struct {
+	path   string
+	file   *os.File
+	size   int64
+	packed int64 // where the tail begins
+	shown  int   // events, since the file was opened or rewritten
+}
+
+// inboxLine is one line of the file: a base, an event or a note.
+type inboxLine struct {
+	Base  *inboxBase   `json:"base,omitempty"`
+	Index *inboxIndex  `json:"index,omitempty"` // with the first base
+	Event *event.Event `json:"event,omitempty"`
+	Order uint64       `json:"order,omitempty"` // of an event in a section: see Inbox.count
+	Shown *inboxShown  `json:"shown,omitempty"`
+}
+
+type inboxBase struct {
+	UID    uint64 `json:"uid"`
+	Cursor uint64 `json:"cursor"`
+	inboxEpoch
+}
+
+type inboxIndex struct {
+	Count    uint64    `json:"count"` // see Inbox.count
+	Sections []section `json:"sections"`
+}
+
+type section struct {
+	Members [2]uint64 `json:"members"`
+	Names   []string  `json:"names"` // that the conversation has in its events
+	Bytes   int64     `json:"bytes"`
+	offset  int64
+}
+
+// mayBe says whether event.IsIn can be true in the section.
+func (s *section) mayBe(name string) bool {
+	if id := chat.ParseWhere(name).ID; id != 0 {
+		return s.Members == event.MembersOf([2]chat.UID{}, id)
+	}
+	return slices.ContainsFunc(s.Names, func(own string) bool { return format.SameName(own, name) })
+}
+
+// inboxShown says that an event has been shown. In a file without an index it has no Members, and may name the first few instead.
+type inboxShown struct {
+	First   int        `json:"first,omitempty"`
+	N       uint64     `json:"n,omitempty"`
+	Seq     uint64     `json:"seq,omitempty"`
+	Epoch   uint64     `json:"epoch,omitempty"`
+	Members *[2]uint64 `json:"members,omitempty"`
+}
+
+func (s *inboxShown) names(e *event.Event) bool {
+	return e.N == s.N && e.Seq == s.Seq && (s.Epoch == 0 || e.Epoch == s.Epoch)
+}
+
+// read opens the file, and reads all but its sections.
+func (in *Inbox) read() error {
+	info, err := os.Stat(in.path)
+	if err != nil {
+		return fmt.Errorf("open inbox: %w", err)
+	}
+	if err := privateFile(in.path); err != nil {
+		return err
+	}
+	if err := in.openFile(info.Size()); err != nil {
+		return err
+	}
+	if err := in.readIndex(); err != nil {
+		return err
+	}
+	tail, torn, err := in.readLines(in.packed, in.size-in.packed)
+	if err != nil {
+		return err
+	}
+	for _, l := range tail {
+		in.advance(l)
+	}
+	whole := len(tail)
+	for whole > 0 && tail[whole-1].Event != nil && tail[whole-1].Event.More && tail[whole-1].Event.N > in.Cursor {
+		whole, torn = whole-1, true // the feed brings all of this event again
+	}
+	if in.packed == 0 {
+		in.sortUnindexed(tail[:whole])
+		return in.rewrite()
+	}
+	for _, l := range tail[:whole] {
+		if l.Shown != nil && l.Shown.Members == nil {
+			return in.damaged(errors.New("a note names no conversation"))
+		}
+		in.sort(l)
+	}
+	if torn {
+		return in.rewrite()
+	}
+	return nil
+}
+
+func (f *inboxFile) openFile(size int64) (err error) {
+	f.closeFile()
+	if f.file, err = os.OpenFile(f.path, os.O_RDWR|os.O_APPEND, 0o600); err != nil {
+		return fmt.Errorf("open inbox: %w", err)
+	}
+	f.size = size
+	return nil
+}
+
+// readIndex takes the first line, if it has an index.
+func (in *Inbox) readIndex() error {
+	text, err := bufio.NewReader(in.file).ReadBytes('\n')
+	var l inboxLine
+	if err != nil || json.Unmarshal(text, &l) != nil || l.Base == nil || l.Index == nil {
+		return nil // what is wrong is met again in the tail
+	}
+	in.setBase(l.Base)
+	in.count, in.packed = l.Index.Count, int64(len(text))
+	for _, s := range l.Index.Sections {
+		if s.Bytes <= 0 || s.Bytes > in.size-in.packed || in.folders[s.Members] != nil {
+			return in.damaged(errors.New("its index does not fit"))
+		}
+		s.offset = in.packed
+		in.folders[s.Members], in.packed = &folder{section: s}, in.packed+s.Bytes
+	}
+	return nil
+}
+
+// sortUnindexed takes the lines of a file that an earlier version wrote. Its notes do not say which conversation they mean.
+func (in *Inbox) sortUnindexed(lines []inboxLine) {
+	var unread []*entry
+	byNumbers := map[[2]uint64][]*entry{}
+	for _, l := range lines {
+		switch s := l.Shown; {
+		case l.Event != nil:
+			in.sort(l)
+			all, numbers := in.folders[l.Event.Members].entries, [2]uint64{l.Event.N, l.Event.Seq}
+			unread, byNumbers[numbers] = append(unread, all[len(all)-1]), append(byNumbers[numbers], all[len(all)-1])
+		case s != nil && s.First > 0:
+			for n := s.First; n > 0 && len(unread) > 0; unread = unread[1:] {
+				if !unread[0].shown {
+					unread[0].shown, n = true, n-1
+				}
+			}
+		case s != nil:
+			for _, e := range byNumbers[[2]uint64{s.N, s.Seq}] {
+				e.shown = e.shown || s.names(&e.Event)
+			}
+		}
+	}
+}
+
+func (f *inboxFile) readBytes(offset, size int64) ([]byte, error) {
+	data := make([]byte, size)
+	if _, err := f.file.ReadAt(data, offset); err != nil {
+		return nil, fmt.Errorf("read inbox: %w", err)
+	}
+	return data, nil
+}
+
+// readLines reads a part of the file. torn says that it ends within a line.
+func (f *inboxFile) readLines(offset, size int64) (lines []inboxLine, torn bool, err error) {
+	data, err := f.readBytes(offset, size)
+	for err == nil {
+		text, rest, whole := bytes.Cut(data, []byte("\n"))
+		if !whole {
+			return lines, len(text) > 0, nil
+		}
+		var l inboxLine
+		if err := json.Unmarshal(text, &l); err != nil {
+			return nil, false, f.damaged(fmt.Errorf("the line at byte %d: %w", offset, err))
+		}
+		lines, data, offset = append(lines, l), rest, offset+int64(len(text))+1
+	}
+	return nil, false, err
+}
+
+func (f *inboxFile) damaged(err error) error {
+	return problem.BadConfig("move it away: everything is still in the history", "%s: %v", f.path, err)
+}
+
+// load reads the section of a folder.
+func (in *Inbox) load(f *folder) error {
+	if f.Bytes == 0 {
+		return nil
+	}
+	lines, torn, err := in.readLines(f.offset, f.Bytes)
+	if err != nil {
+		return err
+	}
+	if torn || slices.ContainsFunc(lines, func(l inboxLine) bool { return l.Event == nil || l.Event.Members != f.Members }) {
+		return in.damaged(errors.New("its index does not fit"))
+	}
+	for _, l := range append(lines, f.later...) {
+		f.apply(l)
+	}
+	f.Bytes, f.later = 0, nil
+	return nil
+}
+
+// rewrite puts a file without a tail in place of the one there is, and keeps it open for more.
+func (in *Inbox) rewrite() error {
+	folders := slices.SortedFunc(maps.Values(in.folders), func(a, b *folder) int {
+		return cmp.Or(cmp.Compare(a.Members[0], b.Members[0]), cmp.Compare(a.Members[1], b.Members[1]))
+	})
+	var sections bytes.Buffer
+	index := inboxIndex{Count: in.count}
+	for _, f := range folders {
+		before := sections.Len()
+		if err := in.writeSection(&sections, f); err != nil {
+			return err
+		}
+		if size := int64(sections.Len() - before); size > 0 {
+			index.Sections = append(index.Sections, section{f.Members, f.Names, size, int64(before)})
+		} else {
+			delete(in.folders, f.Members)
+		}
+	}
+	first, err := json.Marshal(inboxLine{Base: in.base(), Index: &index})
+	data := slices.Concat(first, []byte("\n"), sections.Bytes())
+	if err == nil {
+		err = ReplaceFile(in.path, data)
+	}
+	if err != nil && !in.isReplaced() {
+		return fmt.Errorf("write inbox: %w", err)
+	}
+	for _, s := range index.Sections {
+		if f := in.folders[s.Members]; f.Bytes > 0 {
+			f.offset, f.Bytes, f.later = int64(len(first))+1+s.offset, s.Bytes, nil
+		}
+	}
+	in.packed, in.shown = int64(len(data)), 0
+	return errors.Join(err, in.openFile(in.packed))
+}
+
+// isReplaced says whether the path leads to another file than the open one. A replacement can fail after that, when it syncs.
+func (f *inboxFile) isReplaced() bool {
+	open, err1 := f.file.Stat()
+	named, err2 := os.Stat(f.path)
+	return err1 == nil && err2 == nil && !os.SameFile(open, named)
+}
+
+// writeSection writes the unread events of a folder. A section that is not read is copied, unless some of it has been shown.
+func (in *Inbox) writeSection(out io.Writer, f *folder) error {
+	if slices.ContainsFunc(f.later, func(l inboxLine) bool { return l.Shown != nil }) {
+		if err := in.load(f); err != nil {
+			return err
+		}
+	}
+	var err error
+	if f.Bytes > 0 {
+		_, err = io.CopyN(out, io.NewSectionReader(in.file, f.offset, f.Bytes), f.Bytes)
+	}
+	enc := json.NewEncoder(out)
+	for _, l := range f.later {
+		err = errors.Join(err, enc.Encode(l))
+	}
+	f.forgetShown()
+	for _, e := range f.entries {
+		err = errors.Join(err, enc.Encode(inboxLine{Event: &e.Event, Order: e.order}))
+	}
+	if err != nil {
+		return fmt.Errorf("write inbox: %w", err)
+	}
+	return nil
+}
