@@ -2,6 +2,7 @@ package sim
 
 import (
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
@@ -19,11 +20,14 @@ type feedCheck struct {
 	events  map[place]happened
 	cursors map[session.DeviceID]uint64 // what each device has been shown
 	shown   map[chat.UID]uint64         // … and the furthest of each account
+
+	attached     map[subscriber]raft.Index // the position of the server when it granted the feed
+	blockedEdits map[uint64]chat.UID       // by entry: who has blocked the author of this edit ever since
 }
 
 func newFeedCheck() feedCheck {
 	return feedCheck{table: tableCalled("feed"), mailbox: tableCalled("mailbox"), events: map[place]happened{}, cursors: map[session.DeviceID]uint64{},
-		shown: map[chat.UID]uint64{}}
+		shown: map[chat.UID]uint64{}, attached: map[subscriber]raft.Index{}, blockedEdits: map[uint64]chat.UID{}}
 }
 
 // place is a number in the feed of an account.
@@ -101,5 +105,7 @@ func (k *checks) shows(dev session.DeviceID, p *replica.Push) {
 		k.fail(ofFeed, "device %s is shown %q as event %d, but entry %d is not message %d", device(dev), m.Body, e.N, e.Index, m.Seq)
 	case text.Body != m.Body || text.Index != m.Edited:
 		k.fail(ofFeed, "device %s is shown %q as event %d, but entry %d is %q", device(dev), m.Body, e.N, max(m.Index, m.Edited), text.Body)
+	default:
+		k.mayShowText(p)
 	}
 }

@@ -52,6 +52,7 @@ func (c *client) attach() {
 
 func (c *client) attached(t *stream, a replica.Attached) {
 	f := &c.feed
+	c.w.checks.feed.attached[subscriber{a.Conn, a.Sub}] = a.Pos.Index
 	if a.Sub == falseSub {
 		c.w.checks.fail(ofClaims, "n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token", t.server.id, c.n)
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 // Who blocks an account gets no events of what it says, on no device. The conversation has those messages all the same,
-// where the history shows them, and their author is told what everybody is told: nothing gives a block away. In the other
-// direction nothing is sent either, for no answer would come.
+// where the history shows them, and their author is told what everybody is told. docs/chat.md lists what still gives a
+// block away. In the other direction nothing is sent either, for no answer would come.
 
 // maxBlocked is how many accounts one may block.
 const maxBlocked = 1000
