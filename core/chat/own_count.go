@@ -3,8 +3,8 @@ package chat
 // A read mark keeps the numbers of only the last KeptNumbers own messages, and none from before a join. When the mark is put
 // before those, the leader counts the own messages behind it in the store, and the mark keeps that count.
 
-// MaxCounted is how many messages of a conversation the leader reads for one MarkRead. A mark that needs more stops there.
-const MaxCounted = 10_000
+// maxCounted is how many messages of a conversation the leader reads for one MarkRead. A mark that needs more stops there.
+const maxCounted = 10_000
 
 // OwnCount is the evidence of a MarkRead: its caller wrote Own of the messages After+1…To of a conversation.
 type OwnCount struct {
@@ -25,7 +25,7 @@ func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 		return OwnCount{}
 	}
 	last := v.thread.last
-	return OwnCount{Conversation: v.thread.id, After: max(v.clamp(c.Seq), last-min(last, MaxCounted)), To: last}
+	return OwnCount{Conversation: v.thread.id, After: max(v.clamp(c.Seq), last-min(last, maxCounted)), To: last}
 }
 
 // placeMark moves the mark m to seq, and counts the own messages behind it that it does not keep. It says false if the evidence

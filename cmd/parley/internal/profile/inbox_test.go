@@ -248,3 +248,24 @@ func TestInboxOfEarlierVersions(t *testing.T) {
 		}
 	}
 }
+
+// A crash within the tail loses nothing of the sections, and nothing that stands before it in the tail.
+func TestInboxWithSectionsAfterACrash(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "inbox")
+	in := reopen(t, path)
+	ok(t, in.Begin(7, 0))
+	ok(t, in.Store([]event.Event{inRoom(2, 1, 1), inRoom(1, 2, 1)}, 2))
+	ok(t, in.rewrite())
+	ok(t, in.Store([]event.Event{inRoom(2, 3, 2)}, 3))
+	ok(t, in.MarkShown(inRoom(1, 2, 1)))
+	data, err := os.ReadFile(path)
+	ok(t, err)
+	for n := int(in.packed); n <= len(data); n++ {
+		ok(t, os.WriteFile(path, data[:n], 0o600))
+		want := []string{"uid 7 cursor 2 unread 1 2", "uid 7 cursor 3 unread 1 2 3", "uid 7 cursor 3 unread 1 3"}[bytes.Count(data[in.packed:n], []byte("\n"))]
+		if got := reopen(t, path).state(); got != want {
+			t.Fatalf("cut at byte %d: %s, want %s", n, got, want)
+		}
+	}
+}
