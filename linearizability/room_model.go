@@ -7,7 +7,6 @@ import "slices"
 const (
 	general    = "#general" // is there from the start: before the cluster has rooms, nobody can tell
 	maxMembers = 1000
-	keptOwn    = 32 // so many of one's own messages behind the read mark are not counted as unread
 )
 
 // A roomStep is an OpRoom while it is executed, and then its outcome.
@@ -218,38 +217,6 @@ func (x *roomStep) edit() string {
 	}
 	r.edit(x.seq, x.st.body)
 	return ""
-}
-
-func (x *roomStep) mark() {
-	was, _ := x.readMark()
-	to := min(max(x.st.seq, x.room.hidden(x.me)), x.room.last.count())
-	if x.seq = max(was, to); x.st.verb == RoomMarkUnread {
-		x.seq = min(was, to)
-	}
-	x.me.mark, x.me.marked = x.seq, 0
-	if own := x.own(); len(own) > keptOwn {
-		x.me.marked = own[0]
-	}
-	x.room.put(x.me)
-}
-
-// readMark returns the caller's mark and counts the unread. Each own message moves the mark to the own one keptOwn before it.
-func (x *roomStep) readMark() (mark, unread uint64) {
-	mark, own := x.me.mark, x.own()
-	if len(own) > keptOwn && own[0] > x.me.marked {
-		mark = own[keptOwn]
-	}
-	return mark, x.room.last.count() - mark - uint64(min(len(own), keptOwn))
-}
-
-// own lists the caller's messages behind the mark, newest first, up to one more than keptOwn.
-func (x *roomStep) own() (list []uint64) {
-	for m := x.room.last; m.count() > max(x.me.mark, x.me.joined) && len(list) <= keptOwn; m = m.prev {
-		if m.author == x.me.account {
-			list = append(list, m.count())
-		}
-	}
-	return list
 }
 
 // fits compares the outcome with the recorded answer.

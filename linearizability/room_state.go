@@ -27,6 +27,7 @@ type member struct {
 	joined  uint64 // the room's last number at that time
 	mark    uint64 // as it was set last
 	marked  uint64 // the last own message then, if more than keptOwn were behind the mark
+	counted bool   // own messages that the servers do not keep were behind the mark then
 }
 
 // An edit hangs on the one before it.
@@ -112,7 +113,7 @@ func (o *operation) said(body uint32) bool {
 }
 
 func (m member) hash() key {
-	return salt.with(uint64(m.account)<<2 | uint64(bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked)
+	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked)
 }
 
 func (e *edit) hash() key { return salt.with(e.seq).with(uint64(e.body)) }

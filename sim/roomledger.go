@@ -59,7 +59,8 @@ type memberRecord struct {
 	announced bool   // its feed has the join, or needs no word of it
 	fed       uint64 // its feed has the messages up to here
 
-	mark          uint64
+	joined        uint64   // the last number at the join
+	mark, older   uint64   // older: own messages behind the mark that are not in own
 	own, mentions []uint64 // the last keptNumbers of each
 	counts        []unreadCount
 }
@@ -180,10 +181,11 @@ func (k *checks) roomCommand(at raft.Index, by chat.UID, cmd chat.Command) {
 		b.edit(at, v, c.Seq, "")
 	case chat.MarkRead:
 		if m := v.member(by); m != nil && c.Back == (c.Seq < m.mark) {
-			m.mark = min(max(c.Seq, m.hidden), v.last())
+			k.moveMark(at, v, m, min(max(c.Seq, m.hidden), v.last()))
 			v.count(at, m)
 		}
 	}
+	k.followTexts(at, by, cmd, v)
 }
 
 func (b *roomLedger) open(at raft.Index, name string, private bool, founders ...chat.UID) *conversationRecord {
@@ -219,7 +221,7 @@ func (k *checks) roomChanged(at raft.Index, v *conversationRecord, by chat.UID, 
 func (v *conversationRecord) admit(at raft.Index, a *accountRecord) *memberRecord {
 	m := v.member(a.uid)
 	if m == nil {
-		m = &memberRecord{accountRecord: a, since: at, hidden: bit(v.private) * v.last(), fed: v.last(), mark: v.last()}
+		m = &memberRecord{accountRecord: a, since: at, hidden: bit(v.private) * v.last(), fed: v.last(), joined: v.last(), mark: v.last()}
 		v.members = append(v.members, m)
 		v.count(at, m)
 	}
@@ -238,12 +240,14 @@ func (k *checks) say(at raft.Index, v *conversationRecord, by chat.UID, body str
 	for _, m := range v.present() {
 		switch {
 		case m.uid == by:
-			if m.own = append(m.own, v.last()); len(m.own) > keptNumbers {
+			if m.own = append(m.own, v.last()); len(m.own) > keptNumbers && m.older > 0 {
+				m.older, m.own = m.older+1, m.own[1:]
+			} else if len(m.own) > keptNumbers {
 				k.w.markIf(m.own[0] > m.mark, MarkPushedOn, k.w.servers[0].name)
 				m.mark, m.own = max(m.mark, m.own[0]), m.own[1:]
 			}
 		case strings.HasSuffix(body, "@"+m.name) && !m.blocks[by]:
-			m.mentions = append(m.mentions[max(0, len(m.mentions)+1-keptNumbers):], v.last())
+			m.mentions = append(m.mentions[max(0, len(m.mentions)+1-k.mentionsKept(at)):], v.last())
 		}
 		v.count(at, m)
 	}
@@ -263,7 +267,7 @@ func (v *conversationRecord) count(at raft.Index, m *memberRecord) {
 		i, _ := slices.BinarySearch(list, m.mark+1)
 		return uint64(len(list) - i)
 	}
-	m.counts = append(m.counts, unreadCount{at, m.mark, v.last() - m.mark - unread(m.own), unread(m.mentions)})
+	m.counts = append(m.counts, unreadCount{at, m.mark, v.last() - m.mark - unread(m.own) - m.older, unread(m.mentions)})
 }
 
 func (m *memberRecord) countAt(at raft.Index) unreadCount {

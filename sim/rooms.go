@@ -37,7 +37,7 @@ const (
 
 func roomMarks() (list []markInfo) {
 	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, RoomOnOldDevice,
-		EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn} {
+		EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted} {
 		list = append(list, markInfo{m, false})
 	}
 	return list
@@ -97,6 +97,9 @@ func (c *client) where(r *roll, v *conversationRecord) chat.Where {
 }
 
 func (c *client) sendToRoom(r *roll, op Op) {
+	if op.Kind == DoRoomSend && c.aroundBlock(r, op) {
+		return
+	}
 	v := c.someConversation(r, false)
 	for i := range 1 + r.upTo(min(6, c.w.plan.Knobs.Window)) {
 		cmd := chat.Send{To: v.name, Body: fmt.Sprintf("m%d.%d.%d", c.n, op.ID, i)}
@@ -145,6 +148,9 @@ func (c *client) changeRoom(r *roll, op Op) {
 
 // edit changes one message once or twice: mostly the person's last one before some number.
 func (c *client) edit(r *roll, op Op) {
+	if c.aroundBlock(r, op) {
+		return
+	}
 	v := c.someConversation(r, r.upTo(3) == 0)
 	seq := v.last() + 2 - uint64(r.logUpTo(int(v.last())+1))
 	if r.upTo(4) == 0 {
@@ -158,7 +164,8 @@ func (c *client) edit(r *roll, op Op) {
 		return
 	}
 	for i := range 1 + r.upTo(min(3, c.w.plan.Knobs.Window)) {
-		var cmd chat.Command = chat.Edit{In: c.where(r, v), Seq: seq, Body: fmt.Sprintf("e%d.%d.%d", c.n, op.ID, i)}
+		body := fmt.Sprintf("e%d.%d.%d", c.n, op.ID, i) + []string{"", "", " @" + name(op.To)}[r.upTo(3)]
+		var cmd chat.Command = chat.Edit{In: c.where(r, v), Seq: seq, Body: body}
 		if r.upTo(3) == 0 {
 			cmd = chat.Unsend{In: c.where(r, v), Seq: seq}
 		}
@@ -167,6 +174,9 @@ func (c *client) edit(r *roll, op Op) {
 }
 
 func (c *client) markRead(r *roll) {
+	if c.markBeforeOwn(r) {
+		return
+	}
 	v := c.someConversation(r, r.upTo(3) == 0)
 	cmd := chat.MarkRead{In: c.where(r, v), Seq: r.next() % (v.last() + 2), Back: r.upTo(3) == 0}
 	if r.upTo(4) == 0 {

@@ -67,7 +67,10 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	ev := Evidence{Hash: r.text(), Version: r.number()}
 	if ev == (Evidence{}) && len(r.rest) > 0 {
 		ev = Evidence{Invite: InviteHash(r.token()), Hash: r.text(), Version: r.number()}
-		if len(r.rest) > 0 {
+		if len(r.rest) > 0 && r.rest[0] == 0 { // no message has index 0
+			r.byte()
+			ev.Own = r.ownCount()
+		} else if len(r.rest) > 0 {
 			ev.Message = r.message()
 		} else if ev.Invite == (InviteHash{}) {
 			r.fail(errCanonical)

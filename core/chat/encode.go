@@ -18,7 +18,8 @@ import (
 //
 // Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
 // bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
-// numbers, time and date signed, reply to number, notice flag, chain 16 bytes.
+// numbers, time and date signed, reply to number, notice flag, chain 16 bytes. An OwnCount stands in the place of a
+// message: a zero, then its four numbers.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
 // their bits: code text, uid, recreated signed, epoch, cursor, queued numbers, label text, since
@@ -59,10 +60,13 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 		return b
 	}
 	m := ev.Message
-	if ev.Invite != (InviteHash{}) || m != nil {
+	if ev.Invite != (InviteHash{}) || m != nil || ev.Own != (OwnCount{}) {
 		b = append(append(b, 0, 0), ev.Invite[:]...)
 	}
 	b = appendNumber(appendText(b, ev.Hash), ev.Version)
+	if ev.Own != (OwnCount{}) {
+		return ev.Own.appendTo(append(b, 0))
+	}
 	if m == nil {
 		return b
 	}

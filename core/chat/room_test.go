@@ -294,7 +294,7 @@ func BenchmarkMillionMemberships(b *testing.B) {
 				}
 				for _, a := range s.accounts[1:] {
 					m := s.join(s.room(in), a)
-					m.own, m.mentions = setOf(seqs), setOf(seqs)
+					m.own, m.mentions = setOf(seqs, kept), setOf(seqs, kept)
 				}
 				s.Flush(nil)
 			}

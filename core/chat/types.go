@@ -38,6 +38,8 @@ type Evidence struct {
 	Invite InviteHash
 	// Message is the one that a command with Info.NeedsMessage names, without Body and Edited: the rest never changes. nil: there was none.
 	Message *Message
+	// Own is what the leader counted for a MarkRead, from level Teams on.
+	Own OwnCount
 }
 
 // Code is why a command or a read was refused; empty means it was not.

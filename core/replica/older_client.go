@@ -79,6 +79,8 @@ func (m *Machine) inWords(p *Push) string {
 	switch {
 	case msg.Unsent():
 		return author + " took back a message"
+	case p.Event.Kind == chat.EditEvent && msg.Edited == 0: // see shown
+		return author + " edited a message"
 	case p.Event.Kind == chat.EditEvent:
 		return author + " edited a message: " + msg.Body
 	case msg.Notice:

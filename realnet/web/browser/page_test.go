@@ -188,6 +188,12 @@ func TestUnreadAndNotifications(t *testing.T) {
 	bob.say("#general", "@ada again")
 	title("(2, @2) bob")
 	ada.until("shown.join('|') === 'bob: psst|bob in #general: one|bob in #general: two, @ada.|bob in #general: @ada again'")
+	ada.click("Details")
+	ada.click("Block")
+	ada.sees("button", "Unblock")
+	bob.say("#general", "@ada, blocked")
+	c.person(chat.Signup{Name: "eve"}).say("#general", "@ada last")
+	ada.until("shown.slice(4).join('|') === 'eve in #general: @ada last'")
 }
 
 // A private room from its creation to a member's removal, with edits; then a public one that is read before it is joined.

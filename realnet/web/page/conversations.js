@@ -152,12 +152,13 @@ function renderItem(c) {
 export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';
 
 /** @param {Received.Push} push */
-function notify(push) {
+async function notify(push) {
   const m = pushedMessage(push);
   if (!m) return;
   const alerts = alertsOf(m.conversation);
   if (!notifies() || m.author === state.me.uid || !m.body || (document.hasFocus() && state.open?.id === m.conversation)) return;
   if (alerts === 'mute' || (alerts === 'mentions' && !mentions(m.body, state.me.name))) return;
+  if (alerts === 'mentions' && (await ask({ listBlocked: {} })).page.names.includes(m.name)) return;
   try {
     const title = m.name + (push.room && ` in ${push.room}`);
     new Notification(title, { body: m.body.slice(0, 200), tag: `${m.index}` }).onclick = () => { // one tag for all tabs

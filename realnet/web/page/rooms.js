@@ -112,7 +112,7 @@ async function personDetails(c) {
     await Promise.all([loadConversations(), personDetails(c)]);
   };
   dialog(c.name, c.id && alertChoice(c), c.partner === state.me.uid ? el('p.hint', 'These are notes to yourself.') : [
-    el('p.hint', 'Direct messages of people you block do not reach you. They are not told.'),
+    el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
     el('div.buttons', button(blocked ? 'Unblock' : 'Block', toggle)),
     state.me.admin && manageAccount(c.name),
   ]);

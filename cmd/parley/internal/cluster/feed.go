@@ -207,7 +207,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		}
 		p = <-r.Pushes
 	}
-	r.session.AddQuotes(ctx, events[stored:])
+	r.complete(ctx, events[stored:])
 	if err := r.Inbox.Store(events[stored:], ack.N); err != nil {
 		return nil, err
 	}
@@ -231,6 +231,8 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 	}
 	switch kind := p.Event.Kind; {
 	case kind == 0, r.Inbox.StoredBefore(p): // of an unknown event only the number is stored
+		return nil, nil
+	case kind == chat.EditEvent && p.Message != nil && p.Message.Edited == 0: // its text is gone, and the present one is not for this account
 		return nil, nil
 	case p.Message != nil && (kind == chat.MessageEvent || kind == chat.EditEvent):
 		e := r.session.Profile.Device.Event(p.Members, names, p.Pos, p.Message)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -116,7 +115,10 @@ func (m *shell) attached(ctx context.Context, err error) {
 	case err == nil && m.away > 0:
 		err = m.comeBack(false)
 	case err == nil:
-		err = m.show(m.reader.Inbox.Unread)
+		var events []event.Event
+		if events, err = m.reader.Unread(ctx); err == nil {
+			err = m.show(events)
+		}
 	}
 	m.feedFailed(err)
 }
@@ -153,7 +155,10 @@ func (m *shell) comeBack(late bool) error {
 		return nil
 	}
 	m.away = 0
-	events := slices.Clone(m.reader.Inbox.Unread)
+	events, err := m.reader.Unread(m.ctx)
+	if err != nil {
+		return err
+	}
 	m.step(missed{m.notReadBefore(events)})
 	m.markShown()
 	if m.ending {

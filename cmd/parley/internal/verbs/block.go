@@ -20,9 +20,10 @@ import (
 func blockCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Block messages from NAME, on every device of the account, until parley unblock NAME. NAME is not
-told, and can go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to
-NAME either, because no answer would reach you. Without NAME, list who is blocked.`,
+		Long: `Block messages from NAME, on every device of the account, until parley unblock NAME. NAME can
+go on writing: parley history NAME shows those messages. Earlier ones stay. You cannot write to NAME either,
+because no answer would reach you. NAME gets no word of the block, but can find it out: an invitation to a
+room does not add you. Without NAME, list who is blocked.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {

@@ -84,6 +84,13 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	if v.most > v.least {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
 	}
+	if v.op == chat.InviteMember { // for everybody, so that it gives no block away
+		cmd.PostRun = func(_ *cobra.Command, list []string) {
+			if !a.Settings.JSON {
+				a.Note("an invitation adds nobody who blocks you; parley room members '%s' shows who is in", format.Room(list[0]))
+			}
+		}
+	}
 	return cmd
 }
 
