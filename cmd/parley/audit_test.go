@@ -3,7 +3,11 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"errors"
+	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -41,26 +45,103 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 	}
 }
 
-// After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.
-func TestDevicesGoOnAfterRestore(t *testing.T) {
+// profiles runs commands of several profiles as processes, against one server.
+type profiles struct {
+	*testing.T
+	dir     string
+	servers *servers
+}
+
+func startProfiles(t *testing.T) profiles {
 	t.Parallel()
 	dir := t.TempDir()
 	s, err := startServers(t, dir, 1, true, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.stop()
-	run := func(line string, exit int, want ...string) string {
-		t.Helper()
-		cmd := parley(t, dir+"/home", s.addresses(), strings.Fields("--profile "+line)...)
-		out, _ := cmd.CombinedOutput()
-		for _, part := range append(want, "") {
-			if cmd.ProcessState.ExitCode() != exit || !bytes.Contains(out, []byte(part)) {
-				t.Fatalf("%s: %v, want %d and %q in\n%s", line, cmd.ProcessState, exit, part, out)
-			}
+	ok(t, err)
+	t.Cleanup(s.stop)
+	return profiles{t, dir, s}
+}
+
+// run takes a line that begins with a profile, and demands an exit code and parts of the output.
+func (p profiles) run(line string, exit int, want ...string) string {
+	p.Helper()
+	cmd := parley(p, p.dir+"/home", p.servers.addresses(), strings.Fields("--profile "+line)...)
+	out, _ := cmd.CombinedOutput()
+	for _, part := range append(want, "") {
+		if cmd.ProcessState.ExitCode() != exit || !bytes.Contains(out, []byte(part)) {
+			p.Fatalf("%s: %v, want %d and %q in\n%s", line, cmd.ProcessState, exit, part, out)
 		}
-		return string(out)
 	}
+	return string(out)
+}
+
+// watch starts parley watch. What it returns demands the next line: a text from ada.
+func (p profiles) watch(name string) (watched func(want string)) {
+	watch := parley(p, p.dir+"/home", p.servers.addresses(), "--profile", name, "watch", "ada", "--text")
+	pipe, _ := watch.StdoutPipe()
+	ok(p.T, watch.Start())
+	late := time.AfterFunc(2*time.Minute, func() { _ = watch.Process.Kill() })
+	p.Cleanup(func() {
+		late.Reset(0)
+		_ = watch.Wait()
+	})
+	lines := bufio.NewScanner(pipe)
+	return func(want string) {
+		p.Helper()
+		if !lines.Scan() || lines.Text() != "R[ada] "+want {
+			p.Fatalf("watch prints %q, want %q", lines.Text(), want)
+		}
+	}
+}
+
+// After the server was put back to an older copy, each device says so once and misses nothing new. The cluster has passed their
+// positions again by then.
+func TestDevicesNoticeARollback(t *testing.T) {
+	p := startProfiles(t)
+	run, s := p.run, p.servers
+	for _, name := range []string{"ada", "bob", "cat", "eve", "fay"} {
+		run(name+" signup "+name, 0)
+	}
+	s.stop()
+	home, image := s.nodes[0].home, filepath.Join(t.TempDir(), "image")
+	ok(t, os.CopyFS(image, os.DirFS(home)))
+	ok(t, errors.Join(os.Chmod(filepath.Join(image, "node.json"), 0o600), os.Chmod(filepath.Join(image, "key.pem"), 0o600), s.start()))
+
+	watched := p.watch("cat")
+	for _, line := range []string{"ada send cat lost", "ada send bob lost", "ada send #general lost", "ada send fay lost", "dan signup dan"} {
+		run(line, 0)
+	}
+	watched("lost")
+	run("bob read", 0, "lost")
+	run("fay read --peek", 0, "lost")
+	s.stop()
+	ok(t, errors.Join(os.RemoveAll(home), os.Rename(image, home), s.start()))
+	var news string
+	for i := range 10 {
+		run(fmt.Sprint("eve send bob new", i), 0)
+		news += fmt.Sprintf("R[eve] new%d\n", i)
+	}
+
+	const notice = "went back in time"
+	run("bob whoami", 0, notice) // the outbox follows before the inbox does
+	run("bob read", 0, news)
+	if out := run("bob read", 0); out != "" {
+		t.Errorf("bob reads again: %s", out)
+	}
+	run("ada send fay new", 0, notice, "4 missing", "to #general: lost", "--resend")
+	run("fay read", 0, notice, "parley audit", "R[ada] lost\nR[ada] new\n")
+	run("ada audit --resend", 0, "S[cat] lost")
+	run("ada audit", 0, "5 there, 0 missing")
+	run("dan send ada hello", exit.Refused, notice, "not logged in")
+	if out := run("eve read", 0); strings.Contains(out, notice) {
+		t.Errorf("eve has seen nothing that is lost: %s", out)
+	}
+	watched("lost")
+}
+
+// After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.
+func TestDevicesGoOnAfterRestore(t *testing.T) {
+	p := startProfiles(t)
+	run, s := p.run, p.servers
 	for _, name := range []string{"ada", "bob", "cat"} {
 		run(name+" signup "+name, 0)
 	}
@@ -70,21 +151,7 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 	run("ada send #den kept", 0)
 	restore := backUp(t, s)
 
-	watch := parley(t, dir+"/home", s.addresses(), "--profile", "cat", "watch", "--text")
-	pipe, _ := watch.StdoutPipe()
-	if err := watch.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer watch.Wait()
-	defer watch.Process.Kill()
-	defer time.AfterFunc(2*time.Minute, func() { watch.Process.Kill() }).Stop()
-	lines := bufio.NewScanner(pipe)
-	watched := func(want string) {
-		t.Helper()
-		if !lines.Scan() || lines.Text() != "R[ada] "+want {
-			t.Fatalf("watch prints %q, want %q", lines.Text(), want)
-		}
-	}
+	watched := p.watch("cat")
 	run("ada send cat lost", 0)
 	run("ada send bob lost", 0)
 	run("bob read", 0, "kept", "lost")

@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet"
 	"parley/realnet/client"
 )
@@ -25,6 +26,7 @@ type Link interface {
 	Members() []string
 	Pos() replica.Pos
 	Kept(epoch uint64) uint64
+	Crossings() uint64
 	Resume()
 	Events() <-chan client.Note
 	Status(ctx context.Context) []client.ServerStatus
@@ -35,6 +37,7 @@ type Link interface {
 type Feed interface {
 	Next(ctx context.Context) (replica.Push, error)
 	Attached() replica.Attached
+	Anchor() session.Anchor
 	Ack(n uint64, marks ...chat.Mark)
 	Settle(ctx context.Context, n uint64) error
 	Close()

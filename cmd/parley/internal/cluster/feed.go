@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet/client"
 )
 
@@ -30,6 +31,7 @@ type Reader struct {
 	MaxCatchUp     uint64 // how many messages of a room's catch-up are fetched; 0: all
 	WaitForServers bool   // such a catch-up waits for servers as long as it takes
 	caughtUp       bool   // a room's catch-up has come; receive resets it
+	Crossings      int    // how often a restore or a rollback has given the feed other numbers
 }
 
 // Push is what the feed gave: an event, or why there will be no more.
@@ -74,33 +76,53 @@ func (r *Reader) Close() {
 
 // Attach begins to read the feed, where the inbox ends. It reads until ctx ends, or Detach.
 func (r *Reader) Attach(ctx context.Context) error {
-	f, from, err := r.Open(ctx)
+	g, err := r.Open(ctx)
 	if err != nil {
 		return err
 	}
-	return r.Begin(ctx, f, from)
+	return r.Begin(ctx, g)
+}
+
+// Grant is a feed that a server has granted.
+type Grant struct {
+	app.Feed
+	from     client.WatchFrom
+	wentBack bool // the cluster lacks the end of the inbox, so the feed begins at the cluster's cursor
 }
 
 // Open asks for the feed.
-func (r *Reader) Open(ctx context.Context) (app.Feed, client.WatchFrom, error) {
-	from := r.Inbox.Start(r.session.Profile.Device, r.session.Link.Pos().Epoch)
-	from.Level = chat.NewestLevel
-	f, err := r.session.Link.Watch(ctx, from)
-	return f, from, err
+func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
+	link := r.session.Link
+	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
+	g.from.Level = chat.NewestLevel
+	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
+		g.from, g.wentBack = client.WatchFrom{Cursor: true, Level: chat.NewestLevel}, true
+		g.Feed, err = link.Watch(ctx, g.from)
+	}
+	return g, err
+}
+
+func wentBack(err error) bool {
+	var ended *client.FeedEndedError
+	return errors.As(err, &ended) && ended.WentBack
 }
 
 // Begin takes the feed that was granted.
-func (r *Reader) Begin(ctx context.Context, f app.Feed, from client.WatchFrom) error {
-	after, epoch := from.After, f.Attached().Pos.Epoch
-	if from.Cursor || epoch > from.Epoch {
-		after = f.Attached().After
+func (r *Reader) Begin(ctx context.Context, g Grant) error {
+	after, epoch := g.from.After, g.Attached().Pos.Epoch
+	if g.from.Cursor || epoch != g.from.Epoch {
+		after = g.Attached().After
 	}
-	if err := errors.Join(r.enterEpoch(epoch, after), r.Inbox.Begin(uint64(r.session.Profile.Device.UID), after)); err != nil {
-		f.Close()
+	var err error
+	if g.wentBack {
+		err = r.goBack(after, g.Anchor())
+	}
+	if err := errors.Join(err, r.enterEpoch(epoch, after), r.Inbox.Begin(uint64(r.session.Profile.Device.UID), after, g.Anchor())); err != nil {
+		g.Close()
 		return err
 	}
-	r.Feed, r.Pushes = f, make(chan Push, batchSize)
-	go pump(ctx, f, r.Pushes)
+	r.Feed, r.Pushes = g.Feed, make(chan Push, batchSize)
+	go pump(ctx, g.Feed, r.Pushes)
 	return nil
 }
 
@@ -110,7 +132,20 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 		return nil
 	}
 	r.decided = after
+	r.Crossings++
 	return r.Inbox.EnterEpoch(r.session.Profile.Device, epoch, after, r.session.Link.Kept)
+}
+
+// goBack has the inbox go on behind an event of a cluster that went back in time.
+func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
+	p := r.session.Profile
+	p.Device.Cursor = 0 // it may be from a login that is lost
+	if err := p.Save(); err != nil {
+		return err
+	}
+	r.decided = after
+	r.Crossings++
+	return r.Inbox.GoBack(after, anchor)
 }
 
 // pump moves events from the feed to a channel until the feed ends, and says why.
@@ -177,20 +212,25 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 	marks := map[chat.ConversationID]uint64{}
 	for p := first; ; {
 		if p.err != nil {
-			if len(events) == 0 {
+			if ack.N == 0 && wentBack(p.err) {
+				return nil, r.Attach(ctx)
+			}
+			if ack.N == 0 {
 				return nil, p.err
 			}
 			r.Pushes <- p // for the next time; there is room, since we took something out
 			break
 		}
-		if p.push.Pos.Epoch > r.Inbox.CurrentEpoch() {
-			if err := r.Inbox.Store(events[stored:], ack.N); err != nil {
+		if max(p.push.Pos.Epoch, 1) != r.Inbox.CurrentEpoch() {
+			if err := r.Inbox.Store(events[stored:], ack.N, session.Anchor{}); err != nil {
 				return nil, err
 			}
 			if err := r.enterEpoch(p.push.Pos.Epoch, p.push.Event.N-1); err != nil {
 				return nil, err
 			}
-			stored = len(events)
+			for stored = 0; stored < len(events); stored++ {
+				events[stored].Former = true
+			}
 			clear(marks)
 		}
 		more, err := r.convert(ctx, &p.push)
@@ -208,7 +248,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		p = <-r.Pushes
 	}
 	r.complete(ctx, events[stored:])
-	if err := r.Inbox.Store(events[stored:], ack.N); err != nil {
+	if err := r.Inbox.Store(events[stored:], ack.N, r.Feed.Anchor()); err != nil {
 		return nil, err
 	}
 	r.Feed.Ack(ack.N, listMarks(marks)...)
@@ -374,15 +414,15 @@ func (r *Reader) receiveQueued(ctx context.Context) error {
 	}
 	r.decided = me.Cursor
 	if r.Feed == nil {
-		f, from, err := r.Open(inTime)
+		g, err := r.Open(inTime)
 		if err == nil {
-			err = r.Begin(ctx, f, from)
+			err = r.Begin(ctx, g)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for err == nil && r.Inbox.Cursor < me.Cursor+me.Queued {
+	for crossings := r.Crossings; err == nil && r.Inbox.Cursor < me.Cursor+me.Queued && r.Crossings == crossings; {
 		select {
 		case p := <-r.Pushes:
 			_, err = r.Take(ctx, p)

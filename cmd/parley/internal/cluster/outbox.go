@@ -13,11 +13,11 @@ import (
 	"parley/realnet/client"
 )
 
-// EachPending yields the lines of the outbox. It begins anew if a restore changes their numbers meanwhile.
+// EachPending yields the lines of the outbox. It begins anew if a restore or a rollback changes their numbers meanwhile.
 func (s *Session) EachPending(yield func(client.PendingLine) bool) {
-	epoch := s.Link.Pos().Epoch
+	crossings := s.Link.Crossings()
 	for _, line := range s.Link.Pending() {
-		if epoch != 0 && s.Link.Pos().Epoch != epoch {
+		if s.Link.Crossings() != crossings {
 			s.EachPending(yield)
 			return
 		}

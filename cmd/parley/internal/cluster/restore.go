@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/problem"
@@ -56,7 +57,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 		switch {
 		case slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain }):
 			f.standing++
-		case r.InRoom() && (t.Last == 0 || r.Seq < t.First) && (r.Epoch == f.Epoch || r.Pos <= link.Kept(r.Epoch)):
+		case r.InRoom() && (t.Conversation == 0 || r.Seq < t.First) && (r.Epoch == f.Epoch || r.Pos <= link.Kept(r.Epoch)):
 			f.unchecked++
 		default:
 			if i := slices.Index(t.Members[:], me.Identity.UID); i >= 0 {
@@ -102,11 +103,22 @@ func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Repl
 // mostLost is how many missing messages are shown unasked.
 const mostLost = 10
 
-// RestoreNews says what was lost in a restore, once for each epoch. If that cannot be found out now, the next command tries.
+// WentBack says that the cluster went back in time, and has the receipts compared. The outbox and the feed may both notice.
+func (s *Session) WentBack() {
+	if now := time.Now().Unix(); now-s.toldOfRollback.Swap(now) < 60 {
+		return
+	}
+	s.Warn("the cluster went back in time", errors.New("its servers were put back to an older copy, and recent messages may be gone"))
+	s.Note("parley audit lists those that this profile has sent; tell whoever runs the servers")
+	s.Warn("the receipts will not be compared unasked", s.Profile.SetAudited(profile.AuditIsDue))
+}
+
+// RestoreNews says what was lost in a restore or a rollback, once. If that cannot be found out now, the next command tries.
 func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	s.auditing.Lock()
 	defer s.auditing.Unlock()
-	if epoch := link.Pos().Epoch; epoch <= 1 || epoch == s.Profile.Audited() || s.ComparesReceipts.Load() {
+	epoch, audited := link.Pos().Epoch, s.Profile.Audited()
+	if audited != profile.AuditIsDue && (epoch <= 1 || epoch == audited) || s.ComparesReceipts.Load() {
 		return nil
 	}
 	f, err := s.CompareReceipts(context.Background(), link)
@@ -117,7 +129,9 @@ func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	if len(f.Missing) == 0 {
 		return nil
 	}
-	lines = []string{fmt.Sprintf("the cluster was restored to an earlier time; %v", f)}
+	if lines = []string{f.String()}; audited != profile.AuditIsDue {
+		lines[0] = "the cluster was restored to an earlier time; " + lines[0]
+	}
 	for _, r := range f.Missing[:min(len(f.Missing), mostLost)] {
 		lines = append(lines, r.String())
 	}

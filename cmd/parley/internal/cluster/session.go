@@ -37,8 +37,9 @@ type Session struct {
 	served     atomic.Bool // the cluster knows this device
 	HoldOutbox bool        // send nothing of the outbox by itself
 
-	ComparesReceipts atomic.Bool // the command compares the receipts itself
-	auditing         sync.Mutex  // held by restoreNews
+	ComparesReceipts atomic.Bool  // the command compares the receipts itself
+	auditing         sync.Mutex   // held by RestoreNews
+	toldOfRollback   atomic.Int64 // when, in Unix seconds
 
 	earlier []client.PendingLine // what the outbox had at first
 	leaving chan struct{}        // closed when hear is to end; nil: it did not begin
@@ -115,6 +116,9 @@ func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 		}
 		if n.Kind == client.Settled && n.Reply != nil {
 			s.late(n.Command, n.Reply)
+		}
+		if n.Kind == client.WentBack {
+			s.WentBack()
 		}
 		if n.Kind == client.Restored {
 			s.tellOfRestore()

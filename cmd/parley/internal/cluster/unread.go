@@ -59,7 +59,7 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 		}
 		for _, now := range []event.Event{now, present[event.Place{Members: e.Members, Seq: e.ReplyTo}]} {
 			if now.Edited && !blocks.hideEdit(ctx, &now) {
-				now.Epoch = e.Epoch
+				now.Epoch, now.Former = e.Epoch, e.Former
 				e.Follow(&now)
 			}
 		}

@@ -32,6 +32,9 @@ type Event struct {
 	Mention      bool                `json:"mention,omitempty"`
 	Quote        *Quote              `json:"quote,omitempty"`
 	Change       chat.EventKind      `json:"change,omitempty"` // of a membership
+
+	// Former says that the event came before a restore or a rollback. Its numbers may belong to something else by now.
+	Former bool `json:"former,omitempty"`
 }
 
 // The kinds of events.
@@ -116,7 +119,7 @@ func (e *Event) HistoryQuery() replica.History {
 // Follow takes the newer text of a message, if the event shows or quotes it.
 func (e *Event) Follow(edit *Event) {
 	switch {
-	case e.Members != edit.Members, e.Epoch != edit.Epoch: // a restore gives numbers to other messages
+	case e.Members != edit.Members, e.Epoch != edit.Epoch, e.Former != edit.Former:
 	case e.Seq == edit.Seq && e.HasText():
 		e.Body, e.Edited, e.Mention = edit.Body, true, edit.Mention
 	case e.ReplyTo == edit.Seq && e.Quote != nil:
@@ -165,7 +168,7 @@ func (m ReadMarks) With(events ...Event) ReadMarks {
 		m = ReadMarks{}
 	}
 	for _, e := range events {
-		if e.Kind == KindMessage && !e.Own() && e.Conversation != 0 {
+		if e.Kind == KindMessage && !e.Own() && e.Conversation != 0 && !e.Former {
 			m[e.Conversation] = max(m[e.Conversation], e.Seq)
 		}
 	}

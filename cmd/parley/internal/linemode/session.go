@@ -83,16 +83,16 @@ func (m *shell) attach() {
 		if !terminal {
 			end, _ = m.Session.FeedEnd(ctx)
 		}
-		f, from, err := m.reader.Open(ctx)
+		g, err := m.reader.Open(ctx)
 		var read event.ReadMarks
 		if terminal && err == nil { // now there is a server that knows
-			if end = m.missedUntil(ctx); end > f.Attached().After {
+			if end = m.missedUntil(ctx); end > g.Attached().After {
 				read = m.roomMarks(ctx)
 			}
 		}
 		m.tasks.post(func() {
 			if err == nil && ctx.Err() == nil {
-				err = m.reader.Begin(ctx, f, from)
+				err = m.reader.Begin(ctx, g)
 			}
 			switch {
 			case !terminal:
@@ -189,9 +189,9 @@ func (m *shell) pushes() <-chan cluster.Push {
 }
 
 func (m *shell) received(p cluster.Push) {
-	epoch := m.reader.Inbox.CurrentEpoch()
+	crossings := m.reader.Crossings
 	events, err := m.reader.Take(m.ctx, p)
-	if m.reader.Inbox.CurrentEpoch() != epoch { // after a restore, numbers and positions are used again
+	if m.reader.Crossings != crossings { // numbers and positions are used again
 		m.readBefore, m.dialogue.told, m.dialogue.seen = nil, nil, nil
 	}
 	switch {

@@ -499,7 +499,10 @@ func (m *shell) called(server string) string {
 
 // heard is news of the connection.
 func (m *shell) heard(n client.Note) {
-	if n.Kind == client.Restored {
+	if n.Kind == client.WentBack {
+		m.WentBack()
+	}
+	if n.Kind == client.Restored || n.Kind == client.WentBack {
 		m.restored()
 	}
 	n.Server = m.called(n.Server)

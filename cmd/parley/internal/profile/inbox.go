@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"parley/cmd/parley/internal/event"
+	"parley/core/session"
 )
 
 // Inbox keeps what was received until it has been shown, together with the cursor: an event is acknowledged only when it stands
@@ -65,21 +66,27 @@ func (in *Inbox) setBase(b *inboxBase) {
 
 // Begin makes it the inbox of an account, whose device continues after cursor. What another account
 // received and never read goes; it is in the history.
-func (in *Inbox) Begin(uid, cursor uint64) error {
+func (in *Inbox) Begin(uid, cursor uint64, anchor session.Anchor) error {
 	if in.uid == uid && cursor <= in.Cursor {
 		return nil
 	}
 	if in.uid == uid {
-		return in.Store(nil, cursor)
+		return in.Store(nil, cursor, anchor)
 	}
 	clear(in.folders)
-	in.uid, in.Cursor, in.Had = uid, cursor, 0
+	in.uid, in.Cursor, in.Had, in.Anchor = uid, cursor, 0, anchor
 	return in.rewrite()
 }
 
 // Store puts events on the disk, and that all up to number end are stored: there may be nothing to show of the last ones.
-func (in *Inbox) Store(events []event.Event, end uint64) error {
+// anchor is that of their feed. It is written first, so the cursor is never newer.
+func (in *Inbox) Store(events []event.Event, end uint64, anchor session.Anchor) error {
 	var lines []inboxLine
+	base := *in.base()
+	if end > in.Cursor && anchor.Index > base.Anchor.Index {
+		base.Anchor = anchor
+		lines = append(lines, inboxLine{Base: new(base)})
+	}
 	last := in.Cursor
 	for _, e := range events {
 		if e.N > in.Cursor {
@@ -87,9 +94,8 @@ func (in *Inbox) Store(events []event.Event, end uint64) error {
 		}
 	}
 	if last < end {
-		base := in.base()
 		base.Cursor = end
-		lines = append(lines, inboxLine{Base: base})
+		lines = append(lines, inboxLine{Base: &base})
 	}
 	if len(lines) == 0 {
 		return nil
@@ -135,7 +141,7 @@ func (in *Inbox) MarkShown(list ...event.Event) error {
 	}
 	lines := make([]inboxLine, len(list))
 	for i, e := range list {
-		lines[i].Shown = &inboxShown{N: e.N, Seq: e.Seq, Epoch: e.Epoch, Members: &e.Members}
+		lines[i].Shown = &inboxShown{N: e.N, Seq: e.Seq, Epoch: e.Epoch, Members: &e.Members, Former: e.Former}
 	}
 	if err := in.append(lines...); err != nil {
 		return err
@@ -165,12 +171,12 @@ func (in *Inbox) append(lines ...inboxLine) error {
 	return nil
 }
 
-// advance moves the position over a line. An unread event of an earlier epoch says nothing about it.
+// advance moves the position over a line. An unread event of an earlier history says nothing about it.
 func (in *Inbox) advance(l inboxLine) {
 	switch {
 	case l.Base != nil:
 		in.setBase(l.Base)
-	case l.Event != nil && !l.Event.More && max(l.Event.Epoch, 1) >= in.CurrentEpoch():
+	case l.Event != nil && !l.Event.More && !l.Event.Former && max(l.Event.Epoch, 1) == in.CurrentEpoch():
 		in.Cursor = max(in.Cursor, l.Event.N)
 	}
 }

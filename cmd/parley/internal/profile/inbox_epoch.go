@@ -2,17 +2,21 @@ package profile
 
 import (
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet/client"
 )
 
 // A restored cluster gives the numbers of lost events to new ones, and its cursor for this device is an older one. So the inbox
-// goes back to that cursor, and leaves out the events that it had before.
+// goes back to that cursor, and leaves out the events that it had before. After a rollback nobody knows which those are, so it leaves
+// out none.
 
 // inboxEpoch says what the cursor of an inbox counts.
 type inboxEpoch struct {
 	Epoch uint64 `json:"epoch,omitempty"` // 0 is the first
 	Had   uint64 `json:"had,omitempty"`   // the cursor in the epoch before
 	Kept  uint64 `json:"kept,omitempty"`  // the last log entry that the two epochs share
+
+	Anchor session.Anchor `json:"anchor,omitzero"` // shows the cluster which history the cursor is of
 }
 
 // CurrentEpoch is the epoch of the cursor, counted from 1.
@@ -28,7 +32,7 @@ func (in *Inbox) Start(d *Device, epoch uint64) client.WatchFrom {
 	if in.uid != uint64(d.UID) || in.CurrentEpoch() > max(epoch, 1) { // another account, or a new cluster
 		return client.WatchFrom{Cursor: true}
 	}
-	from := client.WatchFrom{After: in.Cursor, Epoch: in.CurrentEpoch()}
+	from := client.WatchFrom{After: in.Cursor, Epoch: in.CurrentEpoch(), Anchor: in.Anchor}
 	if max(d.Epoch, 1) == in.CurrentEpoch() {
 		from.After = max(in.Cursor, d.Cursor)
 	}
@@ -40,6 +44,23 @@ func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint
 	next := inboxEpoch{Epoch: epoch}
 	if in.uid == uint64(d.UID) {
 		next.Had, next.Kept = in.Cursor, kept(in.CurrentEpoch())
+	}
+	return in.enter(next, after)
+}
+
+// GoBack has the inbox go on behind an event of a cluster that went back in time.
+func (in *Inbox) GoBack(after uint64, anchor session.Anchor) error {
+	return in.enter(inboxEpoch{Epoch: in.Epoch, Anchor: anchor}, after)
+}
+
+func (in *Inbox) enter(next inboxEpoch, after uint64) error {
+	for _, f := range in.folders {
+		if err := in.load(f); err != nil {
+			return err
+		}
+		for _, e := range f.entries {
+			e.Former = true
+		}
 	}
 	in.inboxEpoch, in.Cursor = next, after
 	return in.rewrite()

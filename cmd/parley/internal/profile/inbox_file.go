@@ -77,10 +77,11 @@ type inboxShown struct {
 	Seq     uint64     `json:"seq,omitempty"`
 	Epoch   uint64     `json:"epoch,omitempty"`
 	Members *[2]uint64 `json:"members,omitempty"`
+	Former  bool       `json:"former,omitempty"`
 }
 
 func (s *inboxShown) names(e *event.Event) bool {
-	return e.N == s.N && e.Seq == s.Seq && (s.Epoch == 0 || e.Epoch == s.Epoch)
+	return e.N == s.N && e.Seq == s.Seq && (s.Epoch == 0 || e.Epoch == s.Epoch) && (s.Members == nil || e.Former == s.Former)
 }
 
 // read opens the file, and reads all but its sections.

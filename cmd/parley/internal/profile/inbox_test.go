@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
+	"parley/core/session"
 )
 
 func reopen(t *testing.T, path string) *Inbox {
@@ -64,9 +65,9 @@ func (in *Inbox) state() string {
 func TestInboxKeepsWhatWasNotShown(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)
-	ok(t, in.Begin(7, 10))
-	ok(t, in.Store(numbered(11, 12, 13, 14), 14))
-	ok(t, in.Store(numbered(13, 14, 15), 15)) // the feed repeats itself
+	ok(t, in.Begin(7, 10, session.Anchor{}))
+	ok(t, in.Store(numbered(11, 12, 13, 14), 14, session.Anchor{}))
+	ok(t, in.Store(numbered(13, 14, 15), 15, session.Anchor{})) // the feed repeats itself
 	ok(t, in.MarkShown(in.all()[:2]...))
 	ok(t, in.MarkShown(in.all()[1])) // 14: of another conversation
 	for life := range 3 {
@@ -75,12 +76,12 @@ func TestInboxKeepsWhatWasNotShown(t *testing.T) {
 		}
 		in = reopen(t, path)
 	}
-	ok(t, in.Begin(7, 12))
-	ok(t, in.Begin(7, 20)) // another device went ahead
+	ok(t, in.Begin(7, 12, session.Anchor{}))
+	ok(t, in.Begin(7, 20, session.Anchor{})) // another device went ahead
 	if got, want := in.state(), "uid 7 cursor 20 unread 13 15"; got != want {
 		t.Errorf("after a login: %s, want %s", got, want)
 	}
-	ok(t, in.Begin(8, 3))
+	ok(t, in.Begin(8, 3, session.Anchor{}))
 	if got, want := reopen(t, path).state(), "uid 8 cursor 3 unread "; got != want {
 		t.Errorf("another account's: %s, want %s", got, want)
 	}
@@ -92,11 +93,11 @@ func TestInboxAfterACrash(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)
-	ok(t, in.Begin(7, 0))
-	ok(t, in.Store(numbered(1, 2), 2))
+	ok(t, in.Begin(7, 0, session.Anchor{}))
+	ok(t, in.Store(numbered(1, 2), 2, session.Anchor{}))
 	group := numbered(3, 3, 3)
 	group[0].More, group[1].More = true, true
-	ok(t, in.Store(group, 3))
+	ok(t, in.Store(group, 3, session.Anchor{}))
 	data, err := os.ReadFile(path)
 	ok(t, err)
 	seen := map[string]bool{}
@@ -135,7 +136,7 @@ func TestInboxRefused(t *testing.T) {
 func TestInboxStaysShort(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)
-	ok(t, in.Begin(7, 0))
+	ok(t, in.Begin(7, 0, session.Anchor{}))
 	for n := uint64(1); n <= 2000; n++ {
 		ok(t, in.append(inboxLine{Event: &numbered(n)[0]}))
 		ok(t, in.MarkShown(in.all()[0]))
@@ -158,7 +159,7 @@ func TestInboxAgreesWithAList(t *testing.T) {
 	t.Parallel()
 	path, draw := filepath.Join(t.TempDir(), "inbox"), rand.New(rand.NewPCG(1, 2)).Uint64N
 	in := reopen(t, path)
-	ok(t, in.Begin(7, 0))
+	ok(t, in.Begin(7, 0, session.Anchor{}))
 	var want []event.Event
 	for step := range uint64(400) {
 		id := 1 + draw(3)
@@ -203,12 +204,12 @@ func TestInboxAgreesWithAList(t *testing.T) {
 func TestInboxReadsOnlyWhatIsAskedFor(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)
-	ok(t, in.Begin(7, 0))
+	ok(t, in.Begin(7, 0, session.Anchor{}))
 	var events []event.Event
 	for n := range uint64(1000) {
 		events = append(events, inRoom(1+n%2, n+1, n/2+1))
 	}
-	ok(t, in.Store(events, 1000))
+	ok(t, in.Store(events, 1000, session.Anchor{}))
 	in.Close()
 	data, err := os.ReadFile(path)
 	ok(t, err)
@@ -254,10 +255,10 @@ func TestInboxWithSectionsAfterACrash(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "inbox")
 	in := reopen(t, path)
-	ok(t, in.Begin(7, 0))
-	ok(t, in.Store([]event.Event{inRoom(2, 1, 1), inRoom(1, 2, 1)}, 2))
+	ok(t, in.Begin(7, 0, session.Anchor{}))
+	ok(t, in.Store([]event.Event{inRoom(2, 1, 1), inRoom(1, 2, 1)}, 2, session.Anchor{}))
 	ok(t, in.rewrite())
-	ok(t, in.Store([]event.Event{inRoom(2, 3, 2)}, 3))
+	ok(t, in.Store([]event.Event{inRoom(2, 3, 2)}, 3, session.Anchor{}))
 	ok(t, in.MarkShown(inRoom(1, 2, 1)))
 	data, err := os.ReadFile(path)
 	ok(t, err)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -131,6 +132,9 @@ func (p *Profile) FollowEdit(e *event.Event) error {
 	}
 	return p.AppendReceipt(Receipt{Revises: true, Conversation: uint64(e.Conversation), Seq: e.Seq, Date: e.Date, Body: e.Body})
 }
+
+// AuditIsDue stands in the place of an epoch after a rollback.
+const AuditIsDue = math.MaxUint64
 
 // Audited is the epoch in which the receipts were compared last; 0: never.
 func (p *Profile) Audited() uint64 {

@@ -22,7 +22,8 @@ func auditCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Compare this profile's receipts with the cluster, and print each message that is not there any more.
-That happens when a cluster is restored from a backup. The exit code is 1 if one is missing.`,
+That happens when a cluster is restored from a backup, or put back to an older copy.
+The exit code is 1 if one is missing.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -79,7 +80,7 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt) e
 	} else if r.Members[0] == r.From {
 		cmd.ToUID = chat.UID(r.Members[1])
 	}
-	key := fmt.Sprintf("parley audit %d %d", r.Epoch, r.Pos)
+	key := fmt.Sprintf("parley audit %d %d %s", r.Epoch, r.Pos, r.Chain) // after a rollback, a position is used again
 	reply, err := s.Await(ctx, client.Request{Command: cmd, Key: key, Patient: true}, problem.Details{Name: r.To}, nil)
 	if err == nil {
 		s.ShowSent(r.To, r.Body, reply)

@@ -100,9 +100,9 @@ func watch(ctx context.Context, s *cluster.Session, o watching) error {
 	if err := r.Attach(ctx); err != nil {
 		return err
 	}
-	epoch := r.Inbox.CurrentEpoch()
+	crossings := r.Crossings
 	wanted := func(e *event.Event) bool {
-		return (o.from != "now" || e.Epoch > epoch || e.Epoch == epoch && e.N > skip) && (len(o.with) == 0 || slices.ContainsFunc(o.with, e.IsIn))
+		return (o.from != "now" || r.Crossings > crossings && !e.Former || e.N > skip) && (len(o.with) == 0 || slices.ContainsFunc(o.with, e.IsIn))
 	}
 	var list []event.Event
 	if o.from != "now" {
