@@ -16,6 +16,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/fdlimit"
 	"parley/realnet/internal/socket"
+	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 )
 
@@ -25,6 +26,8 @@ type guests struct {
 	server   *Server
 	limits   Limits
 	buffered atomic.Int64 // bytes that all connections hold: see buffers.go
+
+	freshness transport.Freshness // for their probes
 
 	mu       sync.Mutex
 	open     map[*guestConn]struct{} // those of conns

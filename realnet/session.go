@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,7 @@ type chatSession struct {
 	writing sync.Mutex // held by who sends
 	waiting wire.Meter
 	refused atomic.Int64 // calls of people who had too many open, since the reader looked last
+	probed  atomic.Bool  // a probe waits for its answer
 
 	once sync.Once
 	end  chan struct{} // closed by finish: the handler returns why
@@ -301,7 +303,7 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 	if c.socket != nil && c.socket.dismissed.Load() {
 		return status.Error(codes.ResourceExhausted, "the server closes this connection")
 	}
-	if err := c.calls(f.GetCalls()); err != nil {
+	if err := c.calls(slices.DeleteFunc(f.GetCalls(), c.takeProbe)); err != nil {
 		return err
 	}
 	for _, w := range f.GetAttaches() {
@@ -324,6 +326,32 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 		c.server.said(happening{input: replica.Detach{Conn: c.conn, Sub: w.GetSub()}})
 	}
 	return nil
+}
+
+// takeProbe has a probe answered outside all limits on calls, and reports whether the call was one. A client has one probe open;
+// more are ordinary calls.
+func (c *chatSession) takeProbe(w *wire.Call) bool {
+	if !transport.IsProbe(w) || c.probed.Swap(true) {
+		return false
+	}
+	s, id := c.server, w.GetId()
+	answer := func(current bool) {
+		r := replica.Reply{ID: id, Class: session.NotApplied, Code: string(replica.Unavailable)}
+		if current {
+			r.Code = string(session.NoSession)
+		}
+		c.probed.Store(false)
+		if c.out.reply(&r, ""); !c.sendNow() {
+			c.out.signal()
+		}
+	}
+	if s.guests.freshness.Probe(s.now(), answer) {
+		s.streams.Go(func() {
+			r, err := s.askSelf(context.Background(), replica.Barrier{}) // ends with the server
+			s.guests.freshness.Answered(s.now(), err == nil && r.Class == session.Applied)
+		})
+	}
+	return true
 }
 
 func (c *chatSession) calls(list []*wire.Call) error {

@@ -14,9 +14,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// attachPatience is how long a server may take to grant a feed before another is asked: it may be
-// catching up to where this client has been.
-const attachPatience = 2 * time.Second
+// attachPatience is how long a server may take to grant a feed before another is asked. A silent server
+// is left much sooner (failover.go), so this may be long enough for any line.
+const attachPatience = 10 * time.Second
 
 // WatchFrom says where a feed begins.
 type WatchFrom struct {
@@ -449,11 +449,7 @@ func (f *Feed) closing(cl replica.Closing) {
 // elsewhere asks the next server; after a round of all, only after a pause.
 func (f *Feed) elsewhere(why string) {
 	c := f.client
-	if f.granted || f.sub != 0 {
-		f.detach()
-	}
-	c.record(Observation{Kind: FeedClosed, Feed: f.id, Why: why})
-	f.id = feedIDs.Add(1)
+	f.leave(why)
 	f.tries++
 	f.server = (f.server + 1) % len(c.servers)
 	if rounds := f.tries / len(c.servers); rounds > 0 {
@@ -461,6 +457,13 @@ func (f *Feed) elsewhere(why string) {
 		return // tick attaches
 	}
 	f.attach()
+}
+
+// leave ends the feed's stretch on its server.
+func (f *Feed) leave(why string) {
+	f.detach()
+	f.client.record(Observation{Kind: FeedClosed, Feed: f.id, Why: why})
+	f.id = feedIDs.Add(1)
 }
 
 // backOff is how long to wait after so many rounds of all servers in vain.

@@ -80,7 +80,7 @@ func (l *clientLink) close() (unsent []uint64) {
 	}
 	l.closed = true
 	for _, f := range l.client.feeds {
-		if f.server == l.server && f.sub != 0 {
+		if f.uses(l) {
 			l.detach(f.sub)
 		}
 	}
@@ -139,6 +139,7 @@ func (l *clientLink) call(id uint64, call *replica.Call, secrets *wire.Secrets) 
 func (l *clientLink) attach(w *wire.Attach) {
 	l.trunk.next.Attaches = append(l.trunk.next.Attaches, w)
 	l.trunk.touch()
+	l.trunk.watch()
 }
 
 // detach ends a feed. If nobody was asked for it yet, nobody will be: on a stream that hangs these do not add up.
@@ -236,7 +237,7 @@ func (c *Client) dropLink(l *clientLink, err error) {
 	c.step(down)
 	c.left = ""
 	for i := len(c.feeds) - 1; i >= 0; i-- {
-		if f := c.feeds[i]; f.server == l.server && f.sub != 0 {
+		if f := c.feeds[i]; f.uses(l) {
 			f.sub, f.granted = 0, false
 			f.elsewhere("connection lost")
 		}
@@ -360,9 +361,6 @@ func (c *Client) feed(l *clientLink, sub uint64) *Feed {
 	}
 	return nil
 }
-
-// feedServer spreads the feeds of many clients over the servers.
-func (c *Client) feedServer() int { return int(c.cfg.Device[0]) % len(c.servers) }
 
 // helloOrigin names the cluster of the server that says hello. It is the id of its first ancestor, so the name outlasts a restore.
 func helloOrigin(h *wire.ServerHello) string {

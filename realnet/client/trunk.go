@@ -38,6 +38,9 @@ type trunk struct {
 	open      int              // calls sent and not answered
 	unwritten wire.Meter
 	frames    uint64 // sent
+
+	received *transport.Received // by the stream's connection
+	probing  probing
 }
 
 // trunkKey tells trunks apart that must not be shared.
@@ -119,7 +122,7 @@ func (t *trunk) run(ctx context.Context, pool *Pool) error {
 
 func (e trunkOpened) happen(*Client) {
 	if t := e.trunk; !t.closed {
-		t.stream = e.stream
+		t.stream, t.received = e.stream, transport.ReceivedOn(e.stream.Context())
 		t.touch()
 	}
 }
@@ -174,6 +177,9 @@ func (t *trunk) leave(l *clientLink) (unsent []*wire.Call) {
 func (t *trunk) close() {
 	t.closed = true
 	t.cancel()
+	if timer := t.probing.timer; timer != nil {
+		timer.Stop()
+	}
 	list := without(t.owner.trunks[t.key], t)
 	if t.owner.trunks[t.key] = list; len(list) == 0 {
 		delete(t.owner.trunks, t.key)
@@ -210,10 +216,13 @@ func (t *trunk) flush() error {
 	for t.unwritten.Unwritten() < wire.AtOnce { // if not, it tells us when
 		n := t.ready()
 		f := &t.next
-		if n == 0 && f.Hello == nil && len(f.Attaches)+len(f.Acks)+len(f.Detaches) == 0 {
+		if n == 0 && !t.probing.due && f.Hello == nil && len(f.Attaches)+len(f.Acks)+len(f.Detaches) == 0 {
 			return nil
 		}
 		f.Calls = t.calls[:n]
+		if t.probing.due {
+			f.Calls, t.probing.due = append([]*wire.Call{transport.NewProbe(probeID)}, f.Calls...), false
+		}
 		if err := t.stream.SendMsg(&wire.Metered{Frame: f, Meter: &t.unwritten}); err != nil {
 			return err
 		}
@@ -223,9 +232,9 @@ func (t *trunk) flush() error {
 	return nil
 }
 
-// ready counts the calls that may go in the next frame.
+// ready counts the calls that may go in the next frame. There is always room for a probe beside them.
 func (t *trunk) ready() (n int) {
-	most := min(len(t.calls), wire.MaxItems, transport.MaxOpenCalls-t.open)
+	most := min(len(t.calls), wire.MaxItems-1, transport.MaxOpenCalls-1-t.open)
 	for size := 0; n < most && size < maxCallBytes && !t.awaitsHello(t.calls[n]); n++ {
 		size += 128 + proto.Size(t.calls[n])
 	}
@@ -260,6 +269,7 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 	}
 	for _, w := range f.Attached {
 		if feed := t.feed(w.GetSub()); feed != nil {
+			t.probing.granted(clock())
 			feed.attached(wire.DecodeAttached(w))
 		}
 	}
@@ -275,10 +285,14 @@ func (t *trunk) receive(f *wire.ServerFrame) error {
 		feed.push(p)
 	}
 	if len(f.Replies) > 0 {
-		t.open -= len(f.Replies)
 		t.touch() // calls may have waited for these
 	}
 	for _, w := range f.Replies {
+		if w.GetId() == probeID {
+			t.probeAnswered(w)
+			continue
+		}
+		t.open--
 		if l := t.link(w.GetId()); l != nil {
 			if err := l.client.answer(l, w); err != nil {
 				return err

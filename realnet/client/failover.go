@@ -1,0 +1,172 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// A server that is frozen, cut off or far behind sends no events, and neither does one that has none. So each trunk that carries
+// feeds is probed, once for all of them. probe.go decides when. While a server is suspect the others are probed too, and the
+// feeds go to the first that answers.
+
+// probing is a trunk's part in that.
+type probing struct {
+	prober
+	timer       *time.Timer   // rings at wakeAt; nil: never set
+	due         bool          // a probe waits for the next frame
+	wantedUntil time.Duration // feeds of a suspect server may come here until then
+}
+
+// probeID names the probe on the wire. No link gives this name, because links count their calls from 1.
+const probeID = 1
+
+var errSilent = errors.New("it is silent or behind, and another server answers")
+
+// trunkTick happens to a trunk when its prober's time has come.
+type trunkTick struct{ trunk *trunk }
+
+func (e trunkTick) happen(*Client) {
+	if t := e.trunk; !t.closed {
+		t.tick()
+	}
+}
+
+// tick asks the prober, and does what it says.
+func (t *trunk) tick() {
+	now, p := clock(), &t.probing
+	d := t.demand(now)
+	send, leave := p.tick(now, d, t.received.Bytes())
+	if send {
+		p.due = true
+		t.touch()
+	}
+	if p.wakeAt != 0 {
+		t.tickIn(p.wakeAt - now)
+	}
+	if d == noDemand && len(t.links) == 0 { // it was opened for feeds that did not come
+		t.close()
+	}
+	if leave {
+		for _, l := range t.links {
+			l.client.failOver(l, now)
+		}
+	}
+}
+
+func (t *trunk) tickIn(d time.Duration) {
+	if p := &t.probing; p.timer == nil {
+		p.timer = time.AfterFunc(d, func() { t.owner.post(nil, trunkTick{t}) })
+	} else {
+		p.timer.Reset(d)
+	}
+}
+
+// watch has a trunk ticked that has a new demand, unless it is ticked anyway.
+func (t *trunk) watch() {
+	if p := &t.probing; p.wakeAt == 0 {
+		p.wakeAt = clock()
+		t.tickIn(0)
+	}
+}
+
+func (t *trunk) demand(now time.Duration) demand {
+	if now < t.probing.wantedUntil {
+		return following
+	}
+	d := noDemand
+	for _, l := range t.links {
+		for _, f := range l.client.feeds {
+			switch {
+			case !f.uses(l):
+			case f.granted:
+				return following
+			default:
+				d = attaching
+			}
+		}
+	}
+	return d
+}
+
+func (f *Feed) uses(l *clientLink) bool { return f.server == l.server && f.sub != 0 }
+
+// probeAnswered takes the reply to a probe. A server that is current says that it does not know the device.
+func (t *trunk) probeAnswered(r *wire.Reply) {
+	code := replica.Code(r.GetCode())
+	t.probing.answered(clock(), code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
+	t.tick()
+}
+
+// failOver moves the feeds on the link of a suspect server to one that is known to be current, if there is one yet.
+func (c *Client) failOver(l *clientLink, now time.Duration) {
+	feeds := slices.DeleteFunc(slices.Clone(c.feeds), func(f *Feed) bool { return !f.uses(l) })
+	if len(feeds) == 0 {
+		return
+	}
+	address := c.currentServer(l, now)
+	if address == "" {
+		return
+	}
+	for _, f := range feeds {
+		f.leave("server silent")
+	}
+	if slices.Contains(c.spare, address) { // the first spare server gets the link's place
+		c.spare = slices.Insert(without(c.spare, address), 0, address)
+	}
+	c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent)) // so commands leave, too
+	for _, f := range feeds {
+		if !f.ended && f.sub == 0 {
+			f.server = max(c.placeOf(address), 0)
+			f.attach()
+		}
+	}
+}
+
+// currentServer has the servers other than that of l probed, and gives one that has answered since l's became suspect.
+func (c *Client) currentServer(l *clientLink, now time.Duration) string {
+	var others []*trunk
+	add := func(address string) {
+		others = append(others, c.owner.trunk(c.pool, trunkKey{c.target(address), c.cfg.Agent}, helloOrigin(c.hello)))
+	}
+	for _, s := range c.servers {
+		switch {
+		case s.link == nil:
+			add(s.address)
+		case s.link != l:
+			others = append(others, s.link.trunk)
+		}
+	}
+	for _, address := range c.spare {
+		add(address)
+	}
+	var current []string
+	for _, t := range others {
+		p := &t.probing
+		p.wantedUntil = now + probeEvery
+		if epoch := t.hello.GetEpoch(); p.confirms(l.trunk.probing.suspectSince) && (epoch == 0 || epoch >= c.pos.Epoch) {
+			current = append(current, t.key.Address)
+		}
+		if p.wakeAt == 0 || p.sentAt == 0 && p.nextAt <= now {
+			t.tickIn(0)
+		}
+	}
+	if len(current) == 0 {
+		return ""
+	}
+	return current[int(c.cfg.Device[1])%len(current)] // the feeds of many clients spread
+}
+
+// feedServer is where a new feed asks first. The feeds of many clients spread over the servers, but avoid one that the client's
+// requests have just left without an answer.
+func (c *Client) feedServer() int {
+	i := int(c.cfg.Device[0]) % len(c.servers)
+	if s := c.servers[i]; s.trouble != nil || s.link != nil && len(s.link.sent) > 0 {
+		return c.machine.Server()
+	}
+	return i
+}

@@ -1,0 +1,112 @@
+package client
+
+import "time"
+
+// prober decides when a connection is probed, and when its server is suspect. It has no clock and no socket: failover.go tells it
+// what happens, and sends what it asks for.
+//
+// A probe is a linearizable read. A server that answers it runs, reaches a majority and has applied all that was acknowledged
+// before. Suspicion alone moves no feed: another server must answer a probe that was sent later. So a line that is slow or down
+// for all servers moves none.
+type prober struct {
+	sentAt      time.Duration // of the probe that has no answer yet; 0: none
+	nextAt      time.Duration // when the next probe is due
+	confirmedAt time.Duration // when the last probe was sent that found the server current
+	roundTrip   time.Duration // of recent probes
+
+	quietSince   time.Duration // an answer is expected, and no byte has come since; 0: none is expected
+	received     uint64        // bytes, at the last tick
+	suspectSince time.Duration // 0: the server is not suspect
+	refused      bool          // the last answer said that the server is not current
+
+	wakeAt time.Duration // when to tick next; 0: not before the demand changes
+	waited bool          // the last tick came late and gave no verdict
+}
+
+// demand is what the users of a connection want of its server.
+type demand uint8
+
+const (
+	noDemand  demand = iota
+	attaching        // feeds wait to be granted. That answer does for a probe, which would count as a call before login
+	following        // feeds run, or may come here from a suspect server
+)
+
+const (
+	probeEvery     = time.Second // from an answer to the next probe
+	answerWithin   = time.Second // plus two round trips
+	mostRoundTrip  = 2 * time.Second
+	suspectRecheck = 100 * time.Millisecond
+	lateTick       = 250 * time.Millisecond // a tick so late shows that this process did not run
+)
+
+// tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave now.
+// leave says that feeds are to go to any server that is confirmed since suspectSince.
+func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
+	if d == noDemand {
+		p.quietSince, p.suspectSince, p.refused, p.wakeAt = 0, 0, false, 0
+		return false, false
+	}
+	// After a pause of this process, what has arrived meanwhile is read first. Only once: a busy process is always late.
+	p.waited = !p.waited && p.wakeAt != 0 && now > p.wakeAt+lateTick
+	if send = d == following && p.sentAt == 0 && now >= p.nextAt; send {
+		p.sentAt = now
+	}
+	switch {
+	case d == following && p.sentAt == 0:
+		p.quietSince = 0
+	case send || p.quietSince == 0 || received != p.received: // the answer may stand behind a long backlog
+		p.quietSince = now
+	}
+	p.received = received
+
+	overdueAt := p.quietSince + answerWithin + 2*p.roundTrip
+	switch suspect := p.refused || p.quietSince != 0 && now >= overdueAt; {
+	case suspect:
+		if p.suspectSince == 0 {
+			p.suspectSince = now
+		}
+		p.wakeAt = now + suspectRecheck
+		return send, !p.waited
+	case p.quietSince != 0:
+		p.suspectSince, p.wakeAt = 0, overdueAt
+	default:
+		p.suspectSince, p.wakeAt = 0, p.nextAt
+	}
+	return send, false
+}
+
+// answered takes the answer to the probe. A tick must follow.
+func (p *prober) answered(now time.Duration, current bool) {
+	if p.sentAt == 0 {
+		return
+	}
+	p.nextAt = now + probeEvery
+	if current {
+		// The estimate falls at once and rises in steps, so one slow answer does not delay the next verdict much.
+		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, mostRoundTrip)
+		p.confirmedAt = p.sentAt
+	} else if !p.refused { // the probe may have met an election: the server gets the same chance as the others
+		p.nextAt = now
+	}
+	p.sentAt, p.refused = 0, !current
+}
+
+// granted notes that the server has granted a feed, which is as good as an answer until the next probe is due.
+func (p *prober) granted(now time.Duration) {
+	if p.nextAt == 0 {
+		p.nextAt = now + probeEvery
+	}
+}
+
+// confirms says whether the server has answered a probe that was sent at since or later. If not, such a probe is due at once.
+// A tick must follow.
+func (p *prober) confirms(since time.Duration) bool {
+	if p.refused {
+		return false
+	}
+	if p.confirmedAt < since {
+		p.nextAt = min(p.nextAt, since)
+	}
+	return p.confirmedAt >= since
+}
