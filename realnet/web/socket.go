@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -25,6 +26,7 @@ type relay struct {
 	conn    *realnet.GatewayConn
 	session *realnet.GatewaySession
 	device  *device
+	written atomic.Int64 // bytes of frames since the last ping
 }
 
 // socket serves an open page. The page names the device that it means: another tab may have signed in as somebody else.
@@ -40,13 +42,14 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	}
 	ws.SetReadLimit(maxFrame)
 	ctx, end := context.WithCancelCause(r.Context())
-	p := &relay{ws, connOf(r), h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), d}
+	p := &relay{ws: ws, conn: connOf(r), session: h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), device: d}
 	defer p.session.Close()
 	// Reads and writes end with the connection: at once if the server stops, else after the frame that says why.
 	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
 	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(requestWithin)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
+	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.written)) })
 	running.Go(func() {
 		for pause(ctx, beatEvery) {
 			_ = p.write(object{}) // the reader notices an end, too
@@ -66,6 +69,7 @@ func (p *relay) write(frame object) error {
 	if err != nil {
 		return err
 	}
+	p.written.Add(int64(len(text)))
 	p.conn.Hold(len(text))
 	defer p.conn.Hold(-len(text))
 	return p.ws.Write(context.Background(), websocket.MessageText, text)
