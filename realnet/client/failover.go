@@ -118,12 +118,16 @@ func (c *Client) failOver(l *clientLink, now time.Duration) {
 	if slices.Contains(c.spare, address) { // the first spare server gets the link's place
 		c.spare = slices.Insert(without(c.spare, address), 0, address)
 	}
+	lost := c.machine.Server() == l.server
 	c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent)) // so commands leave, too
 	for _, f := range feeds {
 		if !f.ended && f.sub == 0 {
 			f.server = max(c.placeOf(address), 0)
 			f.attach()
 		}
+	}
+	if lost { // people are told of the loss, and only an answer tells them that it is over
+		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})
 	}
 }
 

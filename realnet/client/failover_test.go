@@ -34,6 +34,9 @@ func TestFeedLeavesSilentServer(t *testing.T) {
 	cluster.say("1", "2")
 	for _, f := range feeds {
 		wantEvents(t, f, 1, 2)
+		if lost, back := <-f.client.Events(), <-f.client.Events(); lost.Kind != ServerLost || back.Kind != ServerBack {
+			t.Errorf("people are told %+v, and then %+v", lost, back)
+		}
 	}
 }
 
