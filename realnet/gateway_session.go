@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
@@ -129,13 +130,41 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	}
 	c.forwarded = true
 	s.running.Go(func() {
-		answer, err := s.gateway.forward(s.stream.ctx, r.GetLeader(), s.origin, c.call)
+		ctx, cancel := context.WithCancel(s.stream.ctx)
+		defer cancel()
+		s.running.Go(func() {
+			defer cancel()
+			s.gateway.server.awaitOtherLeader(ctx, r.GetLeader())
+		})
+		answer, err := s.gateway.forward(ctx, r.GetLeader(), s.origin, c.call)
 		if err != nil {
 			answer = &wire.Reply{Id: r.GetId(), Class: wire.Class_CLASS_UNKNOWN, Code: string(replica.Unavailable)}
 		}
 		_ = s.stream.SendMsg(&wire.ServerFrame{Replies: []*wire.Reply{answer}}) // or the client has gone
 	})
 	return true
+}
+
+// awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen leader leaves a
+// forwarded command without an answer, long after the others have replaced it.
+func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
+	const every = 500 * time.Millisecond
+	again := time.NewTimer(every)
+	defer again.Stop()
+	answer := make(chan *wire.StatusReply, 1)
+	for {
+		select {
+		case <-again.C:
+			s.post(happening{ask: answer})
+		case r := <-answer:
+			if r.GetLeader() != 0 && r.GetLeader() != leader {
+				return
+			}
+			again.Reset(every)
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // Close ends the session. No Send or Receive may be under way; the context given to Open ends those.

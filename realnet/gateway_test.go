@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/metadata"
 	grpcpeer "google.golang.org/grpc/peer"
@@ -50,5 +51,15 @@ func TestForwardingChecksTheKey(t *testing.T) {
 	g := startGateway(t)
 	if _, err := g.dial(t.Context(), forwardTarget{g.Addr(), trust.Key{1}}); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// A forwarded command is given up once another server leads than the one that it went to.
+func TestForwardingEndsWithTheLeader(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if startGateway(t).server.awaitOtherLeader(ctx, 2); ctx.Err() != nil {
+		t.Error("n1 leads, and the wait for n2 goes on")
 	}
 }
