@@ -44,7 +44,11 @@ func TestFeedLeavesSilentServer(t *testing.T) {
 func TestFeedStaysIfAllAreSilent(t *testing.T) {
 	t.Parallel()
 	cluster, pool := newFakeCluster(t, 3), NewPool(1, 0)
-	t.Cleanup(pool.Close)
+	t.Cleanup(func() {
+		if pool.Close(); len(pool.owners[0].trunks) > 0 {
+			t.Error("a trunk outlives its owner")
+		}
+	})
 	var closed atomic.Int32
 	probed := make(chan int, 1000)
 	cluster.setFault(func(server int, _ *replica.Call) fakeFault {

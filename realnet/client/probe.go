@@ -12,6 +12,7 @@ type prober struct {
 	sentAt      time.Duration // of the probe that has no answer yet; 0: none
 	nextAt      time.Duration // when the next probe is due
 	confirmedAt time.Duration // when the last probe was sent that found the server current
+	took        time.Duration // until that one was answered
 	roundTrip   time.Duration // of recent probes
 
 	quietSince   time.Duration // an answer is expected, and no byte has come since; 0: none is expected
@@ -41,7 +42,7 @@ const (
 )
 
 // tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave now.
-// leave says that feeds are to go to any server that is confirmed since suspectSince.
+// leave says that feeds are to go to any server that replaces this one.
 func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
 	if d == noDemand {
 		p.quietSince, p.suspectSince, p.refused, p.wakeAt = 0, 0, false, 0
@@ -85,7 +86,7 @@ func (p *prober) answered(now time.Duration, current bool) {
 	if current {
 		// The estimate falls at once and rises in steps, so one slow answer does not delay the next verdict much.
 		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, mostRoundTrip)
-		p.confirmedAt = p.sentAt
+		p.confirmedAt, p.took = p.sentAt, now-p.sentAt
 	} else if !p.refused { // the probe may have met an election: the server gets the same chance as the others
 		p.nextAt = now
 	}
@@ -99,14 +100,16 @@ func (p *prober) granted(now time.Duration) {
 	}
 }
 
-// confirms says whether the server has answered a probe that was sent at since or later. If not, such a probe is due at once.
-// A tick must follow.
-func (p *prober) confirms(since time.Duration) bool {
-	if p.refused {
+// replaces says whether feeds are to come here from a suspect server. This server must have answered a probe that was sent since
+// the suspicion began; if it has not, such a probe is due at once, and a tick must follow. A connection that is still being made
+// gets the three round trips that this takes.
+func (p *prober) replaces(now time.Duration, suspect *prober) bool {
+	switch {
+	case p.refused:
+		return false
+	case p.confirmedAt < suspect.suspectSince:
+		p.nextAt = min(p.nextAt, now)
 		return false
 	}
-	if p.confirmedAt < since {
-		p.nextAt = min(p.nextAt, since)
-	}
-	return p.confirmedAt >= since
+	return suspect.received > 0 || now >= suspect.suspectSince+3*p.took
 }

@@ -130,17 +130,29 @@ func TestNoProbeBeforeAFeedRuns(t *testing.T) {
 // Only the answer to a probe that left after the suspicion began invites feeds. That probe leaves at once.
 func TestOnlyALaterProbeConfirms(t *testing.T) {
 	var p prober
+	suspect := &prober{suspectSince: 200 * milli, received: 1}
 	p.tick(100*milli, following, 0)
 	p.answered(300*milli, true)
-	if p.confirms(200 * milli) {
+	if p.replaces(300*milli, suspect) {
 		t.Error("an earlier probe confirms")
 	}
 	for _, current := range []bool{false, true} {
 		if send, _ := p.tick(300*milli, following, 0); !send {
 			t.Fatal("no probe is sent")
 		}
-		if p.answered(300*milli, current); p.confirms(200*milli) != current {
-			t.Errorf("current is %v, confirms is not", current)
+		if p.answered(300*milli, current); p.replaces(300*milli, suspect) != current {
+			t.Errorf("current is %v, replaces is not", current)
 		}
+	}
+}
+
+// On a slow line, a connection that is still being made does not lose its feeds to one that is there already.
+func TestSlowConnectIsWaitedFor(t *testing.T) {
+	var p prober
+	connecting := &prober{suspectSince: time.Second}
+	p.tick(time.Second, following, 0)
+	p.answered(1700*milli, true)
+	if early, late := p.replaces(3*700*milli, connecting), p.replaces(3100*milli, connecting); early || !late {
+		t.Errorf("replaced after three round trips: %v, and a second later: %v", early, late)
 	}
 }

@@ -186,6 +186,15 @@ func (t *trunk) close() {
 	}
 }
 
+// closeTrunks closes those that no client has joined, and that would outlive their owner.
+func (o *owner) closeTrunks() {
+	for _, list := range o.trunks {
+		for _, t := range list {
+			t.close()
+		}
+	}
+}
+
 // end tells all who used the trunk that it is gone.
 func (t *trunk) end(err error) {
 	t.close()
