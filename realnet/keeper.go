@@ -152,6 +152,7 @@ func (w *storeWorkers) close() {
 }
 
 func (s *Server) fetch(f *replica.Fetch) (replica.Input, *replica.Stop) {
+	defer s.guests.freshness.Reading(s.now())()
 	rows, err := s.store.Rows(f.Ranges)
 	return replica.FetchAnswer(f, rows, err)
 }

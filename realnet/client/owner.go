@@ -97,6 +97,7 @@ func (o *owner) run() {
 
 // end answers what was posted too late.
 func (o *owner) end() {
+	o.closeTrunks()
 	o.mu.Lock()
 	late := o.inbox
 	o.inbox, o.ended = nil, true

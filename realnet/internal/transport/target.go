@@ -38,7 +38,10 @@ func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
 		return t.Keys.Dial(ctx, address, t.Insecure)
 	}
 	conn, err := socket.Dial(ctx, address)
-	return &Conn{Conn: conn}, err
+	if err != nil {
+		return nil, err
+	}
+	return &Conn{Conn: counted(conn)}, nil
 }
 
 func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientConn, error) {

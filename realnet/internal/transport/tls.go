@@ -29,7 +29,7 @@ func StartTLS(ctx context.Context, conn net.Conn, address string, noTLS error, a
 	cfg.ServerName, _, _ = net.SplitHostPort(address)
 	cfg.InsecureSkipVerify = true // VerifyConnection does it instead
 	cfg.VerifyConnection = func(s tls.ConnectionState) error { return accept(s.PeerCertificates) }
-	c := tls.Client(conn, cfg)
+	c := tls.Client(counted(conn), cfg)
 	if err := step(ctx, c.HandshakeContext); err != nil {
 		_ = conn.Close()
 		if errors.As(err, new(tls.RecordHeaderError)) {
@@ -65,7 +65,7 @@ type dialerCredentials struct {
 }
 
 func (dialerCredentials) ClientHandshake(_ context.Context, _ string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return conn, conn.(*Conn), nil
+	return counted(conn), conn.(*Conn), nil
 }
 
 // OfOtherCluster says that a certificate names a cluster, and not the given one. An empty cluster is not known.
