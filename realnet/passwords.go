@@ -4,14 +4,17 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
-	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
 
 	"parley/core/chat"
+	"parley/realnet/internal/password"
 	"parley/realnet/wire"
 )
 
@@ -30,27 +33,42 @@ const (
 	keyLen  = 32
 )
 
-// hash makes the encoded, salted hash of a password, in the form PHC agreed on.
-func (a Argon) hash(password string) string {
-	var salt [saltLen]byte
-	rand.Read(salt[:]) // never fails
-	key := argon2.IDKey([]byte(password), salt[:], a.Passes, a.MemoryKiB, a.Lanes, keyLen)
-	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, a.MemoryKiB, a.Passes, a.Lanes,
-		base64.RawStdEncoding.EncodeToString(salt[:]), base64.RawStdEncoding.EncodeToString(key))
+// hash makes the encoded, salted hash of a password as it was typed, in the PHC string format. If the password has another
+// canonical form, a space and the key of that form follow. Servers of 0.1 and 0.2 read up to the space, so they can check it too.
+func (a Argon) hash(typed string) string {
+	salt := make([]byte, saltLen)
+	rand.Read(salt) // never fails
+	encode := base64.RawStdEncoding.EncodeToString
+	encoded := fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, a.MemoryKiB, a.Passes, a.Lanes,
+		encode(salt), encode(a.key(typed, salt)))
+	if canonical := password.Canonical(typed); canonical != typed {
+		encoded += " " + encode(a.key(canonical, salt))
+	}
+	return encoded
+}
+
+func (a Argon) key(form string, salt []byte) []byte {
+	return argon2.IDKey([]byte(form), salt, a.Passes, a.MemoryKiB, a.Lanes, keyLen)
 }
 
 // verify checks a password against an encoded hash. If there is none, or none that can be read, the
-// answer is no, and takes as long as a yes.
-func (a Argon) verify(password, encoded string) bool {
-	in, salt, key, err := parseHash(encoded)
+// answer is no, and takes as long as for a wrong password.
+func (a Argon) verify(typed, encoded string) bool {
+	in, salt, keys, err := parseHash(encoded)
 	if err != nil {
-		in, salt, key = a, make([]byte, saltLen), make([]byte, keyLen)
+		in, salt, keys = a, make([]byte, saltLen), nil
 	}
-	got := argon2.IDKey([]byte(password), salt, in.Passes, in.MemoryKiB, in.Lanes, keyLen)
-	return subtle.ConstantTimeCompare(got, key) == 1 && err == nil
+	for _, form := range password.Forms(typed) {
+		got := in.key(form, salt)
+		if slices.ContainsFunc(keys, func(key []byte) bool { return subtle.ConstantTimeCompare(got, key) == 1 }) {
+			return true
+		}
+	}
+	return false
 }
 
-func parseHash(encoded string) (a Argon, salt, key []byte, err error) {
+func parseHash(encoded string) (a Argon, salt []byte, keys [][]byte, err error) {
+	encoded, canonical, _ := strings.Cut(encoded, " ")
 	var version int
 	var rest string
 	if _, err = fmt.Sscanf(encoded, "$argon2id$v=%d$m=%d,t=%d,p=%d$%s",
@@ -61,24 +79,27 @@ func parseHash(encoded string) (a Argon, salt, key []byte, err error) {
 	if version != argon2.Version || a.MemoryKiB > 1<<20 || a.Passes == 0 || a.Passes > 100 || a.Lanes == 0 {
 		return a, nil, nil, fmt.Errorf("password hash: version %d, %+v", version, a)
 	}
-	if len(rest) != base64.RawStdEncoding.EncodedLen(saltLen)+1+base64.RawStdEncoding.EncodedLen(keyLen) {
-		return a, nil, nil, fmt.Errorf("password hash: %d bytes of salt and key", len(rest))
+	saltText, typed, _ := strings.Cut(rest, "$")
+	if salt, err = base64.RawStdEncoding.DecodeString(saltText); err != nil || len(salt) != saltLen {
+		return a, nil, nil, errors.New("password hash: the salt is damaged")
 	}
-	cut := base64.RawStdEncoding.EncodedLen(saltLen)
-	salt, err = base64.RawStdEncoding.DecodeString(rest[:cut])
-	if err == nil {
-		key, err = base64.RawStdEncoding.DecodeString(rest[cut+1:])
+	for text := range strings.FieldsSeq(typed + " " + canonical) {
+		key, err := base64.RawStdEncoding.DecodeString(text)
+		if err != nil || len(key) != keyLen {
+			return a, nil, nil, errors.New("password hash: a key is damaged")
+		}
+		keys = append(keys, key)
 	}
-	return a, salt, key, err
+	return a, salt, keys, nil
 }
 
 // tooShort says whether a command would set a password of fewer characters than least.
 func tooShort(cmd chat.Command, s *wire.Secrets, least int) bool {
-	info, password := chat.InfoOf(cmd), s.NewPassword
+	info, typed := chat.InfoOf(cmd), s.NewPassword
 	if info.FirstContact { // it has no present password, and gives the new one in its place
-		password = s.Password
+		typed = s.Password
 	}
-	return info.SetsPassword && utf8.RuneCountInString(password) < least
+	return info.SetsPassword && password.Length(typed) < least
 }
 
 // passwordJob is a password to be checked against a hash, or to be hashed.

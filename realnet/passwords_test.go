@@ -1,8 +1,12 @@
 package realnet
 
 import (
+	"encoding/base64"
+	"fmt"
 	"strings"
 	"testing"
+
+	"golang.org/x/crypto/argon2"
 )
 
 var cheapArgon = Argon{MemoryKiB: 8, Passes: 1, Lanes: 1}
@@ -35,5 +39,52 @@ func TestPasswordHashDamaged(t *testing.T) {
 		if cheapArgon.verify("x", bad) {
 			t.Errorf("%q opens", bad)
 		}
+	}
+}
+
+// hashOf02 is the hash that 0.1 and 0.2 store: of the password as it arrived.
+func hashOf02(typed string) string {
+	salt, encode := make([]byte, saltLen), base64.RawStdEncoding.EncodeToString
+	return "$argon2id$v=19$m=8,t=1,p=1$" + encode(salt) + "$" + encode(argon2.IDKey([]byte(typed), salt, 1, 8, 1, keyLen))
+}
+
+// A password opens in every form that looks the same, whichever of them was set.
+func TestPasswordInAnotherForm(t *testing.T) {
+	forms := []string{"it's a café", "it’s a\u00a0cafe\u0301", "\ufeffit's a café\r\n", "ｉｔ＇ｓ　ａ　ｃａｆé"}
+	for _, set := range forms {
+		hash := cheapArgon.hash(set)
+		for _, typed := range forms {
+			if !cheapArgon.verify(typed, hash) {
+				t.Errorf("%+q does not open the hash of %+q", typed, set)
+			}
+		}
+		if cheapArgon.verify("it's a cafe", hash) {
+			t.Errorf("another password opens the hash of %+q", set)
+		}
+	}
+}
+
+// A hash of 0.2 opens with the password as it was set, with other accents, and without its byte-order mark.
+func TestPasswordHashOf02(t *testing.T) {
+	for set, typed := range map[string]string{
+		"café": "cafe\u0301", "cafe\u0301": "café", "\ufeffsecret": "secret", "secret": "\ufeffｓecret\r\n", "é’s\u00a0": "e\u0301’s\u00a0",
+	} {
+		if hash := hashOf02(set); !cheapArgon.verify(set, hash) || !cheapArgon.verify(typed, hash) || cheapArgon.verify(typed+"x", hash) {
+			t.Errorf("the hash of %+q must open with that and with %+q, and with no other", set, typed)
+		}
+	}
+}
+
+// A server of 0.2 finds in today's hash the key of the password as it was typed.
+func TestPasswordHashServes02(t *testing.T) {
+	const typed = "it’s a cafe\u0301"
+	var rest string
+	if _, err := fmt.Sscanf(cheapArgon.hash(typed), "$argon2id$v=19$m=8,t=1,p=1$%s", &rest); err != nil { // as 0.2 reads it
+		t.Fatal(err)
+	}
+	saltText, key, _ := strings.Cut(rest, "$")
+	salt, _ := base64.RawStdEncoding.DecodeString(saltText)
+	if want := base64.RawStdEncoding.EncodeToString(argon2.IDKey([]byte(typed), salt, 1, 8, 1, keyLen)); key != want {
+		t.Errorf("0.2 reads the key %q, want %q", key, want)
 	}
 }
