@@ -1,14 +1,17 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	goio "io"
 	"os"
 	"strings"
 
 	"golang.org/x/term"
+
+	"parley/internal/pasted"
+	"parley/internal/textio"
 )
 
 // terminalOf gives the descriptor of standard input, if that is a terminal.
@@ -22,10 +25,10 @@ func terminalOf(io stdio) (fd int, ok bool) {
 
 // promptLine reads a line of standard input. At a terminal it shows the prompt, and hides a secret.
 func promptLine(ctx context.Context, io stdio, prompt string, secret bool) (string, error) {
-	read := func() ([]byte, error) {
-		lines := bufio.NewScanner(io.in)
-		lines.Scan()
-		return lines.Bytes(), lines.Err()
+	in := textio.NewReader(io.in)
+	read := in.Line
+	if secret {
+		read = in.Password
 	}
 	if fd, ok := terminalOf(io); ok {
 		fmt.Fprint(io.err, prompt)
@@ -36,10 +39,13 @@ func promptLine(ctx context.Context, io stdio, prompt string, secret bool) (stri
 			}
 			defer fmt.Fprintln(io.err)
 			defer term.Restore(fd, state) // after Ctrl+C, too
-			read = func() ([]byte, error) { return term.ReadPassword(fd) }
+			read = func() (string, error) {
+				line, err := term.ReadPassword(fd)
+				return string(line), err
+			}
 		}
 	}
-	var line []byte
+	var line string
 	done := make(chan error, 1)
 	go func() { // ends with the process at the latest
 		var err error
@@ -48,20 +54,29 @@ func promptLine(ctx context.Context, io stdio, prompt string, secret bool) (stri
 	}()
 	select {
 	case err := <-done:
-		if err != nil {
+		if err != nil && err != goio.EOF {
 			return "", fmt.Errorf("read standard input: %w", err)
 		}
-		return string(line), nil
+		return line, nil
 	case <-ctx.Done():
 		return "", errors.New("interrupted: nothing was changed")
 	}
 }
 
-// newPassword asks twice at a terminal, and else takes the first line of standard input.
+// newPassword asks twice at a terminal, and else takes the first line of standard input that is not empty, as parley does.
 func newPassword(ctx context.Context, io stdio, name string) (string, error) {
 	password, err := promptLine(ctx, io, "New password for "+name+": ", true)
-	if _, typed := terminalOf(io); err != nil || !typed {
-		return password, err
+	if err != nil {
+		return "", err
+	}
+	if fault, hint := textio.Check(password); fault != "" {
+		return "", &exitError{exitNo, errors.New("the password " + fault), hint}
+	}
+	if _, typed := terminalOf(io); !typed {
+		if strings.TrimSpace(password) != password {
+			fmt.Fprintln(io.err, "the password begins or ends with a space, which is taken as part of it")
+		}
+		return password, nil
 	}
 	again, err := promptLine(ctx, io, "Again: ", true)
 	if err == nil && again != password {
@@ -79,4 +94,16 @@ func confirmDeletion(ctx context.Context, io stdio, name string) error {
 		err = errors.New("that is not the name: nothing was changed")
 	}
 	return err
+}
+
+// readToken gives a token as it is, or reads it from standard input if it is "-".
+func readToken(token string, io stdio) (string, error) {
+	if token != "-" {
+		return token, nil
+	}
+	token, err := pasted.Read(textio.NewReader(io.in), io.err, "Token: ")
+	if err != nil {
+		return "", fmt.Errorf("read the token: %w", err)
+	}
+	return token, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/pasted"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/wire"
@@ -64,9 +65,10 @@ func (in Invitation) String() string {
 	return text
 }
 
-// ParseInvitation reads an invitation, also with the quotes, brackets and line breaks that mail adds. Its errors never hold the code.
+// ParseInvitation reads an invitation, also as mail and chat programs wrap and quote it, and among other text.
+// Its errors never hold the code.
 func ParseInvitation(text string) (in Invitation, err error) {
-	rest, ok := strings.CutPrefix(trimInvitation(text), invitationScheme)
+	rest, ok := strings.CutPrefix(pasted.Token(text), invitationScheme)
 	if !ok {
 		return in, fmt.Errorf("this is not an invite: those begin with %s", invitationScheme)
 	}
@@ -79,6 +81,9 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	}
 	if in.Servers, err = hostport.Complete(strings.Split(strings.TrimSuffix(servers, "/"), ",")); err != nil {
 		return in, fmt.Errorf("read the invite: %w", err)
+	}
+	if _, err := hostport.Complete(in.Servers); err != nil { // a host with a stray bracket has become no address
+		return Invitation{}, errDamagedInvitation
 	}
 	for key := range slices.Chunk(keys, len(Key{})) {
 		in.Keys = append(in.Keys, Key(key))

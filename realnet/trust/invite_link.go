@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/pasted"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/wire"
 )
@@ -33,7 +34,7 @@ func (in Invitation) Text(page string) string {
 // ResolveInvitation reads an invitation in either form. For a link it asks the page for addresses and keys, and trusts them as it
 // trusts the page's certificate. The code is not sent there, and is in no error.
 func ResolveInvitation(ctx context.Context, text string) (Invitation, error) {
-	link := trimInvitation(text)
+	link := pasted.Token(text)
 	if !strings.HasPrefix(link, "https://") && !strings.HasPrefix(link, "http://") {
 		return ParseInvitation(text)
 	}
@@ -47,11 +48,6 @@ func ResolveInvitation(ctx context.Context, text string) (Invitation, error) {
 	}
 	in.Code = code
 	return in, nil
-}
-
-// trimInvitation removes the quotes, brackets and line breaks that mail adds.
-func trimInvitation(text string) string {
-	return strings.Trim(strings.Join(strings.Fields(text), ""), "'\"`<>“”‘’.")
 }
 
 func parseInviteLink(link string) (page string, code []byte, err error) {

@@ -3,6 +3,7 @@
 /** @import { Child, Values } from './dom.js' */
 import { request } from './connection.js';
 import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from './dom.js';
+import { inviteCode } from './invite.js';
 import { NAME_RULE, Refusal, explain } from './refusals.js';
 import { state } from './state.js';
 import { dateAndTime } from './text.js';
@@ -15,12 +16,9 @@ function deviceLabel() {
   return (find(['Firefox', 'Edg', 'Chrome', 'Safari']) ?? 'a browser').replace('Edg', 'Edge') + (system ? ` on ${system}` : '');
 }
 
-/**
- * inviteCode finds the code in a link, or in a parley:// invite.
- * @param {string} text
- */
-function inviteCode(text) {
-  const code = text.replace(/\s/g, '').match(/(?:^|[#.])([\w-]{22})\W*$/)?.[1];
+/** @param {string} text */
+function wholeCode(text) {
+  const code = inviteCode(text);
   if (!code) throw new Error('The invite is damaged or cut off. Copy all of it.');
   return code;
 }
@@ -40,7 +38,7 @@ function show(title, text, ...content) {
  */
 export function signIn(why = '', unsent = []) {
   const { policy, clusterName } = state.hello;
-  const invite = location.pathname === '/join' ? location.hash : '';
+  const invite = location.pathname === '/join' && location.hash ? `/join${location.hash}` : '';
   const lastName = localStorage.getItem('name') ?? '';
   /** @type {PromiseWithResolvers<void>} */
   const { promise, resolve } = Promise.withResolvers();
@@ -65,9 +63,11 @@ export function signIn(why = '', unsent = []) {
   }
 
   function showSignup() {
-    const all = [fields(true), policy.inviteOnly && !invite && field('Invite', 'code', {}, 'Paste what an administrator has sent you.')];
+    const cutOff = Boolean(invite) && !inviteCode(invite);
+    const all = [fields(true), (cutOff || (policy.inviteOnly && !invite)) &&
+      field('Invite', 'code', {}, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
     show('Create your account', invite ? `You are invited to ${clusterName} on Parley.` : `Join ${clusterName} on Parley.`,
-      form(all, 'Create account', ({ code = invite, ...values }) => submit('signup', values, code ? { invite: inviteCode(code) } : {})),
+      form(all, 'Create account', ({ code = invite, ...values }) => submit('signup', values, code ? { invite: wholeCode(code) } : {})),
       el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')));
   }
 

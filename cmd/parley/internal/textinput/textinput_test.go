@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/textio"
 )
 
 // The first line is read when it is there, and not when more comes.
@@ -54,11 +55,11 @@ func TestTextRefused(t *testing.T) {
 		}
 	}
 	long := strings.Repeat("0123456789", 100_000)
-	if got, _ := NewReader(strings.NewReader(long)).All(); CheckBody(got) == nil || len(got) > 2*mostText {
+	if got, _ := NewReader(strings.NewReader(long)).All(); CheckBody(got) == nil || len(got) > 2*textio.MaxBytes {
 		t.Errorf("%d characters of a million are kept, and are no error", len(got))
 	}
 	in := NewReader(strings.NewReader(long + "\nnext"))
-	if got, _ := in.Line(); CheckBody(got) == nil || len(got) > 2*mostText {
+	if got, _ := in.Line(); CheckBody(got) == nil || len(got) > 2*textio.MaxBytes {
 		t.Errorf("%d characters of a long line are kept, and are no error", len(got))
 	}
 	if got, err := in.Line(); got != "next" || err != nil {

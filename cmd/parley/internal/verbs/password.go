@@ -93,21 +93,17 @@ func (p *passwords) fromFile() (string, error) {
 
 // read gives the next line that is not empty. Spaces belong to a password, but are seldom meant at its end.
 func (p *passwords) read(in *textinput.Reader, name string, none *problem.Error) (string, error) {
-	for {
-		line, err := in.Line()
-		switch {
-		case err != nil:
-			return "", none
-		case line == "":
-			continue
-		case strings.TrimSpace(line) != line:
-			p.app.Note("the password from %s begins or ends with a space, which is taken as part of it", safe.Text(name))
-		}
-		if bad := textinput.Check("the password from "+name, line); bad != nil {
-			return "", bad
-		}
-		return line, nil
+	line, err := in.Password()
+	if err != nil {
+		return "", none
 	}
+	if bad := textinput.Check("the password from "+name, line); bad != nil {
+		return "", bad
+	}
+	if strings.TrimSpace(line) != line {
+		p.app.Note("the password from %s begins or ends with a space, which is taken as part of it", safe.Text(name))
+	}
+	return line, nil
 }
 
 // ifNeeded is next, where the cluster has passwords at all.

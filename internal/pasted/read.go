@@ -1,0 +1,108 @@
+package pasted
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"parley/internal/textio"
+)
+
+const (
+	pasteGap = 250 * time.Millisecond // the longest pause between two lines that were pasted or piped together
+	pipeGap  = 5 * time.Second        // the same, where a pipe has given the beginning of a token
+	maxLines = 500
+)
+
+// Read reads as many lines as a token takes, and returns it as Token does. It fails only if the input has no text.
+//
+// In a pipe, the lines behind the token stay for the next reader: they may hold a password. At a terminal, Read writes its
+// prompts to out, and drops the rest of a paste, which would otherwise answer the next prompt.
+func Read(in *textio.Reader, out io.Writer, prompt string) (string, error) {
+	r := reading{in: in, out: io.Discard}
+	if in.IsTerminal() {
+		r.out = out
+	}
+	for more := true; more; more = r.wantsMore() {
+		if r.token == "" {
+			fmt.Fprint(r.out, prompt)
+		}
+		line, err := in.Line()
+		if err != nil && r.token == "" {
+			return "", err
+		} else if err != nil {
+			break
+		}
+		r.add(line)
+	}
+	r.finish()
+	return r.token, nil
+}
+
+// reading is one call of Read.
+type reading struct {
+	in    *textio.Reader
+	out   io.Writer
+	lines []string
+	bytes int // of lines
+
+	token string // the best so far …
+	found state
+	used  int // … which takes so many lines
+}
+
+func (r *reading) add(line string) {
+	if r.token == "" { // only empty lines so far
+		r.lines = nil
+	}
+	r.lines, r.bytes = append(r.lines, line), r.bytes+len(line)
+	if token, s := find(strings.Join(r.lines, "\n")); s > r.found || s == r.found && token != r.token {
+		r.token, r.found, r.used = token, s, len(r.lines)
+	}
+}
+
+func (r *reading) wantsMore() bool {
+	switch {
+	case r.token == "":
+		return true
+	case r.found == complete || r.bytes >= maxBytes || len(r.lines) >= maxLines:
+		return false
+	case r.found == partial && !r.in.IsTerminal():
+		return r.in.Pending(pipeGap)
+	case r.in.Pending(pasteGap):
+		return true
+	case r.found == partial && strings.TrimSpace(r.lines[len(r.lines)-1]) != "":
+		fmt.Fprint(r.out, "The rest of it (Enter if there is none): ")
+		return true
+	}
+	return false
+}
+
+// finish leaves in the input what is meant for the next reader.
+func (r *reading) finish() {
+	r.in.Unread(r.lines[r.used:])
+	switch {
+	case r.found >= codeless && r.token == strings.TrimSpace(r.lines[0]): // no mail: what follows was typed ahead, or is a script's
+	case r.in.IsTerminal():
+		r.in.Discard(pasteGap)
+	default:
+		r.skipQuote()
+	}
+}
+
+// skipQuote skips the lines that close the brackets around a token, or go on with its quotation.
+func (r *reading) skipQuote() {
+	isQuoted := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), ">") }
+	quoted := isQuoted(r.lines[r.used-1])
+	for n := 0; n < maxLines && r.in.Pending(pasteGap); n++ {
+		line, err := r.in.Line()
+		if err != nil {
+			return
+		}
+		if closes := strings.Trim(line, " \t>'\"`”’»).") == ""; !closes && !(quoted && isQuoted(line)) {
+			r.in.Unread([]string{line})
+			return
+		}
+	}
+}

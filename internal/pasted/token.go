@@ -1,0 +1,154 @@
+// Package pasted finds an invite, an invite's link or a server's token in what mail and chat programs make of it: wrapped, quoted,
+// in brackets, or inside a sentence. It knows only their shapes. The packages that print them check and decode them.
+//
+// realnet/web/page/invite.js does the same for the page.
+package pasted
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// Token returns the first complete token in a text, as it was printed. If there is none, it returns the nearest thing to one, so
+// that a parser can say what is wrong with it.
+func Token(text string) string {
+	token, _ := find(text)
+	return token
+}
+
+// state is how much of a token a text has.
+type state int
+
+const (
+	absent   state = iota
+	partial        // it begins like one
+	codeless       // an invite without a code, or one that is wrapped just before the code or before another key
+	complete       // nothing can follow
+)
+
+const (
+	maxBytes  = 32 << 10 // of the text that is searched
+	maxStarts = 100      // a mail may have other links
+	keyChars  = 24       // of one server's key in an invite
+)
+
+var (
+	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley[12]-`)
+
+	withCode    = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
+	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
+	founder     = regexp.MustCompile(`^(parley[12]-)([\w-]*)`)
+	extent      = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?") // up to where no token can go on
+
+	// lineEnds unifies line ends, and removes what shells and quoted-printable mail put before them.
+	lineEnds = strings.NewReplacer("\\\r\n", "\n", "\\\n", "\n", "=\r\n", "\n", "=\n", "\n", "\r\n", "\n", "\r", "\n")
+	// escapes undoes what link scanners do to a URL.
+	escapes = strings.NewReplacer("%3A", ":", "%3a", ":", "%2F", "/", "%2f", "/", "%23", "#", "%2C", ",", "%2c", ",")
+)
+
+func find(text string) (token string, s state) {
+	text = lineEnds.Replace(text[:min(len(text), maxBytes)])
+	if token, s = join(text).find(); s < codeless {
+		if unescaped, better := join(escapes.Replace(text)).find(); better > s {
+			return unescaped, better
+		}
+	}
+	return token, s
+}
+
+// joined is a text without its spaces, line ends and quote marks.
+type joined struct {
+	text string
+	gaps map[int]string // what was removed, by offset in text
+}
+
+func join(text string) joined {
+	var b strings.Builder
+	gaps := map[int]string{}
+	for _, r := range text {
+		switch {
+		case r == 0 || unicode.Is(unicode.Cf, r): // UTF-16 without a byte-order mark, soft hyphens, zero-width spaces
+		case r == '>' || r == '|' || unicode.IsSpace(r):
+			if gap := gaps[b.Len()]; len(gap) < 100 {
+				gaps[b.Len()] = gap + string(r)
+			}
+		case r == '‑': // a hyphen that does not break
+			b.WriteByte('-')
+		default:
+			b.WriteRune(r)
+		}
+	}
+	return joined{b.String(), gaps}
+}
+
+func (j joined) find() (best string, s state) {
+	best = j.text
+	for _, at := range start.FindAllStringIndex(j.text, maxStarts) {
+		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones begin a sentence with a capital
+		if token, found := j.tokenAt(at[0], rest); found > s {
+			best, s = token, found
+		}
+	}
+	return best, s
+}
+
+// tokenAt measures the token at the beginning of rest, which stands at an offset of the text.
+func (j joined) tokenAt(offset int, rest string) (string, state) {
+	if n := completeLen(rest); n > 0 && (n == len(rest) || j.gaps[offset+n] != "" || !isBase64(rest[n])) {
+		return rest[:n], complete
+	}
+	rest = extent.FindString(rest)
+	// After a single line end the token may go on, and be damaged there.
+	stops := func(n int) bool {
+		gap := j.gaps[offset+n]
+		return n == len(rest) || gap != "" && rest[n] != '#' && rest[n] != '.' && (gap[0] == '>' || strings.Count(gap, "\n") != 1)
+	}
+	for _, n := range slices.Backward(codelessLens(rest)) {
+		if stops(n) || stops(len(rest)-len(strings.TrimLeft(rest[n:], ".,;!?]"))) {
+			return rest[:n], codeless
+		}
+	}
+	return strings.TrimRight(rest, "."), partial
+}
+
+// codelessLens lists the lengths at which the beginning of a text is an invite without a code: a link, or any number of keys.
+func codelessLens(text string) (lens []int) {
+	m := withoutCode.FindStringSubmatch(text)
+	switch {
+	case m == nil:
+		return nil
+	case m[1] == "":
+		return []int{len(m[0])}
+	}
+	for n := len(m[0]) - len(m[1]) + keyChars; n <= len(m[0]); n += keyChars {
+		lens = append(lens, n)
+	}
+	return lens
+}
+
+// completeLen is the length of the complete token with which a text begins, or 0.
+func completeLen(text string) int {
+	m := founder.FindStringSubmatch(text)
+	if m == nil {
+		return len(withCode.FindString(text))
+	}
+	// A founder's token is JSON and 4 bytes of checksum, in base64.
+	raw, _ := base64.RawURLEncoding.DecodeString(m[2]) // up to the error, if other text follows
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	if decoder.Decode(new(struct{})) != nil {
+		return 0
+	}
+	if n := len(m[1]) + base64.RawURLEncoding.EncodedLen(int(decoder.InputOffset())+4); n <= len(m[0]) {
+		return n
+	}
+	return 0
+}
+
+func isBase64(c byte) bool {
+	return c == '-' || c == '_' || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z'
+}
