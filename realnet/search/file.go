@@ -19,12 +19,15 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/words"
 )
 
 const (
 	fileName = "index.db"
-	format   = "1" // of the schema and the terms. A file of another one is built again
+	format   = "1/" + words.Version // of the schema and the terms; 0.2 has "1". A file of another one is built again
 )
+
+var errOtherFormat = errors.New("it is of another version")
 
 // A message's rowid is the index of its entry. No text is stored, only terms. The terms of who may read a message begin with
 // an underscore, which no word does. A power cut may lose the last transactions; progress goes back with them.
@@ -72,11 +75,16 @@ func openFile(dir, history string) (f file, through raft.Index, err error) {
 	}
 	f.SetMaxIdleConns(Searchers + 1)
 	history = format + " " + history
+	var stored string
 	if _, err = f.Exec(schema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history); err == nil {
-		err = f.QueryRow("SELECT through FROM progress WHERE history = ?", history).Scan(&through)
+		err = f.QueryRow("SELECT history, through FROM progress").Scan(&stored, &through)
 	}
-	if errors.Is(err, sql.ErrNoRows) {
-		err = errors.New("it is of another cluster, epoch or version")
+	switch {
+	case err != nil:
+	case !strings.HasPrefix(stored, format+" "):
+		err = errOtherFormat
+	case stored != history:
+		err = errors.New("it is of another cluster or epoch")
 	}
 	if err != nil {
 		return file{}, 0, errors.Join(fmt.Errorf("open the index: %w", err), f.Close())
@@ -116,7 +124,7 @@ func (f file) write(b *batch) error {
 		default:
 			exec("INSERT OR IGNORE INTO private VALUES (?, ?, ?)", d.entry, d.conversation, d.seq)
 		}
-		exec("INSERT INTO message(rowid, terms) VALUES (?, ?)", d.entry, readers+" "+terms(d.body))
+		exec("INSERT INTO message(rowid, terms) VALUES (?, ?)", d.entry, readers+" "+words.Terms(d.body))
 	}
 	if exec("UPDATE progress SET through = ?", b.through); err != nil {
 		return err
@@ -125,7 +133,7 @@ func (f file) write(b *batch) error {
 }
 
 // find gives the newest messages that match an expression, among those that the asker may see.
-func (f file) find(ctx context.Context, words string, q *replica.Match) (entries []uint64, err error) {
+func (f file) find(ctx context.Context, expression string, q *replica.Match) (entries []uint64, err error) {
 	first := map[string]uint64{} // by the term that gives access: the first number that may be read
 	if q.Account != 0 {
 		first[publicTerm], first[accountTerm(q.Account)] = 0, 0
@@ -135,7 +143,7 @@ func (f file) find(ctx context.Context, words string, q *replica.Match) (entries
 	}
 	for before := q.Before; len(first) > 0 && len(entries) < q.Limit; {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
-		hits, err := f.match(ctx, "("+words+") AND ("+readers+")", before, q.Limit)
+		hits, err := f.match(ctx, "("+expression+") AND ("+readers+")", before, q.Limit)
 		if err != nil {
 			return nil, err
 		}

@@ -18,6 +18,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/words"
 )
 
 // Config is fixed for the life of an Index.
@@ -193,6 +194,12 @@ func (x *Index) open() error {
 		return err
 	}
 	f, through, err := openFile(x.cfg.Dir, x.cfg.History)
+	if errors.Is(err, errOtherFormat) { // as after an upgrade: no failure
+		x.cfg.Log.Info("building the search index again, because another version made it")
+		if err = os.RemoveAll(x.cfg.Dir); err == nil {
+			f, through, err = openFile(x.cfg.Dir, x.cfg.History)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -231,14 +238,14 @@ func (x *Index) publish(through raft.Index, off error) {
 // Find answers a Match that was asked for at some moment. Its wait for the index counts from then.
 func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) replica.Matched {
 	answer := replica.Matched{ID: q.ID}
-	words, err := parse(q.Words)
+	query, err := words.ParseQuery(q.Words)
 	if err != nil {
 		answer.Code, answer.Why = replica.BadSearch, err.Error()
 		return answer
 	}
 	x.await(ctx, q.Through, asked.Add(waitAtMost))
 	begin := time.Now()
-	if answer.Entries, answer.Indexed, err = x.find(ctx, words, q); err != nil {
+	if answer.Entries, answer.Indexed, err = x.find(ctx, query.FTS5(), q); err != nil {
 		answer.Code, answer.Why = replica.NoSearch, err.Error()
 	}
 	answer.Took = time.Since(begin)
@@ -264,7 +271,7 @@ func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) 
 	}
 }
 
-func (x *Index) find(ctx context.Context, words string, q *replica.Match) ([]uint64, raft.Index, error) {
+func (x *Index) find(ctx context.Context, expression string, q *replica.Match) ([]uint64, raft.Index, error) {
 	ctx, stop := context.WithTimeout(ctx, findWithin)
 	defer stop()
 	x.mu.RLock()
@@ -273,7 +280,7 @@ func (x *Index) find(ctx context.Context, words string, q *replica.Match) ([]uin
 	if p.off != nil || x.file.DB == nil {
 		return nil, 0, cmp.Or(p.off, errStarting)
 	}
-	entries, err := x.file.find(ctx, words, q)
+	entries, err := x.file.find(ctx, expression, q)
 	switch {
 	case err == nil:
 		return entries, p.through, nil

@@ -15,6 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/words"
 )
 
 // fixture is a chat whose rows are in memory, and an index that the test steps itself.
@@ -87,11 +88,11 @@ func (f *fixture) finds(who, query string, want ...*chat.Message) {
 	if b, err := f.step(); err != nil || b == nil || b.through != b.stored {
 		f.Fatalf("the index is not level: %v", err)
 	}
-	words, err := parse(query)
+	parsed, err := words.ParseQuery(query)
 	if err != nil {
 		f.Fatal(err)
 	}
-	got, err := f.file.find(f.Context(), words, f.query(who))
+	got, err := f.file.find(f.Context(), parsed.FTS5(), f.query(who))
 	if err != nil || !slices.EqualFunc(got, want, func(entry uint64, m *chat.Message) bool { return entry == m.Index }) {
 		f.Errorf("%s searches %q: entries %v, %v; want %d others", who, query, got, err, len(want))
 	}
@@ -116,9 +117,95 @@ func TestWords(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"", `" * ?`, "a*", strings.Repeat("a ", 17), strings.Repeat("a.", 65), strings.Repeat("a", 257)} {
-		if words, err := parse(bad); err == nil {
-			t.Errorf("%q is taken as %s", bad, words)
+		if parsed, err := words.ParseQuery(bad); err == nil {
+			t.Errorf("%q is taken as %s", bad, parsed.FTS5())
 		}
+	}
+}
+
+// Case and marks do not count where people leave them out, and count where they make another word. Names keep their signs, and
+// every emoji is found. What is highlighted agrees with what is found.
+func TestEveryScript(t *testing.T) {
+	f := newFixture(t, "ada")
+	for _, c := range []struct{ body, found, missed string }{
+		{"IŞIK açık, İstanbul Diyarbakır", "ışık|isik|ACIK|istanbul|DİYARBAKIR", ""},
+		{"Łódź Tromsø Ærø Þórður Åland cœur GRÜẞE", "lodz|tromso|aero|thordur|aland|coeur|grüße|grusse", ""},
+		{"Đà Nẵng, Vie\u0323\u0302t, Gəncə, col·legi", `"da nang"|việt|gence|collegi`, ""},
+		{"ΟΔΟΣ Αθήνα ᾠδῇ", "οδός|αθηνα|ωδη|οδοσ", ""},
+		{"Ёлка мой за́мок раи\u0306он Київ", "елка|МОЙ|замок|район|київ", "мои|раион|киів"},
+		{"مُحَمَّد أحمد إلى مدرسة كتـــاب ٢٠٢٤ ﻻ", "محمد|احمد|الي|مدرسه|کتاب|2024|۲۰۲۴|لا", ""},
+		{"می\u200cخواهم", "میخواهم|می خواهم|می\u200cخواهم", ""},
+		{"שָׁלוֹם צה״ל", "שלום|שלומ*|צהל", ""},
+		{"काल क्\u200dष അവന്\u200d", "काल|क्ष|അവൻ", "कल|काली"},
+		{"ไฟไหม้ ข้าว น้ำ", "ไหม้|ข้าว|น้ำ", "ไหม|ขาว"},
+		{"か\u3099っこう 아ㅠㅠㅠ \u1112\u1161\u11ab \U0002ebf0", "がっこう|ㅠㅠ|한|\U0002ebf0", "かっこう|하"},
+		{"Parley™ chat ﬁle Ｗｉｄｅ Donau\u00addampfer note¹ m²", `parley|Parley™|™|"parley chat"|file|wide|donaudampfer|note|m2`, "®|parleytm"},
+		{"don’t l'homme Hawaiʻi", `don't|donʼt|dont|homme|hawaii|"don't l’homme"`, `"hawaii dont"`},
+		{"I like C++, F♯ and .NET +1", `C++|"C++"|c++,|"like C++"|Ｃ＋＋|F#|.net|.net*|(.NET)|+1|c|net|like?|and,|...and`, "C#|F++|C+|.and"},
+		{"plan C is bad...net 1 issue #12", "c|issue#12|bad.", `C++|"C++"|C#|.NET|+1|C++*`},
+		{"ASP.NET, C#10 and C++17", ".NET|asp.net|C#|C++|c++17", ""},
+		{"wow‼️ ⁉ ℹ️ ↔️ 〰️ ❤️ 🈁", "‼|‼️|⁉️|ℹ|↔|〰|❤|wow|🈁", "i|ココ"},
+		{"new\U0001fae9\U0001faea 1️⃣ #⃣ *️⃣ 🏽", "\U0001fae9|\U0001faea\ufe0f|new|1⃣|#️⃣|*️⃣|🏽", "2️⃣|\U0001faeb"},
+		{"🇸🇩🇪🇸 👩🏽\u200d💻 🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇪🇸|👩\u200d💻|💻|🏴\U000e0067\U000e0062\U000e0065\U000e007f", "🇩🇪|🏴\U000e0067\U000e0062\U000e0073\U000e007f"},
+		{"bitte roll back jetzt", "„roll back“|«roll back»|rol＊", "„back roll“"},
+	} {
+		m := f.say("ada", "ada", c.body)
+		for query := range strings.SplitSeq(c.found, "|") {
+			f.finds("ada", query, m)
+			if q, _ := words.ParseQuery(query); len(q.Matches(c.body)) == 0 {
+				t.Errorf("%q highlights nothing in %q", query, c.body)
+			}
+		}
+		for _, query := range strings.FieldsFunc(c.missed, func(r rune) bool { return r == '|' }) {
+			f.finds("ada", query)
+			if q, _ := words.ParseQuery(query); len(q.Matches(c.body)) > 0 {
+				t.Errorf("%q highlights a part of %q", query, c.body)
+			}
+		}
+		f.do("ada", chat.Unsend{In: chat.Where{Name: "ada"}, Seq: m.Seq}, m)
+	}
+}
+
+// An index of 0.2 is built again without a failure. Ours is marked so that 0.2 does not take it for its own.
+func TestIndexOfAnotherVersion(t *testing.T) {
+	f := newFixture(t, "ada")
+	m := f.say("ada", "ada", "Łódź")
+	f.finds("ada", "lodz", m)
+	as02 := "1 " + f.cfg.History
+	changed, err := f.file.Exec("DELETE FROM message; UPDATE progress SET history = ?1 WHERE history != ?1", as02)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n, _ := changed.RowsAffected(); n != 1 {
+		t.Error("0.2 would use this index")
+	}
+	f.close()
+	f.finds("ada", "lodz", m)
+}
+
+// BenchmarkIndex writes batches of 1,000 messages into the index.
+func BenchmarkIndex(b *testing.B) {
+	for name, text := range map[string]string{
+		"English": "We don't deploy on Friday, see example.org for the migration plan",
+		"Russian": "Мы не выкатываем в пятницу, ещё раз посмотри план миграции",
+		"Chinese": "我们周五不上线，请再看一下迁移计划 👍",
+	} {
+		b.Run(name, func(b *testing.B) {
+			f, entry := newFixture(b), uint64(0)
+			if err := f.open(); err != nil {
+				b.Fatal(err)
+			}
+			for b.Loop() {
+				next := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}}}
+				for range 1000 {
+					entry++
+					next.add(document{entry: entry, conversation: 1, body: fmt.Sprint(text, " n", entry%5000)})
+				}
+				if err := f.file.write(next); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }
 
@@ -127,7 +214,7 @@ func FuzzQuery(f *testing.F) {
 	f.Add(`x") OR ("secret`)
 	f.Add("secret* \x00\xff ＂ ＿public")
 	f.Fuzz(func(t *testing.T, query string) {
-		if _, err := parse(query); err == nil {
+		if _, err := words.ParseQuery(query); err == nil {
 			x := newFixture(t, "ada", "eve")
 			x.say("ada", "ada", "secret _public _u3")
 			x.finds("eve", query)

@@ -1,6 +1,6 @@
 // The search dialog.
 
-import { ask } from './connection.js';
+import { ask, request } from './connection.js';
 import { linkTo } from './conversations.js';
 import { button, checkbox, dialog, el, field, fill, form } from './dom.js';
 import { state } from './state.js';
@@ -13,8 +13,9 @@ export function showSearch() {
   /** @param {Sent.Search} search */
   const load = async (search) => {
     const { found, index } = await ask({ search });
+    const matches = await findMatches(search.words ?? '', found.hits.map((hit) => hit.message?.body ?? ''));
     if (!search.before) fill(hits);
-    hits.append(...found.hits.map((hit) => renderHit(hit, search.words ?? '')));
+    hits.append(...found.hits.map((hit, i) => renderHit(hit, matches[i] ?? [])));
     fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : 'No message has these words.',
       found.indexed < index && ' The index is catching up; newer messages may be missing.');
     fill(more, found.next && button('Older messages', () => load({ ...search, before: found.next })));
@@ -26,16 +27,32 @@ export function showSearch() {
   dialog('Search', form(fields, 'Search', load), status, hits, more);
 }
 
+/**
+ * findMatches asks the server where the words stand in each text, because only it has the rules. Hits are shown without, too.
+ * @param {string} words @param {string[]} texts
+ * @returns {Promise<[number, number][][]>}
+ */
+async function findMatches(words, texts) {
+  try {
+    return (texts.length > 0 && (await request('POST', '/api/matches', { words, texts })).matches) || [];
+  } catch {
+    return [];
+  }
+}
+
 const SNIPPET = 240; // characters
 
-/** @param {Received.Hit} hit @param {string} words */
-function renderHit({ message: m, in: where, author }, words) {
+/** @param {Received.Hit} hit @param {[number, number][]} matches */
+function renderHit({ message: m, in: where, author }, matches) {
   if (!m) return '';
-  const wanted = new RegExp(`(${words.match(/[\p{L}\p{N}]+/gu)?.join('|') ?? '$'})`, 'iu');
-  const from = m.body.length > SNIPPET ? Math.max(0, m.body.search(wanted) - SNIPPET / 4) : 0;
-  const parts = m.body.slice(from, from + SNIPPET).split(wanted).map((part, i) => (i % 2 ? el('mark', part) : part));
+  /** @param {number} at */
+  const betweenCharacters = (at) => ((m.body.codePointAt(at - 1) ?? 0) > 0xffff ? at + 1 : at);
+  const from = betweenCharacters(m.body.length > SNIPPET ? Math.max(0, (matches[0]?.[0] ?? 0) - SNIPPET / 4) : 0);
+  const to = betweenCharacters(from + SNIPPET);
+  const cuts = [from, ...matches.filter(([start]) => start < to).flat().map((at) => Math.min(at, to)), to];
+  const parts = cuts.slice(1).map((end, i) => (i % 2 ? el('mark', m.body.slice(cuts[i], end)) : m.body.slice(cuts[i], end)));
   const place = where.startsWith('#') ? `in ${where}` : `to ${where === author ? 'you' : where}`;
   return el('li', el('a.stack', { href: linkTo(m.conversation, m.seq) },
     el('small', el('b', author), ` ${place} · ${dateAndTime(m.date)}`),
-    el('bdi', from && '…', parts, m.body.length > from + SNIPPET && '…')));
+    el('bdi', from && '…', parts, m.body.length > to && '…')));
 }

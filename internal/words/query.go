@@ -1,0 +1,165 @@
+package words
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// The limits of a query.
+const (
+	maxQueryBytes = 256
+	maxWords      = 16
+	maxTerms      = 64
+	minPrefix     = 3 // characters: FTS5 reads all messages that have a word with the prefix
+)
+
+// Query is what a person has typed. A text matches if it has all phrases.
+type Query struct{ phrases []phrase }
+
+// phrase is one word of a query, or one part in quotes.
+type phrase struct {
+	words  []string // adjacent
+	prefix bool     // the last one is only the beginning of a word
+	names  []phrase // the text must have these too: C++ is the word c, and the name c++
+}
+
+// ParseQuery reads a query. Its errors are for the person who typed it.
+func ParseQuery(text string) (q Query, err error) {
+	if len(text) > maxQueryBytes {
+		return q, fmt.Errorf("the search has %d bytes, at most %d", len(text), maxQueryBytes)
+	}
+	count := 0
+	for _, part := range split(text) {
+		p, err := parsePhrase(part)
+		if err != nil {
+			return Query{}, err
+		}
+		if len(p.words) > 0 {
+			q.phrases, count = append(q.phrases, p), count+len(p.words)
+		}
+	}
+	switch {
+	case count == 0:
+		return Query{}, errors.New("the search has no word: punctuation is not indexed")
+	case len(q.phrases) > maxWords || count > maxTerms:
+		return Query{}, fmt.Errorf("the search is too long: at most %d words, or %d in quotes", maxWords, maxTerms)
+	}
+	return q, nil
+}
+
+var keyboardSigns = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "«", `"`, "»", `"`, "＂", `"`, "＊", "*")
+
+// split cuts a query at spaces outside of quotes.
+func split(query string) (parts []string) {
+	for i, part := range strings.Split(keyboardSigns.Replace(query), `"`) {
+		if i%2 == 1 {
+			parts = append(parts, part)
+		} else {
+			parts = append(parts, strings.Fields(part)...)
+		}
+	}
+	return parts
+}
+
+func parsePhrase(text string) (p phrase, err error) {
+	t := scan(text)
+	if len(t.words) == 0 {
+		t.words = t.trademarks[:min(1, len(t.trademarks))]
+	}
+	if len(t.words) == 0 {
+		return p, nil
+	}
+	for _, w := range t.words {
+		p.words = append(p.words, w.text)
+	}
+	last := t.words[len(t.words)-1]
+	first, _ := utf8.DecodeRuneInString(last.text)
+	p.prefix = strings.HasSuffix(text, "*") && classOf(first) == letter
+	for _, name := range t.names {
+		if name.End > last.End { // C++* is C++
+			p.prefix = false
+		}
+	}
+	if p.prefix && utf8.RuneCountInString(last.text) < minPrefix {
+		return p, fmt.Errorf("a * needs at least %d letters before it", minPrefix)
+	}
+	for _, name := range t.names {
+		p.names = append(p.names, phrase{words: []string{name.text}, prefix: p.prefix && name.End == last.End})
+	}
+	return p, nil
+}
+
+// FTS5 is the query as an expression for an index of Terms.
+func (q Query) FTS5() string {
+	var all []string
+	for _, p := range q.phrases {
+		for _, p := range append([]phrase{p}, p.names...) {
+			text := `"` + strings.Join(p.words, " ") + `"`
+			if p.prefix {
+				text += "*"
+			}
+			all = append(all, text)
+		}
+	}
+	return strings.Join(all, " ")
+}
+
+// Matches lists the parts of a text that the query's phrases find. They are in order, and do not touch.
+func (q Query) Matches(text string) (merged []Span) {
+	t := scan(text)
+	others := slices.Concat(t.names, t.trademarks, t.aliases)
+	var spans []Span
+	for _, p := range q.phrases {
+		found := p.find(t.words)
+		if len(p.words) == 1 {
+			found = append(found, p.find(others)...)
+		}
+		for _, name := range p.names {
+			found = withName(inOrder(found), inOrder(name.find(others)))
+		}
+		spans = append(spans, found...)
+	}
+	for _, s := range inOrder(spans) {
+		if n := len(merged); n > 0 && s.Start <= merged[n-1].End {
+			merged[n-1].End = max(merged[n-1].End, s.End)
+		} else {
+			merged = append(merged, s)
+		}
+	}
+	return merged
+}
+
+func inOrder(spans []Span) []Span {
+	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.Start, b.Start) })
+	return spans
+}
+
+// find lists where the phrase's words follow each other.
+func (p phrase) find(terms []term) (spans []Span) {
+	last := len(p.words) - 1
+	for i := 0; i+last < len(terms); i++ {
+		end := terms[i+last]
+		if (end.text == p.words[last] || p.prefix && strings.HasPrefix(end.text, p.words[last])) &&
+			slices.EqualFunc(terms[i:i+last], p.words[:last], func(t term, word string) bool { return t.text == word }) {
+			spans = append(spans, Span{terms[i].Start, end.End})
+		}
+	}
+	return spans
+}
+
+// withName keeps the spans that overlap a name, and widens them to its signs. Both lists are in order.
+func withName(spans, names []Span) (kept []Span) {
+	for _, s := range spans {
+		for len(names) > 0 && names[0].End <= s.Start {
+			names = names[1:]
+		}
+		if len(names) > 0 && names[0].Start < s.End {
+			kept = append(kept, Span{min(s.Start, names[0].Start), max(s.End, names[0].End)})
+		}
+	}
+	return kept
+}

@@ -1,0 +1,56 @@
+package web
+
+import (
+	"encoding/json"
+	"net/http"
+	"unicode/utf16"
+
+	"parley/internal/words"
+)
+
+// maxMatching is the most bytes of a request for matches: a page of 20 hits of the longest kind.
+const maxMatching = 2 << 20
+
+// matches tells the page what to highlight in the texts that a search has found, so the page needs no copy of the rules.
+// For each text it gives pairs of offsets in UTF-16, as JavaScript counts.
+func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
+	if _, who := h.identify(r); who.GetCode() != "" {
+		writeJSON(w, statusOf(who), jsonOf(who))
+		return
+	}
+	var asked struct {
+		Words string
+		Texts []string
+	}
+	var query words.Query
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxMatching)).Decode(&asked)
+	if err == nil {
+		query, err = words.ParseQuery(asked.Words)
+	}
+	if err != nil {
+		writeJSON(w, http.StatusBadRequest, badRequest(err))
+		return
+	}
+	h.matching.Lock()
+	matches := [][][2]int{}
+	for _, text := range asked.Texts[:min(len(asked.Texts), 100)] {
+		matches = append(matches, inUTF16(text, query.Matches(text)))
+	}
+	h.matching.Unlock()
+	writeJSON(w, http.StatusOK, object{"matches": matches})
+}
+
+func inUTF16(text string, spans []words.Span) [][2]int {
+	pairs, offset, units := [][2]int{}, 0, 0
+	advance := func(to int) int {
+		for _, r := range text[offset:to] {
+			units += utf16.RuneLen(r)
+		}
+		offset = to
+		return units
+	}
+	for _, s := range spans {
+		pairs = append(pairs, [2]int{advance(s.Start), advance(s.End)})
+	}
+	return pairs
+}
