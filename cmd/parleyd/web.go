@@ -25,8 +25,8 @@ type webFlags struct {
 
 func (f *webFlags) add(fl *pflag.FlagSet) {
 	fl.StringVar(&f.cfg.Listen, "web", "", "`host:port` of the page for browsers, or off (default: a free port on loopback, which the log names)")
-	fl.StringVar(&f.cfg.Cert, "web-cert", "", "the page's TLS certificate, a PEM `FILE`; it is read again when it changes")
-	fl.StringVar(&f.cfg.Key, "web-key", "", "the `FILE` with that certificate's key")
+	fl.StringVar(&f.cfg.Cert, "web-cert", "", "the page's TLS certificate and its chain, a PEM or DER `FILE`; it is read again when it changes")
+	fl.StringVar(&f.cfg.Key, "web-key", "", "the `FILE` with that certificate's key, unless --web-cert has it")
 	fl.StringSliceVar(&f.cfg.Proxies, "web-proxy", nil, "`addresses` or networks of proxies in front of the page, whose X-Forwarded-For is believed")
 	fl.StringVar(&f.cfg.URL, "web-url", "", "the `https://NAME` under which people open the page, for invites (default: from the certificate)")
 }

@@ -1,17 +1,12 @@
 package web
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"hash/crc32"
-	"log/slog"
 	"net"
-	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"parley/realnet"
@@ -80,41 +75,4 @@ func (s *Site) url(addr net.Addr) string {
 		host = ips[0].String()
 	}
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
-}
-
-// certificate is a key pair in two files that somebody else renews.
-type certificate struct {
-	certFile, keyFile string
-
-	mu              sync.Mutex
-	certPEM, keyPEM []byte           // as read last
-	good            *tls.Certificate // the last pair that fitted together
-}
-
-// load gives the newest good pair. It reports a bad one once.
-func (c *certificate) load() (*tls.Certificate, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	certPEM, certErr := os.ReadFile(c.certFile)
-	keyPEM, keyErr := os.ReadFile(c.keyFile)
-	if c.good != nil && bytes.Equal(certPEM, c.certPEM) && bytes.Equal(keyPEM, c.keyPEM) {
-		return c.good, nil
-	}
-	c.certPEM, c.keyPEM = certPEM, keyPEM
-	pair, err := tls.X509KeyPair(certPEM, keyPEM)
-	if err == nil {
-		c.good = &pair
-	}
-	return c.good, cmp.Or(certErr, keyErr, err)
-}
-
-// config offers HTTP/1.1 only: one request at a time on a connection, so the limits on connections bound requests, too.
-func (c *certificate) config(log *slog.Logger) *tls.Config {
-	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		cert, err := c.load()
-		if err != nil {
-			log.Warn("--web-cert or --web-key has changed and cannot be used; the page keeps the pair that it has", "err", err)
-		}
-		return cert, nil
-	}}
 }

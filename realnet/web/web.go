@@ -5,6 +5,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -26,7 +27,7 @@ import (
 // Config says where and how the page is served. The zero value serves plain HTTP on a free port on loopback.
 type Config struct {
 	Listen    string   // host:port
-	Cert, Key string   // PEM files, read again when they change
+	Cert, Key string   // PEM or DER files, read again when they change; Key may be empty if Cert has the key
 	Proxies   []string // addresses or networks whose X-Forwarded-For and X-Forwarded-Proto are believed
 	URL       string   // under which people open the page; empty: from the certificate, or the address
 
@@ -58,15 +59,17 @@ func New(cfg Config) (*Site, error) {
 		}
 		s.cfg.URL = "https://" + strings.TrimSuffix(u.Host, ":443")
 	}
-	if (cfg.Cert == "") != (cfg.Key == "") {
+	if cfg.Cert == "" && cfg.Key != "" {
 		return nil, errors.New("--web-cert and --web-key need each other")
 	}
 	if cfg.URL != "" && cfg.Cert == "" && len(s.proxies) == 0 {
 		return nil, errors.New("--web-url needs --web-cert, or --web-proxy with the address of the proxy that ends TLS")
 	}
 	if cfg.Cert != "" {
-		s.cert = &certificate{certFile: cfg.Cert, keyFile: cfg.Key}
-		if _, err := s.cert.load(); err != nil {
+		s.cert = &certificate{certFile: cfg.Cert, keyFile: cmp.Or(cfg.Key, cfg.Cert)}
+		if _, err := s.cert.load(); err != nil && cfg.Key == "" {
+			return nil, fmt.Errorf("--web-cert and --web-key need each other, unless one file has both: %w", err)
+		} else if err != nil {
 			return nil, fmt.Errorf("read --web-cert and --web-key: %w", err)
 		}
 	}
@@ -107,11 +110,17 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	if l == nil {
 		return
 	}
+	if s.cert != nil {
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		s.cert.warn(g.Warn, time.Now())
+		watching.Go(func() { s.cert.watch(ctx, g.Warn) })
+	}
 	page := s.url(l.Addr())
 	g.Announce(page)
 	g.Logger().Info("chat in a browser", "url", page, "listen", l.Addr().String())
 	if l = g.Limit(l, s.isProxy); s.cert != nil {
-		l = tls.NewListener(l, s.cert.config(g.Logger()))
+		l = tls.NewListener(l, s.cert.config())
 	}
 	h := newHandler(s, g)
 	server := &http.Server{
@@ -133,6 +142,8 @@ type handler struct {
 	gateway *realnet.Gateway
 	routes  http.ServeMux
 	serving sync.RWMutex // read-locked by each request; http.Server does not wait for WebSockets
+
+	matching sync.Mutex // so that finding matches takes one processor at most
 }
 
 func newHandler(s *Site, g *realnet.Gateway) *handler {
@@ -142,6 +153,7 @@ func newHandler(s *Site, g *realnet.Gateway) *handler {
 	h.routes.HandleFunc("POST /api/session", h.ownPageOnly(h.signIn))
 	h.routes.HandleFunc("DELETE /api/session", h.ownPageOnly(h.forgetDevice))
 	h.routes.HandleFunc("GET /api/socket", h.ownPageOnly(h.socket))
+	h.routes.HandleFunc("POST /api/matches", h.ownPageOnly(h.matches))
 	h.routes.HandleFunc("GET /api/cluster", h.cluster)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, g.Keys().Invitation(nil))

@@ -1,0 +1,183 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/asn1"
+	"encoding/base64"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// keyFile is what a file given as --web-cert or --web-key holds. Either may hold certificates and keys, in any order.
+type keyFile struct {
+	name  string
+	certs []*x509.Certificate
+	keys  []crypto.Signer
+
+	opaque [][]byte // certificates that Go cannot parse; browsers may, so they are served
+	unread error    // what else the file has, and what to do about it
+}
+
+// pemBlock is more lenient than encoding/pem, which skips a block that is indented, quoted, or not at the start of a line.
+var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END`)
+
+func parseKeyFile(name string, data []byte) *keyFile {
+	f := &keyFile{name: name}
+	// PEM is ASCII. Dropping all else reads UTF-16 and byte-order marks, also in files that were concatenated.
+	text := string(slices.DeleteFunc(slices.Clone(data), func(b byte) bool { return b == 0 || b >= 0x80 }))
+	blocks := pemBlock.FindAllStringSubmatch(text, -1)
+	for _, block := range blocks {
+		f.addPEM(block[1], block[2])
+	}
+	switch {
+	case strings.Count(text, "-----BEGIN") > len(blocks):
+		f.note("is cut off: a BEGIN line has no END line. Copy all of it")
+	case len(blocks) > 0:
+	case strings.TrimSpace(text) == "":
+		f.note("is empty")
+	case !f.addDER(data) && !f.addDER(decodeBase64(text)):
+		f.explainDER(data)
+	}
+	return f
+}
+
+// decodeBase64 skips spaces, quote marks, and line ends that are written as \n. It gives nil for damaged text.
+func decodeBase64(text string) []byte {
+	text = strings.NewReplacer(`\n`, "", `\r`, "", ">", "").Replace(text)
+	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
+	if err != nil {
+		return nil
+	}
+	return der
+}
+
+func (f *keyFile) addPEM(kind, body string) {
+	switch der := decodeBase64(body); {
+	case kind == "ENCRYPTED PRIVATE KEY" || strings.Contains(body, "4,ENCRYPTED"):
+		f.noteCommand(encryptedKey)
+	case kind == "PKCS7":
+		f.noteCommand(pkcs7)
+	case kind == "TRUSTED CERTIFICATE": // OpenSSL's settings follow the certificate
+		var cert asn1.RawValue
+		_, _ = asn1.Unmarshal(der, &cert)
+		f.addDER(cert.FullBytes)
+	case strings.HasSuffix(kind, "PARAMETERS") || f.addDER(der):
+	case strings.HasSuffix(kind, "REQUEST"):
+		f.note("is a certificate request: give the certificate that was issued for it")
+	case kind == "CERTIFICATE":
+		_, err := x509.ParseCertificate(der)
+		f.note("has a certificate that is damaged or cannot be read (%v)", err)
+		if der != nil {
+			f.opaque = append(f.opaque, der)
+		}
+	default:
+		f.note("has a block %q that is damaged, or of no use for TLS", kind)
+	}
+}
+
+// addDER reports whether der is certificates or a key.
+func (f *keyFile) addDER(der []byte) bool {
+	if certs, err := x509.ParseCertificates(der); err == nil {
+		f.certs = append(f.certs, certs...)
+		return len(certs) > 0
+	}
+	key, err := x509.ParsePKCS8PrivateKey(der)
+	if err != nil {
+		key, err = x509.ParsePKCS1PrivateKey(der)
+	}
+	if err != nil {
+		key, err = x509.ParseECPrivateKey(der)
+	}
+	signer, ok := key.(crypto.Signer)
+	if ok = ok && err == nil; ok {
+		f.keys = append(f.keys, signer)
+	}
+	return ok
+}
+
+// A server starts with nobody there to type a passphrase, so it reads no encrypted file.
+const (
+	encryptedKey = "has an encrypted key. Decrypt it, and give the result as --web-key: openssl pkey"
+	pkcs12       = "is a PKCS#12 file. Convert it, and give the result as --web-cert and --web-key: openssl pkcs12 -nodes"
+	pkcs7        = "is a PKCS#7 file. Convert it, and give the result as --web-cert: openssl pkcs7 -print_certs"
+)
+
+// explainDER tells formats apart by their first bytes. The lengths there vary, and may be BER's indefinite ones.
+func (f *keyFile) explainDER(data []byte) {
+	const pkcs = "\x2a\x86\x48\x86\xf7\x0d\x01" // the OID 1.2.840.113549.1
+	head := string(data[:min(len(data), 32)])
+	switch isDER := head[0] == 0x30; {
+	case isDER && strings.Contains(head, "\x02\x01\x03\x30") && strings.Contains(head, pkcs+"\x07"): // version 3, then PKCS#7 data
+		f.noteCommand(pkcs12)
+	case isDER && strings.Contains(head, pkcs+"\x07\x02"):
+		f.noteCommand(pkcs7 + " -inform DER")
+	case isDER && (strings.Contains(head, pkcs+"\x05") || strings.Contains(head, pkcs+"\x0c")):
+		f.noteCommand(encryptedKey)
+	default:
+		f.note("is neither a certificate nor a key in PEM or DER")
+	}
+}
+
+func (f *keyFile) note(format string, args ...any) {
+	f.unread = cmp.Or(f.unread, fmt.Errorf("%s %s", f.name, fmt.Sprintf(format, args...)))
+}
+
+// noteCommand completes a text that ends with an openssl command. Its output never replaces the file.
+func (f *keyFile) noteCommand(text string) {
+	f.note("%s -in %q -out %q", text, f.name, strings.TrimSuffix(f.name, filepath.Ext(f.name))+"-converted.pem")
+}
+
+// pairUp finds a key and its certificate in two files, and puts the chain in order.
+func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
+	certs, keys := slices.Concat(cert.certs, key.certs), slices.Concat(key.keys, cert.keys)
+	// A file may keep an old certificate beside its renewal. Those that are valid come first, and else the file's order stays.
+	now := time.Now()
+	invalid := func(c *x509.Certificate) bool { return now.Before(c.NotBefore) || now.After(c.NotAfter) }
+	valid := slices.DeleteFunc(slices.Clone(certs), invalid)
+	certs = append(valid, slices.DeleteFunc(certs, func(c *x509.Certificate) bool { return !invalid(c) })...)
+	for _, k := range keys {
+		public, ok := k.Public().(interface{ Equal(crypto.PublicKey) bool })
+		fits := func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) }
+		if i := slices.IndexFunc(certs, fits); i >= 0 {
+			leaf := certs[i]
+			chain := append(chainOf(leaf, slices.DeleteFunc(certs, fits)), cert.opaque...)
+			return &tls.Certificate{Certificate: chain, PrivateKey: k, Leaf: leaf}, nil
+		}
+	}
+	names := strings.Join(slices.Compact([]string{cert.name, key.name}), " or ")
+	switch {
+	case len(certs) == 0:
+		return nil, cmp.Or(cert.unread, key.unread, fmt.Errorf("there is no certificate in %s, only a key", names))
+	case len(keys) == 0:
+		return nil, cmp.Or(key.unread, cert.unread, fmt.Errorf("there is no private key in %s, only certificates", names))
+	}
+	var subjects []string
+	for _, c := range certs {
+		subjects = append(subjects, cmp.Or(c.Subject.CommonName, strings.Join(c.DNSNames, " ")))
+	}
+	return nil, cmp.Or(cert.unread, key.unread, fmt.Errorf("the key belongs to none of the certificates in %s, which are for %q: "+
+		"give the page's own certificate, and the key with which it was requested", names, subjects))
+}
+
+// chainOf lists the leaf, then each certificate's issuer, then the others: a browser may reach another root through those.
+func chainOf(leaf *x509.Certificate, others []*x509.Certificate) (chain [][]byte) {
+	for next := leaf; ; {
+		chain = append(chain, next.Raw)
+		if others = slices.DeleteFunc(others, next.Equal); len(others) == 0 {
+			return chain
+		}
+		next = others[max(0, slices.IndexFunc(others, func(c *x509.Certificate) bool { return issued(c, next) }))]
+	}
+}
+
+func issued(issuer, cert *x509.Certificate) bool {
+	return bytes.Equal(issuer.RawSubject, cert.RawIssuer)
+}
