@@ -48,7 +48,9 @@ func Terms(text string) string {
 	}
 	for _, list := range [][]term{t.names, t.trademarks, t.aliases} {
 		for _, w := range list {
-			b.WriteString(dot + " ") // no query has this term, so no phrase reaches across it
+			if !strings.ContainsAny(w.text, plus+sharp+dot) { // no phrase has a sign, so none reaches across one
+				b.WriteString(dot + " ")
+			}
 			b.WriteString(w.text)
 			b.WriteByte(' ')
 		}
@@ -176,7 +178,10 @@ func (s *scanner) add(r rune, end int) {
 // end ends the open term, if there is one. ties says that an apostrophe ends it.
 func (s *scanner) end(ties bool) {
 	if s.open != separator {
-		w := term{s.compose(s.buf), s.span}
+		w := term{s.text[s.span.Start:s.span.End], s.span}
+		if s.composes || w.text != string(s.buf) { // most words need no copy
+			w.text = s.compose(s.buf)
+		}
 		s.words = append(s.words, w)
 		if s.open == letter {
 			s.addParts(w)
