@@ -21,6 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/pasted"
 )
 
 // Birth is what all founders of a cluster agree on before there is a log: who they are, and the
@@ -144,7 +145,7 @@ func (b *Birth) Token() string {
 
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
-	rest, ok := strings.CutPrefix(strings.TrimSpace(token), tokenPrefix)
+	rest, ok := strings.CutPrefix(pasted.Token(token), tokenPrefix)
 	if !ok {
 		rest, ok = strings.CutPrefix(rest, inviteOnlyPrefix)
 	}

@@ -21,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/pasted"
 	"parley/realnet/internal/filelock"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/transport"
@@ -49,7 +50,7 @@ func (t JoinToken) String() string {
 
 // ParseJoinToken reads a token. Its errors never hold the code.
 func ParseJoinToken(text string) (JoinToken, error) {
-	_, rest, ok := strings.Cut(text, joinScheme)
+	_, rest, ok := strings.Cut(pasted.Token(text), joinScheme)
 	if !ok {
 		return JoinToken{}, fmt.Errorf("this is no token for a new server: those begin with %s", joinScheme)
 	}

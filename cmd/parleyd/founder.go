@@ -1,16 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"parley/realnet"
 )
@@ -90,25 +85,6 @@ func (f *founder) birth(cmd *cobra.Command, io stdio, how founding) (b realnet.B
 		}
 	}
 	return birthOfToken(f.token, io)
-}
-
-// readToken gives a token as it is, or a line of standard input if it is "-".
-func readToken(token string, io stdio) (string, error) {
-	if token != "-" {
-		return token, nil
-	}
-	if in, ok := io.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-		fmt.Fprint(io.err, "Token: ")
-	}
-	lines := bufio.NewReader(transform.NewReader(io.in, unicode.BOMOverride(transform.Nop)))
-	for {
-		line, err := lines.ReadString('\n')
-		if strings.TrimSpace(line) != "" {
-			return line, nil
-		} else if err != nil {
-			return "", fmt.Errorf("read the token: %w", err)
-		}
-	}
 }
 
 // birthOfToken reads a founder's token.

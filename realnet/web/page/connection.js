@@ -12,6 +12,7 @@ import { base64, utf8 } from './text.js';
  * @typedef {object} Routes the answers to HTTP requests
  * @property {{GET: SignIn, POST: Received.Reply, DELETE: {}}} session
  * @property {{GET: import('./admin.js').Cluster | Received.Reply}} cluster
+ * @property {{POST: {matches?: [number, number][][]}}} matches
  */
 
 /**
@@ -61,7 +62,7 @@ export const isSignedOut = (code) => code === 'E_NO_SESSION' || code === 'E_FENC
 /**
  * request is for the few things that are HTTP. Refusals are answers, too.
  * @template {keyof Routes} R @template {keyof Routes[R] & string} M
- * @param {M} method @param {`/api/${R}`} path @param {Sent.Call} [body] @returns {Promise<Routes[R][M]>}
+ * @param {M} method @param {`/api/${R}`} path @param {Sent.Call | {words: string, texts: string[]}} [body] @returns {Promise<Routes[R][M]>}
  */
 export async function request(method, path, body) {
   try {

@@ -20,6 +20,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
+	"parley/internal/pasted"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 	"parley/realnet/trust"
@@ -176,11 +177,20 @@ func (a *App) Prompt(ctx context.Context, question string) (string, error) {
 	if a.StdinIsTerminal() {
 		fmt.Fprint(a.Stderr, question)
 	}
+	return awaitAnswer(ctx, question, a.ReadLine)
+}
+
+// PromptToken is Prompt for an invite, which a mail program may have wrapped over several lines.
+func (a *App) PromptToken(ctx context.Context, question string) (string, error) {
+	return awaitAnswer(ctx, question, func() (string, error) { return pasted.Read(a.Input(), a.Stderr, question) })
+}
+
+func awaitAnswer(ctx context.Context, question string, read func() (string, error)) (string, error) {
 	var line string
 	done := make(chan error, 1)
 	go func() { // ends with the process at the latest
 		var err error
-		line, err = a.ReadLine()
+		line, err = read()
 		done <- err
 	}()
 	select {

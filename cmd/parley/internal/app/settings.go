@@ -141,7 +141,11 @@ func readConfig(path string) ([]configLine, error) {
 		if !ok {
 			return nil, problem.BadConfig("one flag = value per line", "%s, line %d: no '='", path, n)
 		}
-		lines = append(lines, configLine{strings.TrimSpace(flag), unquoted(strings.TrimSpace(value))})
+		flag = strings.ToLower(strings.TrimSpace(flag))
+		if i := strings.IndexByte(value, '#'); i > 0 && flag != "password-file" && flag != "record" { // only paths can have a #
+			value = value[:i]
+		}
+		lines = append(lines, configLine{flag, unquoted(strings.TrimSpace(value))})
 	}
 	return lines, nil
 }

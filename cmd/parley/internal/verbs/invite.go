@@ -87,11 +87,13 @@ func joinCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Sign up with an invite. The profile remembers the servers and their keys, so no command needs an
-address again. Without an argument, join asks for the invite or reads one line of standard input.
+address again. Without an argument, join asks for the invite or reads it from standard input.
 That is safer: others on this machine can see a command line.
 
 In a profile that is logged in, an invite without a code replaces addresses and keys, and the login stays.`,
 		Example: "  parley join\n  parley join --name bot --password-file FILE < invite.txt",
+
+		Annotations: map[string]string{ownServers: "the invite names them"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			in, err := readInvitation(cmd.Context(), a, list)
 			if err != nil {
@@ -110,11 +112,11 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 	return cmd
 }
 
-// readInvitation takes the argument, or else the first line that is not empty.
+// readInvitation takes the argument, or else reads standard input.
 func readInvitation(ctx context.Context, a *app.App, arguments []string) (in trust.Invitation, err error) {
 	text := strings.Join(arguments, "")
-	for err == nil && (text == "" || text == "-") {
-		text, err = a.Prompt(ctx, "Invite: ")
+	if text == "" || text == "-" {
+		text, err = a.PromptToken(ctx, "Invite: ")
 	}
 	if err != nil {
 		return in, err
@@ -157,6 +159,11 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 	server, err := a.AnyServer(ctx)
 	if err != nil {
 		return err
+	}
+	if a.Settings.Record != "" {
+		if err := a.StartRecording(ctx); err != nil {
+			return err
+		}
 	}
 	if err := a.KeepServers(true, nil); err != nil {
 		return fmt.Errorf("remember the servers: %w", err)

@@ -65,7 +65,7 @@ func begin(a *app.App, cmd *cobra.Command) error {
 	}
 	a.Started = true
 	switch {
-	case a.Settings.Record == "":
+	case a.Settings.Record == "", cmd.Annotations[ownServers] != "":
 		return nil
 	case isOffline(cmd):
 		return problem.Usage("%s has nothing to --record", cmd.CommandPath())

@@ -119,6 +119,9 @@ const offline = "offline"
 
 func isOffline(cmd *cobra.Command) bool { return cmd.Annotations[offline] != "" }
 
+// ownServers marks the commands that find their servers themselves, and start --record when they have.
+const ownServers = "own servers"
+
 // runSingle does a job as a single command.
 func runSingle(ctx context.Context, a *app.App, do cluster.Job) error {
 	s, err := cluster.OpenLoggedIn(a, nil)
