@@ -70,9 +70,6 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	// What people type, paste and save, for both programs and the page.
-	{name: "internal/textio", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "internal/pasted", ours: "internal/textio"},
-	{name: "internal/words", modules: "golang.org/x/text"},
 
 	{name: "realnet/loopback"},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
@@ -82,7 +79,7 @@ var rooms = []room{
 	// thus its C types.
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row realnet/progress", modules: "modernc.org/sqlite modernc.org/libc",
 		tests: "core/chat core/replica/storagetest " + rapid},
-	{name: "realnet/search", ours: machines + " internal/words", modules: "modernc.org/sqlite", tests: "realnet realnet/realnettest"},
+	{name: "realnet/search", ours: machines + " realnet/internal/words", modules: "modernc.org/sqlite", tests: "realnet realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},
 	{name: "realnet/internal/datadir"},
 	{name: "realnet/internal/fdlimit"},
@@ -92,21 +89,23 @@ var rooms = []room{
 	{name: "realnet/internal/hostport"},
 	{name: "realnet/internal/logfilter"},
 	{name: "realnet/internal/socket", ours: inRealnet("hostport"), tests: "golang.org/x/net/nettest"},
+	{name: "realnet/internal/pasted"},
+	{name: "realnet/internal/words", modules: "golang.org/x/text"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
-	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat internal/pasted realnet/wire", tests: inRealnet("testport")},
+	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport") + machines + " realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("buildinfo datadir fdlimit filelock fingerprint heap hostport logfilter password socket transport") +
-		machines + " internal/pasted realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
+		machines + " realnet/internal/pasted realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport") + "core/replica/storagetest linearizability/transcribe realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "core/replica core/session internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
+	{name: "realnet/web", ours: "core/replica core/session realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
@@ -118,19 +117,20 @@ var rooms = []room{
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/diary realnet/realnettest " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
+	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/format", ours: "core/chat"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
-	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "internal/textio", tests: inParley("exit")},
+	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
-	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "core/chat core/replica internal/words linearizability realnet/client",
+	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "core/chat core/replica linearizability realnet/client",
 		tests: "core/session"},
 	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") +
-		"internal/pasted core/chat core/replica linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
+		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
@@ -143,7 +143,7 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
-	{name: "cmd/parleyd", ours: machines + " internal/pasted internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
+	{name: "cmd/parleyd", ours: machines + " cmd/internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},

@@ -21,7 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/pasted"
+	"parley/realnet/internal/pasted"
 )
 
 // Birth is what all founders of a cluster agree on before there is a log: who they are, and the

@@ -10,8 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"parley/internal/pasted"
-	"parley/internal/textio"
+	"parley/cmd/internal/textio"
 )
 
 // terminalOf gives the descriptor of standard input, if that is a terminal.
@@ -101,7 +100,7 @@ func readToken(token string, io stdio) (string, error) {
 	if token != "-" {
 		return token, nil
 	}
-	token, err := pasted.Read(textio.NewReader(io.in), io.err, "Token: ")
+	token, err := textio.NewReader(io.in).Token(io.err, "Token: ")
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)
 	}

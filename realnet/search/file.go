@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/words"
+	"parley/realnet/internal/words"
 )
 
 const (

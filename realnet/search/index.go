@@ -18,7 +18,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/words"
+	"parley/realnet/internal/words"
 )
 
 // Config is fixed for the life of an Index.

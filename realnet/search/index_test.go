@@ -15,7 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/words"
+	"parley/realnet/internal/words"
 )
 
 // fixture is a chat whose rows are in memory, and an index that the test steps itself.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/pasted"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/pasted"
 	"parley/realnet/wire"
 )
 

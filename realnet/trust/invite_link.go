@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/pasted"
 	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/pasted"
 	"parley/realnet/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"unicode/utf16"
 
-	"parley/internal/words"
+	"parley/realnet/internal/words"
 )
 
 // maxMatching is the most bytes of a request for matches: a page of 20 hits of the longest kind.

@@ -1,4 +1,4 @@
-package pasted
+package textio
 
 import (
 	"fmt"
@@ -6,20 +6,21 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/textio"
+	"parley/realnet/trust"
 )
 
 const (
-	pasteGap = 250 * time.Millisecond // the longest pause between two lines that were pasted or piped together
-	pipeGap  = 5 * time.Second        // the same, where a pipe has given the beginning of a token
-	maxLines = 500
+	pasteGap  = 250 * time.Millisecond // the longest pause between two lines that were pasted or piped together
+	pipeGap   = 5 * time.Second        // the same, where a pipe has given the beginning of a token
+	maxLines  = 500
+	maxPasted = 32 << 10 // bytes
 )
 
-// Read reads as many lines as a token takes, and returns it as Token does. It fails only if the input has no text.
+// Token reads as many lines as an invite or a token takes, and returns it unwrapped. It fails only if the input has no text.
 //
-// In a pipe, the lines behind the token stay for the next reader: they may hold a password. At a terminal, Read writes its
+// In a pipe, the lines behind the token stay for the next reader: they may hold a password. At a terminal, Token writes its
 // prompts to out, and drops the rest of a paste, which would otherwise answer the next prompt.
-func Read(in *textio.Reader, out io.Writer, prompt string) (string, error) {
+func (in *Reader) Token(out io.Writer, prompt string) (string, error) {
 	r := reading{in: in, out: io.Discard}
 	if in.IsTerminal() {
 		r.out = out
@@ -40,15 +41,15 @@ func Read(in *textio.Reader, out io.Writer, prompt string) (string, error) {
 	return r.token, nil
 }
 
-// reading is one call of Read.
+// reading is one call of Token.
 type reading struct {
-	in    *textio.Reader
+	in    *Reader
 	out   io.Writer
 	lines []string
 	bytes int // of lines
 
 	token string // the best so far …
-	found state
+	found trust.TokenState
 	used  int // … which takes so many lines
 }
 
@@ -57,7 +58,7 @@ func (r *reading) add(line string) {
 		r.lines = nil
 	}
 	r.lines, r.bytes = append(r.lines, line), r.bytes+len(line)
-	if token, s := find(strings.Join(r.lines, "\n")); s > r.found || s == r.found && token != r.token {
+	if token, s := trust.FindToken(strings.Join(r.lines, "\n")); s > r.found || s == r.found && token != r.token {
 		r.token, r.found, r.used = token, s, len(r.lines)
 	}
 }
@@ -66,13 +67,13 @@ func (r *reading) wantsMore() bool {
 	switch {
 	case r.token == "":
 		return true
-	case r.found == complete || r.bytes >= maxBytes || len(r.lines) >= maxLines:
+	case r.found == trust.WholeToken || r.bytes >= maxPasted || len(r.lines) >= maxLines:
 		return false
-	case r.found == partial && !r.in.IsTerminal():
+	case r.found == trust.PartialToken && !r.in.IsTerminal():
 		return r.in.Pending(pipeGap)
 	case r.in.Pending(pasteGap):
 		return true
-	case r.found == partial && strings.TrimSpace(r.lines[len(r.lines)-1]) != "":
+	case r.found == trust.PartialToken && strings.TrimSpace(r.lines[len(r.lines)-1]) != "":
 		fmt.Fprint(r.out, "The rest of it (Enter if there is none): ")
 		return true
 	}
@@ -83,7 +84,7 @@ func (r *reading) wantsMore() bool {
 func (r *reading) finish() {
 	r.in.Unread(r.lines[r.used:])
 	switch {
-	case r.found >= codeless && r.token == strings.TrimSpace(r.lines[0]): // no mail: what follows was typed ahead, or is a script's
+	case r.found >= trust.CodelessToken && r.token == strings.TrimSpace(r.lines[0]): // no mail: what follows was typed ahead, or is a script's
 	case r.in.IsTerminal():
 		r.in.Discard(pasteGap)
 	default:

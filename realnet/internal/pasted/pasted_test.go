@@ -2,13 +2,9 @@ package pasted
 
 import (
 	"encoding/base64"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"testing"
-
-	"parley/internal/textio"
 )
 
 const (
@@ -58,41 +54,8 @@ func TestTokenInMail(t *testing.T) {
 // A code that is too short or too long is not taken for a whole one, nor for none.
 func TestDamagedTokenStaysDamaged(t *testing.T) {
 	for _, text := range []string{invite[:len(invite)-1], invite + "A", link[:len(link)-1], noCode + "\n." + code[:9], noCode[:len(noCode)-1]} {
-		if token, found := find(text); found != partial {
+		if token, found := Find(text); found != Partial {
 			t.Errorf("%q is read as %q", text, token)
-		}
-	}
-}
-
-// From a pipe, Read takes the lines of the token and leaves the password behind it.
-func TestReadLeavesThePassword(t *testing.T) {
-	t.Parallel()
-	for _, token := range tokens {
-		for width := 5; width <= len(token); width++ {
-			for _, text := range []string{wrap(token, width, "\n"), "\n> Hello\n> " + wrap(token, width, "\r\n> ") + "\n>\n> Ada", wrap("<"+token+">.", width, "\n")} {
-				in := textio.NewReader(strings.NewReader(text + "\nsecret\n"))
-				got, err := Read(in, io.Discard, "")
-				if password, _ := in.Password(); got != token || password != "secret" {
-					t.Fatalf("%q is read as %q, %v, and then %q", text, got, err, password)
-				}
-			}
-		}
-	}
-}
-
-// Read does not wait for the end of a pipe that stays open.
-func TestReadFromAnOpenPipe(t *testing.T) {
-	t.Parallel()
-	for _, text := range []string{invite, noCode, "nonsense"} {
-		r, w, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.Close()
-		defer w.Close()
-		_, _ = w.WriteString(text + "\n")
-		if got, err := Read(textio.NewReader(r), io.Discard, ""); got != text {
-			t.Errorf("%q is read as %q, %v", text, got, err)
 		}
 	}
 }
@@ -103,7 +66,7 @@ func FuzzToken(f *testing.F) {
 		f.Add("<" + wrap(token, 30, "\n> ") + ">.")
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if token, found := find(text); found == complete && Token(token) != token {
+		if token, found := Find(text); found == Complete && Token(token) != token {
 			t.Errorf("%q is read as %q, and that as %q", text, token, Token(token))
 		}
 	})

@@ -17,18 +17,19 @@ import (
 // Token returns the first complete token in a text, as it was printed. If there is none, it returns the nearest thing to one, so
 // that a parser can say what is wrong with it.
 func Token(text string) string {
-	token, _ := find(text)
+	token, _ := Find(text)
 	return token
 }
 
-// state is how much of a token a text has.
-type state int
+// State is how much of a token a text has.
+type State int
 
+// The states, from least to most.
 const (
-	absent   state = iota
-	partial        // it begins like one
-	codeless       // an invite without a code, or one that is wrapped just before the code or before another key
-	complete       // nothing can follow
+	Absent   State = iota
+	Partial        // it begins like one
+	Codeless       // an invite without a code, or one that is wrapped just before the code or before another key
+	Complete       // nothing can follow
 )
 
 const (
@@ -51,9 +52,10 @@ var (
 	escapes = strings.NewReplacer("%3A", ":", "%3a", ":", "%2F", "/", "%2f", "/", "%23", "#", "%2C", ",", "%2c", ",")
 )
 
-func find(text string) (token string, s state) {
+// Find is Token, and says how much of a token it has found.
+func Find(text string) (token string, s State) {
 	text = lineEnds.Replace(text[:min(len(text), maxBytes)])
-	if token, s = join(text).find(); s < codeless {
+	if token, s = join(text).find(); s < Codeless {
 		if unescaped, better := join(escapes.Replace(text)).find(); better > s {
 			return unescaped, better
 		}
@@ -86,7 +88,7 @@ func join(text string) joined {
 	return joined{b.String(), gaps}
 }
 
-func (j joined) find() (best string, s state) {
+func (j joined) find() (best string, s State) {
 	best = j.text
 	for _, at := range start.FindAllStringIndex(j.text, maxStarts) {
 		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones begin a sentence with a capital
@@ -98,9 +100,9 @@ func (j joined) find() (best string, s state) {
 }
 
 // tokenAt measures the token at the beginning of rest, which stands at an offset of the text.
-func (j joined) tokenAt(offset int, rest string) (string, state) {
+func (j joined) tokenAt(offset int, rest string) (string, State) {
 	if n := completeLen(rest); n > 0 && (n == len(rest) || j.gaps[offset+n] != "" || !isBase64(rest[n])) {
-		return rest[:n], complete
+		return rest[:n], Complete
 	}
 	rest = extent.FindString(rest)
 	// After a single line end the token may go on, and be damaged there.
@@ -110,10 +112,10 @@ func (j joined) tokenAt(offset int, rest string) (string, state) {
 	}
 	for _, n := range slices.Backward(codelessLens(rest)) {
 		if stops(n) || stops(len(rest)-len(strings.TrimLeft(rest[n:], ".,;!?]"))) {
-			return rest[:n], codeless
+			return rest[:n], Codeless
 		}
 	}
-	return strings.TrimRight(rest, "."), partial
+	return strings.TrimRight(rest, "."), Partial
 }
 
 // codelessLens lists the lengths at which the beginning of a text is an invite without a code: a link, or any number of keys.

@@ -20,7 +20,6 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
-	"parley/internal/pasted"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 	"parley/realnet/trust"
@@ -182,7 +181,7 @@ func (a *App) Prompt(ctx context.Context, question string) (string, error) {
 
 // PromptToken is Prompt for an invite, which a mail program may have wrapped over several lines.
 func (a *App) PromptToken(ctx context.Context, question string) (string, error) {
-	return awaitAnswer(ctx, question, func() (string, error) { return pasted.Read(a.Input(), a.Stderr, question) })
+	return awaitAnswer(ctx, question, func() (string, error) { return a.Input().Token(a.Stderr, question) })
 }
 
 func awaitAnswer(ctx context.Context, question string, read func() (string, error)) (string, error) {

@@ -4,7 +4,6 @@ import (
 	"hash/fnv"
 
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/words"
 )
 
 // Painter colours names, or does not. The zero value does not. Colour repeats what the text says
@@ -12,8 +11,6 @@ import (
 type Painter struct {
 	on     bool
 	Quotes bool // direct replies show their quote too; scripts get only the text
-
-	search *words.Query // see Highlighting
 }
 
 // Name gives a name its colour, the same every time: a stable hash, so that a person learns it.

@@ -46,7 +46,7 @@ func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(taken back)"
 	}
-	text := p.highlighted(e.Body)
+	text := safe.Text(e.Body)
 	if e.Mention {
 		text = p.bold(text)
 	}

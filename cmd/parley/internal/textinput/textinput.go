@@ -4,8 +4,8 @@ package textinput
 import (
 	"io"
 
+	"parley/cmd/internal/textio"
 	"parley/cmd/parley/internal/problem"
-	"parley/internal/textio"
 )
 
 // Reader reads messages, passwords and the configuration.

@@ -67,7 +67,7 @@ func search(words, in string, limit int) cluster.Job {
 		}
 		hits, end, err := collectHits(ctx, s, replica.Search{Words: words, In: in}, limit)
 		s.AddQuotes(ctx, hits)
-		r.AddMessages(s.Painter().Highlighting(words), hits)
+		r.AddMessages(s.Painter(), hits)
 		r.Add(end, "")
 		switch {
 		case end.More:
