@@ -36,7 +36,7 @@ func (d *disk) apply(s *replica.Save, u *undo) error {
 		return err
 	}
 	if s.Install != nil {
-		if err := d.install(s.Install, s.CutFrom, u); err != nil {
+		if err := d.install(s.Install, s.ReplacesFrom(), u); err != nil {
 			return err
 		}
 	}

@@ -33,7 +33,7 @@ func (m *Machine) Arriving() (staged, size uint64) {
 func (m *Machine) chunk(now time.Duration, from raft.ID, ch *Chunk, out *Output) {
 	c := &m.courier
 	switch {
-	case ch.Mark.Index < m.applied || ch.Mark.Index == m.applied && !m.unfit():
+	case ch.Mark.Index < m.applied || ch.Mark.Index == m.applied && !m.unfit() && m.mending == nil:
 		m.answerChunk(from, ch.Snapshot, ChunkAck{Done: true, By: from}, out)
 	case ch.Size > maxSnapshot || ch.Offset > ch.Size || uint64(len(ch.Data)) > ch.Size-ch.Offset:
 	case c.complete != nil:

@@ -26,6 +26,10 @@ import (
 // not be the leader: there may be none, since this replica does not vote. A snapshot holds nothing but what is
 // committed, so one that reaches as far as the log did makes it whole, too: what this replica had acknowledged
 // is in it, or will never be committed. Its vote stays.
+//
+// Without a leader the others never learn that more is committed, so this replica must not wait for that. It takes any
+// snapshot that covers the first missing entry and is not older than its own rows. If the others have only older ones, it asks
+// for the entry that it has applied last, and begins its log there.
 type mending struct {
 	rec     Recovered
 	members *raft.Members // the newest that can be read and is committed
@@ -38,6 +42,7 @@ type mending struct {
 	vain    int  // … and how many were asked since
 
 	drop   raft.Index    // the log begins behind this entry, and those up to it are to go; 0: as in the store
+	anchor []raft.Entry  // the entry at drop, if it was damaged: the store needs it to begin there
 	snap   *Snapshot     // staged and good: the log begins behind it
 	source raft.ID       // who is to send one, alone …
 	until  time.Duration // … unless nothing has come of it by then
@@ -203,13 +208,22 @@ func (m *Machine) askMissing(now time.Duration, out *Output) {
 // entriesGiven takes entries if they go on from here.
 func (m *Machine) entriesGiven(now time.Duration, from raft.ID, in *Entries, out *Output) {
 	d := m.mending
-	if m.store.out || in.From != d.last().Index+1 {
+	if m.store.out {
+		return
+	}
+	if in.From != d.last().Index+1 {
+		if d.lacksApplied() && d.beginAtApplied(in.List) && d.whole() {
+			m.saveMended(out)
+		}
 		return
 	}
 	if in.Gone {
 		switch {
 		case !d.skip(in.From):
 			m.askState(now, from, out)
+			if d.lacksApplied() {
+				out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Missing: &Missing{From: d.rec.Raft.Applied}})
+			}
 		case d.whole():
 			m.saveMended(out)
 		}
@@ -253,6 +267,39 @@ func (d *mending) skip(damaged raft.Index) bool {
 	return true
 }
 
+// lacksApplied says that the rows here are good, and hold more than the first missing entry.
+func (d *mending) lacksApplied() bool {
+	return !d.rec.Condemned && d.snap == nil && d.last().Index+1 < d.rec.Raft.Applied
+}
+
+// beginAtApplied has the log begin behind the entry that was applied last, which is the first of list. The entries are taken
+// only if they chain up to one that is known here: another's log may hold entries that came to nothing.
+func (d *mending) beginAtApplied(list []raft.Entry) bool {
+	r := &d.rec.Raft
+	if len(list) == 0 || list[0].Index != r.Applied {
+		return false
+	}
+	for i := range list {
+		if i > 0 && !continues(markOf(&list[i-1]), &list[i]) {
+			break
+		}
+		mark := markOf(&list[i])
+		own, _ := slices.BinarySearchFunc(r.Entries, mark.Index+1, func(e raft.Entry, i raft.Index) int { return cmp.Compare(e.Index, i) })
+		if mark == d.rec.End || own < len(r.Entries) && continues(mark, &r.Entries[own]) {
+			r.Compact, r.Entries = markOf(&list[0]), slices.Concat(list[1:i+1], r.Entries[own:])
+			d.drop, d.anchor = r.Applied, list[:1]
+			d.begin()
+			return true
+		}
+	}
+	return false
+}
+
+// oldestUseful is the lowest index at which a snapshot helps.
+func (d *mending) oldestUseful() raft.Index {
+	return min(d.rec.Raft.Hard.Commit, max(d.rec.Raft.Applied, d.last().Index+1))
+}
+
 // askState asks for a snapshot. All rows are a lot to write and to send, so one does it at a time.
 func (m *Machine) askState(now time.Duration, from raft.ID, out *Output) {
 	d := m.mending
@@ -262,16 +309,16 @@ func (m *Machine) askState(now time.Duration, from raft.ID, out *Output) {
 	if d.source != from {
 		d.source, d.until = from, now+giveUpAfter
 	}
-	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Refill: &Refill{At: d.rec.Raft.Hard.Commit}})
+	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Refill: &Refill{At: d.oldestUseful()}})
 }
 
-// mendingChunk takes a piece of a snapshot that holds all that is known to be committed here.
+// mendingChunk takes a piece of a snapshot that helps.
 func (m *Machine) mendingChunk(now time.Duration, from raft.ID, ch *Chunk, out *Output) {
 	d := m.mending
 	switch {
 	case !ch.Mark.Sane() || !(raft.Mark{Term: ch.Term}).Sane():
 		return
-	case ch.Mark.Index < d.rec.Raft.Hard.Commit, d.snap != nil && ch.Mark.Index <= d.snap.Mark.Index:
+	case ch.Mark.Index < d.oldestUseful(), d.snap != nil && ch.Mark.Index <= d.snap.Mark.Index:
 		m.answerChunk(from, ch.Snapshot, ChunkAck{Refused: true}, out)
 		return
 	case d.snap != nil: // what follows it is compacted away meanwhile
@@ -316,6 +363,8 @@ func (m *Machine) saveMended(out *Output) {
 	m.store.seq, m.store.out = d.rec.Seq+1, true
 	save := &Save{Seq: m.store.seq}
 	switch {
+	case d.snap == nil && d.anchor != nil:
+		save.Compact, save.Mend = d.drop, slices.Concat(d.anchor, d.log)
 	case d.snap == nil:
 		save.Compact = d.drop
 		if d.first != 0 {
@@ -324,8 +373,12 @@ func (m *Machine) saveMended(out *Output) {
 	default:
 		// Who holds what is committed must not follow a leader who was elected before it was.
 		term = max(term, m.courier.term)
-		save.Install, save.CutFrom, save.Append = d.snap, d.snap.Mark.Index+1, d.log
-		r.Hard.Commit = d.snap.Mark.Index
+		save.Install = d.snap
+		if at := d.snap.Mark.Index; at < r.Hard.Commit { // no store cuts committed entries
+			save.Mend = d.log
+		} else {
+			save.CutFrom, save.Append, r.Hard.Commit = at+1, d.log, at
+		}
 		save.Members, r.Members = m.courier.members, cmp.Or(m.courier.members, r.Members)
 	}
 	if term > r.Hard.Term {
