@@ -31,6 +31,9 @@ func Generate(seed uint64, profile Profile) Plan {
 	if d.roll(dicePlan, hashText("keep away")).ppm(250_000) {
 		p.Knobs.KeepAway = Span(time.Second)
 	}
+	if d.roll(dicePlan, hashText("stale for")).ppm(750_000) {
+		p.Knobs.StaleFor = Span(300 * time.Millisecond)
+	}
 	p.addFaults(d, 0, size.faults)
 	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == RotExport || f.Kind == RotInstall }) {
 		p.Knobs.Scrub = Span(200 * time.Millisecond) // few lives are long enough to wait for more

@@ -82,6 +82,7 @@ type Knobs struct {
 
 	CutWithRows bool `json:"cut_with_rows,omitempty"` // as in production; without, the log is cut at more moments
 	KeepAway    Span `json:"keep_away,omitempty"`     // how long the log is kept for a silent peer
+	StaleFor    Span `json:"stale_for,omitempty"`     // stale reads end so long after the last contact with a majority; 0: never
 }
 
 // Op is one thing that a client does when it has done the one before.

@@ -32,6 +32,7 @@ type server struct {
 	wall        wall
 	tickAt      time.Duration // local time of the deadline event that counts
 	ticks       uint64        // its generation
+	contact     contact
 	steps       uint64        // in all its lives
 	won         time.Duration // when it last came to lead
 	born        time.Duration
@@ -96,7 +97,9 @@ func (s *server) start() {
 	s.kept = replica.KeptBy(&rec)
 	r := w.dice.roll(diceClock, uint64(s.id)<<16|uint64(s.life))
 	s.clock = clock{start: r.between(time.Second, time.Hour), since: w.now, ppm: int64(r.upTo(2*w.plan.Knobs.DriftPpm+1) - w.plan.Knobs.DriftPpm)}
-	machine, err := replica.New(w.config(s), rec, s.clock.local(w.now))
+	cfg := w.config(s)
+	cfg.StaleFor, cfg.CutOff = s.staleFor(), s.recallContact()
+	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
 	if err != nil {
 		w.mark(RefusedDamaged, s.name)
 		s.halt("recover: " + err.Error())
@@ -152,6 +155,7 @@ func (s *server) crash() {
 	w := s.w
 	s.up = false
 	w.died(s)
+	s.keepContact()
 	there := w.dice.draw(diceDisk, uint64(s.id)<<16|uint64(s.life), 0)&1 == 0
 	if w.plan.Still {
 		there = w.still.has(s.saving, Keep)
@@ -216,6 +220,7 @@ func (s *server) take(in replica.Input) {
 		s.learn(s.machine.Members())
 		w.answerOperators(s)
 	}
+	w.checks.staleReads(s, in, &was)
 	w.checks.exchanged(s, in)
 	w.checks.punctual()
 	died := s.midway != nil && s.dieMidway()

@@ -11,6 +11,7 @@ const (
 	RepeatAnswered   Mark = "retry answered from the table"
 	Doubled          Mark = "command under way sent to another server as well"
 	StaleRead        Mark = "old view read on purpose"
+	StaleRefused     Mark = "stale read refused by a replica that is cut off"
 	FeedElsewhere    Mark = "feed resumed on another replica"
 	FeedSkipped      Mark = "feed dropped behind a device that was fenced"
 	FeedRewound      Mark = "feed read again from an earlier cursor"
@@ -33,7 +34,7 @@ const (
 
 func workMarks() []markInfo {
 	list := append(roomMarks(), markInfo{FeedSkipped, true})
-	for _, m := range []Mark{RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, FeedElsewhere, FeedRewound, ReadTwice,
+	for _, m := range []Mark{RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, StaleRefused, FeedElsewhere, FeedRewound, ReadTwice,
 		NameReused, NameSquatted, Undeliverable, NumberVoided, PasswordChanged,
 		HistoryBackwards, HistoryByName, ListContinued, Overclaimed, QuitEarly, DeviceLimitMet, TombstoneExpired, IdleDeviceClosed,
 		ToldOfRestore, FollowedRestore, noticedRollback, rollbackWasPassed, rollbackWasCompact,

@@ -37,6 +37,9 @@ type Config struct {
 	CutWithRows bool          // the log is compacted in the saves that write rows. Input logs before format 4 are replayed without
 	LogGrowth   int           // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
 	KeepAway    time.Duration // … or that has been silent for less than this: it may be restarting
+
+	StaleFor time.Duration // stale reads are answered so long after the last contact with a majority, 0: for ever
+	CutOff   time.Duration // how long ago that contact was when this life began
 }
 
 func (c Config) withDefaults() Config {

@@ -79,6 +79,7 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 	case p == nil:
 	case p.Raft != nil:
 		m.stepRaft(now, raft.Received{Message: p.Raft}, out)
+		m.noteContact(now, p.Raft)
 	case p.Presence != nil:
 		m.hearItems(p.Presence.Items, p.Presence.Now)
 		m.demand(p.Presence.Level)

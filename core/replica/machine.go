@@ -40,6 +40,7 @@ type Machine struct {
 	turns   turns
 	shares  shares
 	now     time.Duration // of this Step
+	contact time.Duration // the last one with a majority: see stale.go
 	heard   presence
 	levels  levels
 	courier courier
@@ -62,7 +63,7 @@ type Machine struct {
 
 // New makes a replica of what its store holds.
 func New(cfg Config, rec Recovered, now time.Duration) (*Machine, error) {
-	m := &Machine{cfg: cfg.withDefaults()}
+	m := &Machine{cfg: cfg.withDefaults(), contact: now - cfg.CutOff}
 	if rec.Verdict == EntryDamaged {
 		if err := m.mend(&rec, now); err != nil || m.mending != nil {
 			return m, err

@@ -43,7 +43,7 @@ func (m *Machine) query(now time.Duration, c *Call, out *Output) {
 		return
 	}
 	if c.Stale {
-		m.await(c)
+		m.readStale(now, c, out)
 		return
 	}
 	call := *c

@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/session"
+)
+
+// A stale read needs no majority, so people can read during an outage. But a replica that is cut off never hears that an account
+// was suspended, or that the replica itself was replaced. So it answers stale reads only for Config.StaleFor after its last contact
+// with a majority. Other reads need a read index, and feeds end one election timeout after the leader is lost.
+
+// noteContact counts a message that raft has just taken. Knowing a leader is not enough: a process that was paused still does.
+// A leader without a majority steps down within an election timeout, so one answer counts for the majority.
+func (m *Machine) noteContact(now time.Duration, msg *raft.Message) {
+	answered := m.leads() && msg.Kind == raft.AppendReply
+	led := msg.From == m.role.Leader && !m.raft.Starved() // without room for entries, the rows grow old all the same
+	if msg.Term == m.role.Term && (answered || led) {
+		m.contact = now
+	}
+}
+
+// CutOff is how long this replica has had no contact with a majority, Config.CutOff included.
+func (m *Machine) CutOff(now time.Duration) time.Duration {
+	if m.mending == nil && m.alone() {
+		return 0
+	}
+	return now - m.contact
+}
+
+// TooStale says why this replica refuses stale reads; empty: it answers them.
+func (m *Machine) TooStale(now time.Duration) string {
+	if m.cfg.StaleFor == 0 || m.CutOff(now) <= m.cfg.StaleFor {
+		return ""
+	}
+	return fmt.Sprintf("no contact with a majority of the servers for more than %s, so stale reads are refused. "+
+		"Bring the other servers back, or raise parleyd serve --stale-for", inDays(m.cfg.StaleFor))
+}
+
+func inDays(d time.Duration) string {
+	if day := 24 * time.Hour; d > day && d%day == 0 {
+		return fmt.Sprintf("%d days", d/day)
+	}
+	return d.String()
+}
+
+// readStale answers a query from what is here, unless that may be too old.
+func (m *Machine) readStale(now time.Duration, c *Call, out *Output) {
+	if why := m.TooStale(now); why != "" {
+		m.reply(c, Reply{Class: session.NotApplied, Code: string(Unavailable), Pos: m.pos(m.applied), Why: m.cfg.Raft.ID.String() + ": " + why}, out)
+		return
+	}
+	m.await(c)
+}

@@ -1,0 +1,59 @@
+// Package contact keeps, across restarts, when a server last had contact with a majority, and in which directory.
+package contact
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"parley/realnet/internal/datadir"
+)
+
+// Name is the file in a server's directory.
+const Name = "contact.json"
+
+// Record is the content of the file. The zero value stands for a directory that has none.
+type Record struct {
+	DateMs   int64  `json:"date_ms"`    // the wall clock when it was written
+	CutOffMs int64  `json:"cut_off_ms"` // how long the server had been without a majority by then
+	Inode    uint64 `json:"inode"`      // of the directory; 0: the system has none
+}
+
+// Read gives the record in dir.
+func Read(dir string) (Record, error) {
+	var r Record
+	path := filepath.Join(dir, Name)
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Record{}, fmt.Errorf("read %s: %w", path, err)
+	}
+	return r, nil
+}
+
+// Write records that the server in dir has been without a majority for cutOff.
+func Write(dir string, dateMs int64, cutOff time.Duration) error {
+	text, _ := json.Marshal(Record{dateMs, cutOff.Milliseconds(), inode(dir)}) // plain data
+	return datadir.ReplaceFile(filepath.Join(dir, Name), append(text, '\n'))
+}
+
+// mostMs is a century. A wild clock must not overflow a Duration.
+const mostMs = 100 * 365 * 24 * 3600 * 1000
+
+// CutOff adds the time since the record was written. A clock that was set back takes nothing away.
+func (r Record) CutOff(dateMs int64) time.Duration {
+	if r == (Record{}) {
+		return 0
+	}
+	bounded := func(ms int64) int64 { return min(max(ms, 0), mostMs) }
+	return time.Duration(bounded(bounded(r.CutOffMs)+bounded(dateMs-r.DateMs))) * time.Millisecond
+}
+
+// Copied says that dir is a copy of the directory in which the server last ran. It cannot tell the clone of a whole disk.
+func (r Record) Copied(dir string) bool { return r.Inode != 0 && r.Inode != inode(dir) }

@@ -1,0 +1,30 @@
+package contact
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+// The time without a majority goes on while the server is down, and no clock makes it shorter.
+func TestCutOffAcrossRestarts(t *testing.T) {
+	dir := t.TempDir()
+	if r, err := Read(dir); err != nil || r.CutOff(5000) != 0 || r.Copied(dir) {
+		t.Fatalf("without a file: %+v, %v", r, err)
+	}
+	if err := Write(dir, 5000, time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	r, err := Read(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for date, want := range map[int64]time.Duration{7000: 62 * time.Second, 0: time.Minute, math.MaxInt64: mostMs * time.Millisecond} {
+		if got := r.CutOff(date); got != want {
+			t.Errorf("at %d: %v, want %v", date, got, want)
+		}
+	}
+	if r.Copied(dir) || r.Inode != 0 && !r.Copied(t.TempDir()) {
+		t.Error("the directory is not told from a copy")
+	}
+}

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package contact
+
+func inode(string) uint64 { return 0 }

@@ -1,0 +1,13 @@
+//go:build unix
+
+package contact
+
+import "syscall"
+
+func inode(path string) uint64 {
+	var st syscall.Stat_t
+	if syscall.Stat(path, &st) != nil {
+		return 0
+	}
+	return uint64(st.Ino)
+}
