@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/hmac"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
@@ -145,7 +146,7 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
-	if err := cmp.Or(s.mayJoin(p.id, h.GetLevel()), s.mayMeet(p)); err != nil {
+	if err := cmp.Or(s.lineage.await(stream.Context()), s.mayJoin(p.id, h.GetLevel()), s.mayMeet(p)); err != nil {
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
@@ -189,6 +190,10 @@ func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key
 	self := NodeName(s.home.ID)
 	if h == nil {
 		return nil, errors.New("the first frame must hold a hello")
+	}
+	if s.home.ancestor(hex.EncodeToString(h.GetCluster())) != nil {
+		return nil, fmt.Errorf("%s is of cluster %s (%x), which was recovered or restored from yours: stop n%d, and disable its service",
+			self, s.home.Name, s.home.Cluster[:2], h.GetFrom())
 	}
 	if h.GetProtocol() != wire.Protocol {
 		return nil, fmt.Errorf("%s speaks protocol %d, you %d: upgrade the older one", self, wire.Protocol, h.GetProtocol())

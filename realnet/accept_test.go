@@ -67,6 +67,7 @@ func TestTheEndOfAPeerIsToldLast(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.store.Close()
+	close(server.lineage.checked)
 	p := server.roster.peer(2)
 	link := func() (told []replica.Input) {
 		if err := server.readLink(&knocking{server: server}, func() {}, nil); err != io.EOF {

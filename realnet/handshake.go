@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -27,7 +28,7 @@ type peerStream = grpc.BidiStreamingClient[wire.PeerFrame, wire.PeerFrame]
 // shakeHands proves to the acceptor who we are, and has it prove the same.
 func (s *sender) shakeHands(stream peerStream) error {
 	srv := s.peer.server
-	if err := srv.mayMeet(s.peer); err != nil {
+	if err := cmp.Or(srv.lineage.await(stream.Context()), srv.mayMeet(s.peer)); err != nil {
 		return err
 	}
 	w, shown, err := srv.sayHello(stream, s.peer.id, s.bulk)

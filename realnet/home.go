@@ -56,6 +56,7 @@ type Home struct {
 	joined      *joinedFile   // nil: it is a founder
 	roster      *raft.Members // see Configuration
 	movedListen string        // where it was told to listen when it got its present address; empty: nowhere else
+	dir         string        // that it was loaded from; empty: it was not
 }
 
 // NewBirth draws a cluster's id and secret.
@@ -259,7 +260,7 @@ func LoadHome(dir string) (*Home, error) {
 	if err := json.Unmarshal(text, &f); err != nil {
 		return nil, fmt.Errorf("read %s (it identifies this server and never changes, so any copy of it will do): %w", path, err)
 	}
-	h := &Home{Listen: f.Listen, joined: f.Joined}
+	h := &Home{Listen: f.Listen, joined: f.Joined, dir: dir}
 	if h.ID, err = ParseNode(f.Node); err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}

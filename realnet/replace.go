@@ -9,8 +9,10 @@ import (
 	"slices"
 	"syscall"
 
+	"parley/realnet/internal/contact"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
+	"parley/realnet/internal/succession"
 )
 
 // A server's directory may be a mount point, so its files are replaced inside it:
@@ -152,7 +154,8 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 }
 
 // serverFiles are what a server makes in its directory. All else there is the operator's, and stays.
-var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName, adminName}
+var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName, adminName,
+	contact.Name, succession.RecordName}
 
 // appendMoves adds the moves of chosen files other than node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

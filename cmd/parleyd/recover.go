@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -28,7 +29,7 @@ const reportName = "recovered.txt"
 // recovery makes a new cluster of one out of a stopped server.
 type recovery struct {
 	data, advertise, listen string
-	force, damaged          bool
+	force, damaged, trial   bool
 	report                  strings.Builder
 }
 
@@ -39,7 +40,8 @@ func newRecover(std stdio) *cobra.Command {
 		Short: "Go on with this server alone, when the majority is gone for good",
 		Long: "recover makes a new cluster of one out of the stopped server in DIR, with all that its log holds. What only\n" +
 			"the lost servers had is gone. The server keeps its name and key, so people stay logged in. The old files are\n" +
-			"kept in DIR. Run it on one server only; the others come back with parleyd join.",
+			"kept in DIR. Run it on one server only; the others come back with parleyd join. An old server that\n" +
+			"meets the new cluster stops for good.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), std) },
 	}
@@ -48,6 +50,7 @@ func newRecover(std stdio) *cobra.Command {
 	fl.StringVar(&r.advertise, "advertise", "", "host:port at which others reach it (default as before)")
 	fl.StringVar(&r.listen, "listen", "", "host:port to listen on (default --advertise, or as before)")
 	fl.BoolVar(&r.force, "force", false, "go on although other servers answer")
+	fl.BoolVar(&r.trial, "trial", false, "DIR is a copy, and this is a drill: the new cluster never stops the old servers")
 	fl.BoolVar(&r.damaged, "damaged", false, "take what is sound and list what is not (default if the store is found damaged)")
 	return cmd
 }
@@ -68,8 +71,15 @@ func (r *recovery) run(ctx context.Context, std stdio) error {
 	report, err := os.ReadFile(filepath.Join(r.data, reportName))
 	fmt.Fprintf(std.out, "%sthe old files are kept in %s\n", report, kept)
 	fmt.Fprintf(std.err, "run it with:  parleyd serve --data %s\nthen add servers with:  parleyd invite server --data %[1]s\n"+
-		"never start the old servers again: devices that have not seen the new cluster would go on with them\n", r.data)
+		"%s", r.data, r.advice())
 	return err
+}
+
+func (r *recovery) advice() string {
+	if r.trial {
+		return ""
+	}
+	return "never start the old servers again: until they meet the new cluster, devices that have not seen it would go on with them\n"
 }
 
 // create makes the new server's directory.
@@ -82,11 +92,14 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 		return config(realnet.ErrRemoved, "it lacks all that came after that. If no other directory is left, add --force and --advertise HOST:PORT")
 	}
 	file := filepath.Join(scratch, "backup")
+	var claim string
 	err = r.read(ctx, scratch, func(w *realnet.Whole) error {
-		if err := errors.Join(hold(), r.askOthers(ctx, w)); err != nil {
+		answering, err := r.askOthers(ctx, w)
+		if err := errors.Join(hold(), err); err != nil {
 			return err
 		}
 		r.describe(w)
+		claim = r.claim(w, answering)
 		defer showExport(ctx, r.data, scratch)()
 		return w.Export(func(s replica.Snapshot, from io.Reader) error {
 			f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -109,6 +122,10 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err != nil {
 		return err
 	}
+	if !r.trial { // servers of all earlier clusters may return
+		copy(birth.Ancestors, old.Ancestors)
+	}
+	birth.Ancestors[len(old.Ancestors)].Claim = claim
 	home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
 	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
 		return err
@@ -120,6 +137,18 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	}
 	_, err = f.WriteString(r.report.String())
 	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// claim is what stops the old servers.
+func (r *recovery) claim(w *realnet.Whole, answering []raft.ID) string {
+	if r.trial {
+		return ""
+	}
+	claim, stops := w.RecoveryClaim(answering)
+	if !stops {
+		r.report.WriteString("the old cluster still runs, so its servers will not stop when they meet this one\n")
+	}
+	return claim
 }
 
 // read gives take all that the server holds, or what is sound of it.
@@ -150,20 +179,19 @@ func (r *recovery) describe(w *realnet.Whole) {
 	}
 }
 
-// askOthers refuses to recover if a server that answers shows a better way.
-func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) error {
-	if r.force {
-		return nil
-	}
+// askOthers says which members answer. Without --force it refuses to recover if a server that answers shows a better way.
+func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) (answering []raft.ID, err error) {
 	keys, err := realnet.ReadKeys(r.data)
-	if err != nil {
-		return config(err, "--force recovers without asking the other servers")
+	if err != nil && r.force {
+		return nil, nil
+	} else if err != nil {
+		return nil, config(err, "--force recovers without asking the other servers")
 	}
 	c, err := realnet.NewClient(realnet.ClientConfig{
 		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: realnet.NewKeyring(keys, nil), Insecure: true, Agent: "parleyd recover",
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, answerSlowlyWithin)
@@ -172,20 +200,25 @@ func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) error {
 	for _, s := range c.Status(ctx) {
 		switch ours := s.ClusterID == hex.EncodeToString(w.Home.Cluster[:]); {
 		case s.Err != nil:
-		case !ours && s.Epoch > w.Home.Epoch:
-			return config(fmt.Errorf("the server at %s was recovered already", s.Address),
+		case !r.force && !ours && s.Epoch > w.Home.Epoch:
+			return nil, config(fmt.Errorf("the server at %s was recovered already", s.Address),
 				"join it: parleyd invite server there, parleyd join here. --force makes a second cluster")
-		case ours && s.Commit > uint64(realnet.LogEnd(w.Found).Index):
-			return config(fmt.Errorf("the server at %s has more than this one", s.Address),
+		case !r.force && ours && s.Commit > uint64(realnet.LogEnd(w.Found).Index):
+			return nil, config(fmt.Errorf("the server at %s has more than this one", s.Address),
 				"start this server again, or stop that one and recover there. --force gives up what it has")
 		case ours:
 			running = append(running, s.Address)
 		}
 	}
-	if len(running) > 0 {
-		return config(fmt.Errorf("servers of this cluster still run, at %s", strings.Join(running, ", ")),
+	if len(running) > 0 && !r.force {
+		return nil, config(fmt.Errorf("servers of this cluster still run, at %s", strings.Join(running, ", ")),
 			"if they are a majority with this one, start it: parleyd members remove drops the lost ones. If not, stop them, and recover "+
 				"the one whose log ends latest (parleyd log inspect). --force goes on all the same")
 	}
-	return nil
+	for _, m := range w.Home.Servers() {
+		if slices.Contains(running, m.Address) {
+			answering = append(answering, m.ID)
+		}
+	}
+	return answering, nil
 }

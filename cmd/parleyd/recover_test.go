@@ -19,7 +19,7 @@ import (
 )
 
 // Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there once.
-// It passes over the two when they come back.
+// It passes over the two when they come back while it is down.
 func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
@@ -64,9 +64,9 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	await(pending)
 	says(t, exitConfig, "recovered already", "recover", "--data", s.dirs[lost[0]])
 
+	s.kill(last)
 	s.start(lost[0])
 	s.start(lost[1])
-	s.kill(last)
 	pending = say()
 	realnettest.Until(t, "an old server to be passed over", func() bool {
 		done := make(chan realnet.Outcome, 1)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"parley/realnet"
@@ -17,7 +16,11 @@ func (b *Backup) Birth(name string, members []realnet.Member) (realnet.Birth, er
 	birth, err := realnet.NewBirth(name, members, b.Head.Settings)
 	birth.Epoch, birth.Backup = b.Head.Epoch+1, b.Sum
 	birth.Level = 0 // it keeps the backup's
-	birth.Ancestors = append(slices.Clone(b.ancestors), realnet.Ancestor{Cluster: b.Head.Cluster, Epoch: b.Head.Epoch, Index: b.Head.Index})
+	for _, a := range b.ancestors {
+		a.Claim = "" // the founders' token must stay short enough to paste
+		birth.Ancestors = append(birth.Ancestors, a)
+	}
+	birth.Ancestors = append(birth.Ancestors, realnet.Ancestor{Cluster: b.Head.Cluster, Epoch: b.Head.Epoch, Index: b.Head.Index, Claim: b.Head.Claim})
 	return birth, err
 }
 

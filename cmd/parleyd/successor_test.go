@@ -1,0 +1,132 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// downCluster is three servers that have met, and are all down.
+func downCluster(t *testing.T) *servers {
+	s := cluster(t, 3)
+	s.level()
+	for i := range s.running {
+		s.kill(i)
+	}
+	return s
+}
+
+// startAndWait starts a server, and waits until it answers.
+func (s *servers) startAndWait(i int) {
+	s.t.Helper()
+	s.start(i)
+	realnettest.Until(s.t, name(i)+" to answer", func() bool {
+		_, err := realnet.AskStatus(patient(s.t), s.addresses[i])
+		return err == nil
+	})
+}
+
+// superseded waits until a server has stopped for good. It has known no leader since its log was so long.
+func (s *servers) superseded(i, since int) {
+	s.t.Helper()
+	code, log := s.wait(i), s.running[i].log.String()[since:]
+	if code != exitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
+		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
+	}
+}
+
+// returns starts old servers together, and wants them all to stop for good.
+func (s *servers) returns(old ...int) {
+	s.t.Helper()
+	var since []int
+	for _, i := range old {
+		since = append(since, s.running[i].log.size())
+		s.start(i)
+	}
+	for n, i := range old {
+		s.superseded(i, since[n])
+	}
+}
+
+// warns waits until the status of a server has a warning with the text, or with want false until it has none.
+func (s *servers) warns(i int, text string, want bool) {
+	s.t.Helper()
+	realnettest.Until(s.t, "the warning on "+text, func() bool {
+		r, err := realnet.AskStatus(patient(s.t), s.addresses[i])
+		return err == nil && want == slices.ContainsFunc(r.GetWarnings(), func(w string) bool { return strings.Contains(w, text) })
+	})
+}
+
+// n3 is recovered twice, the second time at a new address. n1 stops, stays off when the successor is away, tells n2, and
+// keeps its data. If it is recovered too, both clusters run, and warn.
+func TestOldServersStopForGood(t *testing.T) {
+	t.Parallel()
+	s := downCluster(t)
+	s.on(2, "recover")
+	s.addresses[2] = realnettest.FreeAddresses(t, 1)[0]
+	s.on(2, "recover", "--advertise", s.addresses[2])
+	s.startAndWait(2)
+	s.returns(0)
+	s.warns(2, "n1 of the cluster before this one was started", true)
+
+	s.kill(2)
+	since := s.running[1].log.size()
+	s.startAndWait(1)
+	s.returns(0)
+	s.superseded(1, since)
+
+	s.on(0, "backup", "create", filepath.Join(t.TempDir(), "backup"))
+	s.on(0, "recover")
+	s.start(0)
+	s.start(2)
+	s.warns(2, "was recovered, too", true)
+}
+
+// A backup that is restored at a member's address stops the old servers when they return, before they elect a leader.
+func TestRestoreAtAnOldAddressStopsOldServers(t *testing.T) {
+	t.Parallel()
+	s := downCluster(t)
+	file := filepath.Join(t.TempDir(), "backup")
+	s.on(0, "backup", "create", file)
+	restored := s.machine(s.addresses[2])
+	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.addresses[2])
+	s.startAndWait(restored)
+	s.returns(0, 1)
+}
+
+// Neither a recovered copy nor a backup at the address of a member that is down stops a cluster that runs, also after its restart.
+func TestDrillsStopNobody(t *testing.T) {
+	t.Parallel()
+	s := downCluster(t)
+	file := filepath.Join(t.TempDir(), "backup")
+	s.on(0, "backup", "create", file)
+	copied := s.machine()
+	if err := os.Remove(filepath.Join(s.dirs[2], "admin.sock")); err != nil && !os.IsNotExist(err) {
+		t.Fatal(err)
+	}
+	copyTree(t, s.dirs[2], s.dirs[copied])
+	s.on(copied, "recover", "--advertise", s.addresses[copied])
+	s.startAndWait(copied)
+	s.start(0)
+	s.start(1)
+	old := &servers{t: t, addresses: s.addresses[:2], running: s.running[:2]}
+	old.leader()
+
+	restored := s.machine(s.addresses[2])
+	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.addresses[2])
+	s.start(restored)
+	s.logs(0, "counts as a trial")
+	s.warns(restored, "n1 of the cluster before this one runs", true)
+	s.kill(0)
+	s.kill(1)
+	s.warns(restored, "n1 of the cluster before this one runs", false)
+	s.startAndWait(0)
+	s.start(1)
+	old.running = s.running[:2]
+	old.leader()
+}

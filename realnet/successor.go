@@ -1,0 +1,539 @@
+package realnet
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/internal/contact"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/succession"
+	"parley/realnet/trust"
+	"parley/realnet/wire"
+)
+
+// A cluster and its successor, from both sides. Package succession has the proof and the rules.
+//
+// An old server asks who is at the address of each member that it has no link with, first before it makes any link. A successor
+// calls the old servers, because it may have a new address. An old server that finds a proof good asks the other members whether
+// they object. Then it writes the proof down, ends, and tells them.
+
+// Ancestor is a cluster that another one was restored from, directly or not.
+type Ancestor struct {
+	Cluster string `json:"cluster"`
+	Epoch   uint64 `json:"epoch"`
+	Index   uint64 `json:"index"` // the two have the same history up to this entry
+
+	Claim string `json:"claim,omitempty"` // a secret that stops the ancestor's servers; empty: there is none
+}
+
+// origin is the id of the first ancestor, or the cluster's own. Clients name a cluster by it, so the name outlasts a restore.
+func (b *Birth) origin() []byte {
+	if len(b.Ancestors) == 0 {
+		return b.Cluster[:]
+	}
+	id, _ := hex.DecodeString(b.Ancestors[0].Cluster) // backup.Read has checked it
+	return id
+}
+
+// tellAncestors puts them into a hello.
+func (b *Birth) tellAncestors(h *wire.ServerHello) {
+	for _, a := range b.Ancestors {
+		h.Origin = b.origin()
+		h.Ancestors = append(h.Ancestors, &wire.Ancestor{Epoch: a.Epoch, Index: a.Index})
+	}
+}
+
+func (b *Birth) id() string { return hex.EncodeToString(b.Cluster[:]) }
+
+// ancestor finds one by its id; nil: there is none.
+func (b *Birth) ancestor(cluster string) *Ancestor {
+	if i := slices.IndexFunc(b.Ancestors, func(a Ancestor) bool { return a.Cluster == cluster }); i >= 0 {
+		return &b.Ancestors[i]
+	}
+	return nil
+}
+
+// ---- Claims.
+
+// BackupClaim is the Ancestor.Claim of clusters that are restored from a backup of this server.
+func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{}) }
+
+// RecoveryClaim is the Ancestor.Claim of the cluster that takes the place of this server. answering are the members that run: if
+// they are a majority, or this server is among them, the claim stops nobody, and stops is false.
+func (w *Whole) RecoveryClaim(answering []raft.ID) (claim string, stops bool) {
+	h, runs := w.Home, func(id raft.ID) bool { return slices.Contains(answering, id) }
+	last, _ := contact.Read(h.dir) // without it, nothing says that this is a copy
+	inPlace := !last.Copied(h.dir) && !runs(h.ID)
+	switch {
+	case runs(h.ID) || h.Configuration().Quorum(runs):
+		return h.claim(inPlace, nil), false
+	case !inPlace:
+		return h.BackupClaim(), true
+	}
+	kept := replica.KeptBy(&w.Found)
+	boot := max(kept.Boot, 1) - 1 // opening the copy has counted
+	at := succession.Position{Boot: boot, Term: kept.Hard.Term, Vote: uint64(kept.Hard.Vote), Last: kept.Last}
+	return h.claim(true, &succession.Grant{InPlace: &at}), true
+}
+
+// claimVoucher bounds the voucher in a claim, which is part of the founders' token.
+const claimVoucher = 4 * voucherStep
+
+// claim signs grant, unless that is nil or the server has no key.
+func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
+	keys, err := readKeys(h.dir, h)
+	if h.dir == "" || err != nil {
+		return ""
+	}
+	c := succession.Claim{InPlace: inPlace}
+	for _, m := range h.Servers() {
+		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.of(m.ID)})
+	}
+	if private, err := readPrivateKey(filepath.Join(h.dir, keyName)); err == nil && grant != nil {
+		grant.Cluster, grant.Signer, grant.Voucher = h.id(), h.ID, h.voucher()[:min(len(h.voucher()), claimVoucher)]
+		c.Sign(*grant, private)
+	}
+	return c.Encode()
+}
+
+// ---- Calls between the two.
+
+// lineage is a server's part in all this.
+type lineage struct {
+	wire.UnimplementedSuccessionServer
+	*Server
+
+	checked chan struct{} // closed when no successor was found at the start: links may be made
+	ledAt   atomic.Int64  // when it last knew a leader, in the machine's time; 0: not in this life
+	leader  atomic.Bool   // it knew one when it last looked
+
+	deciding sync.RWMutex // read-locked by who may be about to stop the server
+
+	mu       sync.Mutex
+	record   succession.Record
+	returned map[string]time.Duration // when an old server was last met, by its topic
+}
+
+func newLineage(s *Server) *lineage {
+	return &lineage{Server: s, checked: make(chan struct{}), returned: map[string]time.Duration{}}
+}
+
+const meetWithin = 10 * time.Second
+
+// met is who has answered at an address.
+type met struct {
+	cluster string // as its certificate says; empty: nobody has answered
+	key     trust.Key
+	reply   *wire.MeetReply // nil: it is of a version that does not know the call, or …
+	err     error           // … the call has failed
+}
+
+// meet makes one call. It wants the given key, if that is known.
+func meet(ctx context.Context, address string, own tls.Certificate, want trust.Key, r *wire.MeetRequest) met {
+	ctx, stop := context.WithTimeout(ctx, meetWithin)
+	defer stop()
+	var m met
+	cc, hangUp, err := dialOnce(ctx, address, own, func(certs []*x509.Certificate) error {
+		if m.cluster, m.key = certs[0].Subject.SerialNumber, fingerprint.Of(certs[0]); fingerprint.Known(want) && m.key != want {
+			return wrongKey(address, certs[0], want, "")
+		}
+		return nil
+	})
+	if err != nil {
+		return met{err: err}
+	}
+	defer hangUp()
+	if m.reply, m.err = wire.NewSuccessionClient(cc).Meet(ctx, r); status.Code(m.err) == codes.Unimplemented {
+		m.err = nil
+	}
+	return m
+}
+
+// Meet implements the wire's Succession.
+func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetReply, error) {
+	conn := connOf(ctx)
+	conn.keepPace(ctx, 1)
+	member := string(r.GetCluster()) == string(l.home.Cluster[:]) && l.isMember(conn.shown())
+	switch {
+	case len(r.GetProof()) == 0 && member:
+		return &wire.MeetReply{Running: l.leader.Load(), Checked: l.isChecked()}, nil
+	case len(r.GetProof()) == 0 || l.home.ancestor(hex.EncodeToString(r.GetCluster())) != nil:
+		return &wire.MeetReply{Proof: l.greetAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
+	}
+	p, err := succession.Verify(r.GetProof())
+	if err == nil && !member && (!fingerprint.Known(conn.shown()) || p.Successor.Key != conn.shown()) {
+		err = errors.New("the proof of succession is another server's")
+	}
+	if err != nil {
+		l.refused(originOf(ctx), err)
+		return nil, status.Error(codes.PermissionDenied, err.Error())
+	}
+	if member && r.GetAsks() {
+		return &wire.MeetReply{Objects: !l.judge(p, r.GetAtMember())}, nil
+	}
+	return &wire.MeetReply{Objects: !l.consider(ctx, p, member && r.GetAtMember())}, nil
+}
+
+func (l *lineage) isMember(key trust.Key) bool {
+	return fingerprint.Known(key) && slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return l.keys.of(m.ID) == key })
+}
+
+// run does both parts until ctx ends.
+func (l *lineage) run(ctx context.Context) {
+	var calls sync.WaitGroup
+	for _, a := range l.home.Ancestors {
+		claim := succession.DecodeClaim(a.Claim)
+		for _, old := range claim.Servers {
+			calls.Go(func() { l.callAncestor(ctx, a.Cluster, &claim, old) })
+		}
+	}
+	l.watchMembers(ctx, &calls)
+	calls.Wait()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	tellStopped(l.home, l.keys, l.record.StoppedBy)
+}
+
+// ---- The old server.
+
+// ErrSuperseded says that another cluster has taken the place of a server's.
+var ErrSuperseded = errors.New("this server has stopped for good, because another cluster has taken the place of its own")
+
+func supersededBy(p *succession.Proof) error {
+	s := p.Successor
+	return fmt.Errorf("%w. The new cluster was made from the data of %v. It has epoch %d, and a server at %q",
+		ErrSuperseded, p.Grant.Signer, s.Epoch, s.Address)
+}
+
+// superseded reads the record in dir, and refuses a server that has stopped for good.
+func superseded(dir string) (succession.Record, error) {
+	r, err := succession.ReadRecord(dir)
+	if err != nil || r.StoppedBy == nil {
+		return r, err
+	}
+	if p, err := succession.Verify(r.StoppedBy); err == nil {
+		return r, supersededBy(p)
+	}
+	return r, ErrSuperseded
+}
+
+// open refuses a server that has stopped for good. It tells the other members again: they may have been down.
+func (l *lineage) open() (err error) {
+	if l.record, err = superseded(l.cfg.Dir); errors.Is(err, ErrSuperseded) {
+		if keys, err := openKeys(l.cfg.Dir, l.home); err == nil {
+			tellStopped(l.home, keys, l.record.StoppedBy)
+		}
+	}
+	return err
+}
+
+// tellStopped gives the other members the proof that has stopped this server, if there is one.
+func tellStopped(h *Home, keys *serverKeys, proof []byte) {
+	if proof != nil {
+		meetMembers(context.Background(), h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
+	}
+}
+
+// membersWithin is how long a server waits for the other members when it is about to stop.
+const membersWithin = 3 * time.Second
+
+// meetMembers calls all other members at once, and gives those that have answered as such.
+func meetMembers(ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest) map[raft.ID]met {
+	ctx, stop := context.WithTimeout(ctx, membersWithin)
+	defer stop()
+	var calls sync.WaitGroup
+	var mu sync.Mutex
+	answers := map[raft.ID]met{}
+	for _, m := range keys.roster().Servers {
+		calls.Go(func() {
+			if m.ID == h.ID {
+				return
+			}
+			if answer := meet(ctx, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
+				mu.Lock()
+				defer mu.Unlock()
+				answers[m.ID] = answer
+			}
+		})
+	}
+	calls.Wait()
+	return answers
+}
+
+const (
+	// At its start a server waits so long for the call of a successor, if a member is missing and no other has waited already …
+	awaitCall = time.Second
+	// … and at most so long for an address that does not answer.
+	checkWithin = 2 * time.Second
+
+	electionWithin = 10 * time.Second // a cluster without a leader counts as running for so long
+)
+
+// watchMembers asks who is at the addresses of members that have no link. It ends the check at the start.
+func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
+	type answer struct {
+		id raft.ID
+		met
+	}
+	answers, asking, last := make(chan answer), map[raft.ID]bool{}, map[raft.ID]met{}
+	began, again := l.now(), time.NewTimer(0)
+	defer again.Stop()
+	for {
+		if !l.isChecked() && l.mayBegin(last, l.now()-began) {
+			l.deciding.Lock()
+			close(l.checked)
+			l.deciding.Unlock()
+		}
+		select {
+		case a := <-answers:
+			asking[a.id], last[a.id] = false, a.met
+			continue
+		case <-again.C:
+		case <-ctx.Done():
+			return
+		}
+		again.Reset(awaitCall / 10)
+		if l.isChecked() {
+			again.Reset(time.Second)
+			l.noteLeader()
+		}
+		for id, p := range *l.roster.peers.Load() {
+			if asking[id] || p.main.linked.Load() != nil || l.isChecked() && p.trouble() == "" {
+				continue
+			}
+			asking[id] = true
+			calls.Go(func() {
+				select {
+				case answers <- answer{id, l.askMember(ctx, p)}:
+				case <-ctx.Done():
+				}
+			})
+		}
+	}
+}
+
+// mayBegin says that the check at the start is over, given what was last met at the address of each member.
+func (l *lineage) mayBegin(last map[raft.ID]met, waited time.Duration) bool {
+	peers := *l.roster.peers.Load()
+	known := slices.ContainsFunc(slices.Collect(maps.Keys(peers)), func(id raft.ID) bool { return l.witness.of(id).Boot != 0 })
+	present, running, checked := 0, false, false
+	for id, m := range last {
+		if m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(id), m.key) {
+			present, running, checked = present+1, running || m.reply.GetRunning(), checked || m.reply.GetChecked()
+		}
+	}
+	allAsked := len(last) >= len(peers)
+	return !known || running || waited >= checkWithin || allAsked && (present == len(last) || checked || waited >= awaitCall)
+}
+
+func (l *lineage) isChecked() bool {
+	select {
+	case <-l.checked:
+		return true
+	default:
+		return false
+	}
+}
+
+// await holds up a link, or the only voter, until the check at the start is over.
+func (l *lineage) await(ctx context.Context) error {
+	select {
+	case <-l.checked:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p, err := succession.Verify(l.record.StoppedBy); err == nil {
+		return supersededBy(p)
+	}
+	return nil
+}
+
+// runLoop runs the replica. The only voter needs no link to acknowledge something, so it waits itself.
+func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) error {
+	if l.roster.now().Alone(l.home.ID) {
+		if err := l.await(ctx); errors.Is(err, ErrSuperseded) {
+			return &FatalError{"serve as " + NodeName(l.home.ID), err}
+		}
+	}
+	return run(ctx)
+}
+
+func (l *lineage) noteLeader() {
+	l.post(happening{reached: func() {
+		if l.leader.Store(l.machine.Role().Leader != 0); l.leader.Load() {
+			l.ledAt.Store(int64(l.now()))
+		}
+	}})
+}
+
+// askMember finds out who is at a member's address, and considers it if it is a successor.
+func (l *lineage) askMember(ctx context.Context, p *peer) met {
+	m := meet(ctx, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
+	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
+		l.consider(ctx, proof, true)
+	}
+	return m
+}
+
+// judge says whether a proof would stop this server. It writes down a dismissal.
+func (l *lineage) judge(p *succession.Proof, atMember bool) bool {
+	g := &p.Grant
+	v := succession.View{Cluster: l.home.id(), Self: l.home.ID, Seen: l.witness.of(g.Signer), AtMember: atMember}
+	v.Member = l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey() || l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
+	switch at := time.Duration(l.ledAt.Load()); {
+	case l.leader.Load():
+		v.Majority = succession.Running
+	case at != 0 && l.now() < at+electionWithin:
+		v.Majority = succession.Lately
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v.Dismissed = slices.Contains(l.record.Dismissed, p.Successor.Cluster)
+	verdict := succession.Judge(p, v)
+	if verdict == succession.Dismiss {
+		l.log.Warn("a cluster that was made from this one's data runs beside it. It counts as a trial, and this server goes on",
+			"address", p.Successor.Address, "epoch", p.Successor.Epoch)
+		l.record.Dismissed = append(l.record.Dismissed, p.Successor.Cluster)
+		l.keep()
+	}
+	return verdict == succession.Stop
+}
+
+func (l *lineage) keep() {
+	if err := l.record.Write(l.cfg.Dir); err != nil {
+		l.log.Error("cannot save what this server has decided about another cluster: a restart forgets it", "err", err)
+	}
+}
+
+// consider stops this server for good, if the proof is good and no member objects. It says whether it has.
+func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bool) bool {
+	if !l.judge(p, atMember) {
+		return false
+	}
+	l.deciding.RLock()
+	defer l.deciding.RUnlock()
+	// The answers count even if the caller hangs up: silence is taken for consent.
+	question := &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: p.Bytes, AtMember: atMember, Asks: true}
+	for id, m := range meetMembers(context.WithoutCancel(ctx), l.home, l.keys, question) {
+		if m.reply.GetObjects() || id == p.Grant.Signer && p.Grant.InPlace != nil { // the signer lives, whatever its version
+			return false
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.record.StoppedBy = p.Bytes
+	l.keep()
+	l.fail("serve as "+NodeName(l.home.ID), supersededBy(p))
+	return true
+}
+
+// ---- The successor.
+
+const (
+	callEvery  = awaitCall / 3 // while nobody answers …
+	eagerFor   = 7 * 24 * time.Hour
+	callRarely = time.Minute     // … and once this server has run for eagerFor
+	callAgain  = 2 * time.Second // when somebody has answered
+	warnFor    = time.Minute     // of an old server that has stopped
+)
+
+func (l *lineage) prove(c *succession.Claim) []byte {
+	return c.Prove(succession.Successor{Cluster: l.home.id(), Epoch: l.home.Epoch, Address: l.roster.address(l.home.ID), Key: l.keys.of(l.home.ID)})
+}
+
+func topicOf(ancestor string, id raft.ID) string { return fmt.Sprint("old server ", ancestor, id) }
+
+// greetAncestor gives the proof for a cluster, if that is an ancestor. It notes the caller if that shows an old server's key.
+func (l *lineage) greetAncestor(cluster string, shown trust.Key) []byte {
+	a := l.home.ancestor(cluster)
+	if a == nil {
+		return nil
+	}
+	claim := succession.DecodeClaim(a.Claim)
+	for _, old := range claim.Servers {
+		if fingerprint.Known(shown) && old.Key == shown {
+			l.noteReturn(topicOf(cluster, old.ID))
+		}
+	}
+	return l.prove(&claim)
+}
+
+func (l *lineage) noteReturn(topic string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.returned[topic] = l.now()
+}
+
+// hasReturned says whether an old server was met lately.
+func (l *lineage) hasReturned(topic string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at, ok := l.returned[topic]
+	return ok && l.now() < at+warnFor
+}
+
+// callAncestor presents the proof at the address of one old server, again and again, and warns of what is there. A cluster that
+// may be a trial calls nobody, unless it has taken an old address.
+func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succession.Claim, old succession.Server) {
+	ours := func(s succession.Server) bool {
+		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })
+	}
+	proof, topic := l.prove(claim), topicOf(ancestor, old.ID)
+	for ctx.Err() == nil {
+		pause, m := callAgain, met{}
+		if !ours(old) && (claim.InPlace || slices.ContainsFunc(claim.Servers, ours)) {
+			if m = meet(ctx, old.Address, l.keys.cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof}); m.cluster == "" {
+				pause = callEvery
+			}
+		}
+		if l.warn(topic, l.warningOf(ancestor, old, m, proof != nil)); m.cluster == "" && l.now() > eagerFor {
+			pause = callRarely
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// warningOf says what is wrong with who was met at the address of an old server; empty: nothing is.
+func (l *lineage) warningOf(ancestor string, old succession.Server, m met, proved bool) string {
+	topic := topicOf(ancestor, old.ID)
+	related := m.cluster == l.home.id() || l.home.ancestor(m.cluster) != nil
+	switch {
+	case m.cluster == ancestor && m.err == nil && (m.reply == nil || m.reply.GetObjects() || !proved):
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.returned, topic) // the warning ends as soon as it is stopped
+		return fmt.Sprintf("%v of the cluster before this one runs at %s, and does not stop by itself. Messages that it takes are "+
+			"missing here. Stop it, and disable its service", old.ID, old.Address)
+	case m.cluster == ancestor:
+		l.noteReturn(topic)
+	case m.cluster != "" && !related && m.key == old.Key:
+		return fmt.Sprintf("%v of the cluster before this one was recovered, too, and runs at %s as another cluster. "+
+			"Keep one of the two: stop the other, and let its machines join with empty directories", old.ID, old.Address)
+	}
+	if !l.hasReturned(topic) {
+		return ""
+	}
+	return fmt.Sprintf("%v of the cluster before this one was started at %s, and was told to stop. Disable its service. "+
+		"parleyd backup create saves what only it has", old.ID, old.Address)
+}
