@@ -82,6 +82,7 @@ var rooms = []room{
 	{name: "realnet/search", ours: machines + " realnet/internal/words", modules: "modernc.org/sqlite", tests: "realnet realnet/realnettest"},
 	{name: "realnet/internal/buildinfo"},
 	{name: "realnet/internal/datadir"},
+	{name: "realnet/internal/contact", ours: inRealnet("datadir")},
 	{name: "realnet/internal/fdlimit"},
 	{name: "realnet/internal/filelock"},
 	{name: "realnet/internal/fingerprint"},
@@ -95,11 +96,12 @@ var rooms = []room{
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
+	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport") + machines + " realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: inRealnet("buildinfo datadir fdlimit filelock fingerprint heap hostport logfilter password socket transport") +
-		machines + " realnet/internal/pasted realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
+	{name: "realnet", ours: inRealnet("buildinfo contact datadir fdlimit filelock fingerprint heap hostport logfilter password pasted socket succession transport") +
+		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport") + "core/replica/storagetest linearizability/transcribe realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},

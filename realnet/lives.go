@@ -161,6 +161,9 @@ func MayServe(dir string) error {
 	if h, err := LoadHome(dir); err == nil && h.Configuration().Removed(h.ID) {
 		return ErrRemoved
 	}
+	if _, err := superseded(dir); err != nil {
+		return err
+	}
 	why, err := os.ReadFile(filepath.Join(dir, restoredName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

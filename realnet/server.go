@@ -128,6 +128,7 @@ type Server struct {
 	sessions      atomic.Int64
 	streams       sync.WaitGroup // readers of sessions and links
 	roster        *roster
+	lineage       *lineage
 	joining       atomic.Int32 // see mostJoining
 	abort         context.CancelFunc
 	aborted       context.Context
@@ -154,7 +155,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	}
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
-	if err := MayServe(cfg.Dir); err != nil {
+	if err := cmp.Or(s.lineage.open(), MayServe(cfg.Dir)); err != nil {
 		return nil, err
 	}
 	if s.witness, err = openWitness(cfg.Dir); err != nil {
@@ -204,6 +205,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	s.aborted, s.abort = context.WithCancel(context.Background())
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)
+	s.lineage = newLineage(s)
 	return s
 }
 
@@ -223,6 +225,7 @@ func (s *Server) recover() error {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
 		tuneLog(&cfg)
+		s.recallContact(&cfg)
 		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
@@ -282,6 +285,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
+	wire.RegisterSuccessionServer(s.grpc, s.lineage)
 
 	var helpers sync.WaitGroup
 	dialing, hangUp := context.WithCancel(context.Background())
@@ -291,6 +295,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.watchLinks(dialing) })
 	helpers.Go(func() { s.watchSpace(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
+	helpers.Go(func() { s.lineage.run(dialing) })
+	helpers.Go(func() { s.watchContact(dialing) })
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.runGateway(dialing) })
@@ -302,7 +308,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		"version", BuildVersion())
 
 	l := newLoop(s)
-	err := l.run(ctx)
+	err := s.lineage.runLoop(ctx, l.run)
 	close(s.over)
 	gentle := err == nil
 	end := func() error {

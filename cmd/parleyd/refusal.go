@@ -64,6 +64,9 @@ func refuse(dir string, err error) error {
 	case errors.Is(err, realnet.ErrRemoved):
 		return config(err, "this directory never serves again. To bring the machine back as a new member: parleyd invite server on any server, "+
 			"and parleyd join here, with an empty directory")
+	case errors.Is(err, realnet.ErrSuperseded):
+		return config(err, "nothing was deleted: parleyd backup create FILE --data "+dir+" saves what this server has. To bring the machine back: "+
+			"parleyd invite server on the new cluster, and parleyd join here, with an empty directory")
 	case errors.Is(err, realnet.ErrTwin):
 		return config(err, "do not start this copy again. For one more server: parleyd invite server on any server, and parleyd join here, with an empty directory")
 	case errors.As(err, &old):

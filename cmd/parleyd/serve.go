@@ -26,6 +26,7 @@ type serveFlags struct {
 	limits                          realnet.Limits
 	progress                        *progress.Line
 	password                        int
+	staleFor                        time.Duration
 	web                             webFlags
 	monitoring                      monitoring
 	backups                         schedule
@@ -70,6 +71,7 @@ func newServe(io stdio) *cobra.Command {
 	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
 	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
 	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "calls per second on a connection without a login, after the first 4096 calls")
+	fl.DurationVar(&f.staleFor, "stale-for", 0, "answer stale reads for so long after the last contact with a majority (default 240h)")
 	f.web.add(fl)
 	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
@@ -92,6 +94,9 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 	if l := f.limits; l.Connections < 0 || l.OfOne < 0 || l.Login <= 0 || l.Calls <= 0 {
 		return usage("limits must be above 0: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
 			l.Connections, l.OfOne, l.Login, l.Calls)
+	}
+	if f.staleFor < 0 {
+		return usage("--stale-for is %v: want a time above 0", f.staleFor)
 	}
 	for _, address := range []string{f.advertise, f.peer} {
 		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
@@ -147,6 +152,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web = f.web.serve
 	cfg.NoSearch = f.noSearch
+	cfg.Tuning.StaleFor = f.staleFor
 	if f.diary != "" {
 		d := diary.New(f.diary)
 		defer d.Close()

@@ -23,6 +23,14 @@ type Save struct {
 	Members *raft.Members // nil: unchanged. The configuration as of Applied or Install, which Recover gives from now on
 }
 
+// ReplacesFrom is the first entry that s cuts or mends; 0: none. An Install need not continue entries that are replaced.
+func (s *Save) ReplacesFrom() raft.Index {
+	if s.CutFrom == 0 && len(s.Mend) > 0 {
+		return s.Mend[0].Index
+	}
+	return s.CutFrom
+}
+
 // Saved is the only proof of durability there is.
 type Saved struct {
 	Seq    uint64

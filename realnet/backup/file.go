@@ -35,6 +35,8 @@ type Head struct {
 	Digest   row.Digest    `json:"digest"`
 	Size     uint64        `json:"size"`   // of the snapshot
 	Whole    string        `json:"sha256"` // of the snapshot, as its trailer has it
+
+	Claim string `json:"claim,omitempty"` // see realnet.Ancestor. It is a secret
 }
 
 // fileHead is the head as it is stored. The settings in it are those of the cluster's birth; Read puts those of the rows there.
@@ -68,6 +70,7 @@ func headOf(h *realnet.Home, s replica.Snapshot, taken time.Time) Head {
 		Taken: taken.UTC().Truncate(time.Second), Version: realnet.BuildVersion(), Settings: h.Settings,
 		Index: uint64(s.Mark.Index), Term: uint64(s.Mark.Term), Chain: hex.EncodeToString(s.Mark.Chain[:]),
 		Time: int64(s.Mark.Time), Digest: s.Digest, Size: s.Size, Whole: hex.EncodeToString(s.Whole[:]),
+		Claim: h.BackupClaim(),
 	}
 }
 

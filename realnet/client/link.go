@@ -288,6 +288,7 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 		c.saw(r.Pos)
 	}
 	c.reach.leader = address
+	c.reach.answered(&r)
 	in := session.Reply{
 		ID: call.id, DSeq: call.dseq, Class: r.Class, Code: r.Code, Leader: c.leader(l, r.Leader, address),
 		Expected: r.Expected, AfterMs: r.AfterMs, Replayed: r.Replayed, Check: r.Check,

@@ -39,10 +39,21 @@ func (e *LeaderError) Error() string {
 }
 func (e *LeaderError) Unwrap() error { return e.Err }
 
+// ErrCutOff says that a server has been without a majority for too long to answer stale reads.
+var ErrCutOff = errors.New("the server's data may be too old")
+
+// answered notes a reply. Only the refusal of a stale read gives a reason for E_UNAVAILABLE.
+func (r *reach) answered(reply *replica.Reply) {
+	if r.cutOff = nil; reply.Code == string(replica.Unavailable) && reply.Why != "" {
+		r.cutOff = fmt.Errorf("%w: %s", ErrCutOff, reply.Why)
+	}
+}
+
 // reach tells an outage of the cluster from trouble that only this client has.
 type reach struct {
 	failed map[string]error // why there is no connection, by address
 	leader string           // the address that the last answer named, if no connection has been lost since
+	cutOff error            // the last answer, if it has refused a stale read
 }
 
 func (r *reach) lost(address string, why error) {
@@ -65,7 +76,7 @@ func (r *reach) obstacle() error {
 			return err
 		}
 	}
-	return nil
+	return r.cutOff
 }
 
 // cause goes with the code of a request that got no decision.

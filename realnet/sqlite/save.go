@@ -90,7 +90,7 @@ func (s *Store) carryOut(v replica.Save) (head, error) {
 	h.copied = h.copied && !v.Proven
 	if v.Install != nil {
 		err := s.staged(v.Install, func(from replica.Pieces) error {
-			return s.w.install(s.tables, &h, v.Install, from, v.CutFrom)
+			return s.w.install(s.tables, &h, v.Install, from, v.ReplacesFrom())
 		})
 		if err != nil {
 			return h, err

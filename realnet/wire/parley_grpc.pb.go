@@ -178,6 +178,114 @@ var Peers_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Succession_Meet_FullMethodName = "/parley.v1.Succession/Meet"
+)
+
+// SuccessionClient is the client API for Succession service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Succession is spoken with TLS between the servers of a cluster and those of one that was made from its data.
+type SuccessionClient interface {
+	// Meet asks who is there, or presents a successor's proof: see realnet/successor.go.
+	Meet(ctx context.Context, in *MeetRequest, opts ...grpc.CallOption) (*MeetReply, error)
+}
+
+type successionClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewSuccessionClient(cc grpc.ClientConnInterface) SuccessionClient {
+	return &successionClient{cc}
+}
+
+func (c *successionClient) Meet(ctx context.Context, in *MeetRequest, opts ...grpc.CallOption) (*MeetReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MeetReply)
+	err := c.cc.Invoke(ctx, Succession_Meet_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// SuccessionServer is the server API for Succession service.
+// All implementations must embed UnimplementedSuccessionServer
+// for forward compatibility.
+//
+// Succession is spoken with TLS between the servers of a cluster and those of one that was made from its data.
+type SuccessionServer interface {
+	// Meet asks who is there, or presents a successor's proof: see realnet/successor.go.
+	Meet(context.Context, *MeetRequest) (*MeetReply, error)
+	mustEmbedUnimplementedSuccessionServer()
+}
+
+// UnimplementedSuccessionServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedSuccessionServer struct{}
+
+func (UnimplementedSuccessionServer) Meet(context.Context, *MeetRequest) (*MeetReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Meet not implemented")
+}
+func (UnimplementedSuccessionServer) mustEmbedUnimplementedSuccessionServer() {}
+func (UnimplementedSuccessionServer) testEmbeddedByValue()                    {}
+
+// UnsafeSuccessionServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to SuccessionServer will
+// result in compilation errors.
+type UnsafeSuccessionServer interface {
+	mustEmbedUnimplementedSuccessionServer()
+}
+
+func RegisterSuccessionServer(s grpc.ServiceRegistrar, srv SuccessionServer) {
+	// If the following call panics, it indicates UnimplementedSuccessionServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Succession_ServiceDesc, srv)
+}
+
+func _Succession_Meet_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MeetRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SuccessionServer).Meet(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Succession_Meet_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SuccessionServer).Meet(ctx, req.(*MeetRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Succession_ServiceDesc is the grpc.ServiceDesc for Succession service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Succession_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "parley.v1.Succession",
+	HandlerType: (*SuccessionServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Meet",
+			Handler:    _Succession_Meet_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "parley.proto",
+}
+
+const (
 	Chat_Session_FullMethodName = "/parley.v1.Chat/Session"
 	Chat_Status_FullMethodName  = "/parley.v1.Chat/Status"
 )

@@ -66,7 +66,7 @@ func (m *image) after(v replica.Save, stage *replica.Held, tables []*row.Table) 
 	}
 	for _, part := range []func() error{
 		func() error { return next.setHard(v.Hard) },
-		func() error { return next.install(v.Install, stage, v.CutFrom, tables) },
+		func() error { return next.install(v.Install, stage, v.ReplacesFrom(), tables) },
 		func() error { return next.cut(v.CutFrom, m.hard.Commit) },
 		func() error { return next.append(v.Append) },
 		func() error { return next.mend(v.Mend) },

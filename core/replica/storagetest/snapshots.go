@@ -135,6 +135,14 @@ var snapshotTests = []test{
 			Hard: *hard(8, 1, 3), Compact: snap.Of.Mark, Applied: 3,
 		})
 	}},
+	{"D9 an installation below the commit index does not look at the entries that are mended with it", func(t testing.TB, f Factory) {
+		snap, log := source(t, f)
+		w := follower(t, f, grow(raft.Mark{Chain: raft.Chain{'s', 'e', 'e', 'd'}}, 5, 5, 5, 5, 5))
+		w.save(replica.Save{Hard: hard(8, 1, 4)})
+		w.install(snap, replica.Save{Mend: log[3:]}, raft.Recovered{
+			Hard: *hard(8, 1, 4), Compact: snap.Of.Mark, Applied: 3, Entries: log[3:],
+		})
+	}},
 	{"a snapshot of a new store installs in another", func(t testing.TB, f Factory) {
 		snap := start(t, f, born(filledRows()...)).export()
 		w := start(t, f, born(counter(5, 5)))

@@ -91,6 +91,9 @@ func Obstacle(err error) *Error {
 	case errors.Is(err, client.ErrOlderEpoch):
 		p.Text, p.Hint = err.Error(), "start the restored cluster, or give parley join its invite. For another cluster, use another --profile"
 		return p
+	case errors.Is(err, client.ErrCutOff):
+		p.Text, p.Hint = err.Error(), "parley status shows all servers"
+		return p
 	case errors.As(err, &leader):
 		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s", leader.Server, Reason(leader.Err))
 		p.Hint = "clients must reach each server at the address that the cluster has for it; parley status shows all servers"
