@@ -16,6 +16,9 @@ type room struct {
 	private  bool
 	archived bool
 	members  []*membership // by uid
+
+	creator     UID  // 0: none is known. See findCreator
+	creatorLeft bool // the creator has a row
 }
 
 // membership is one account's part in a room, from a join until it leaves.
@@ -28,6 +31,7 @@ type membership struct {
 	deferred    uint64
 	unannounced bool // the JoinedEvent waits
 	owner       bool
+	by          UID // who joined or invited; 0: the room's creation or a signup made it, or a level below Teams
 	readMark
 }
 
@@ -36,6 +40,7 @@ type rooms struct {
 	all         []*room // by id
 	live        []*room // those that are not archived, by key
 	memberships int
+	tallies     map[UID]tally // looked up only
 }
 
 func compareRoomKey(r *room, key string) int             { return strings.Compare(r.key, key) }
@@ -166,6 +171,11 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	if out.Result.Code = s.refuseChange(r, caller, user, c); out.Result.Code != OK {
 		return
 	}
+	if (c.Op == JoinRoom || c.Op == InviteMember) && r.member(user) == nil {
+		if out.Result = s.limitJoining(at, r, caller, user); out.Result.Code != OK {
+			return
+		}
+	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
 	switch m := r.member(user); c.Op {
 	case SetTopic:
@@ -173,14 +183,16 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		s.post(at, r, caller, Message{Notice: true, Body: topicNotice(c.Topic)}, out)
 	case ArchiveRoom:
 		s.archive(r)
-		s.post(at, r, caller, Message{Notice: true, Body: "archived the room"}, out)
+		s.post(at, r, caller, Message{Notice: true, Body: archivedNotice}, out)
 	case JoinRoom, InviteMember:
 		if m == nil && !user.blocks(caller) { // a refusal would give the block away
-			s.tellJoined(at, s.join(r, user), out)
+			m = s.join(r, user)
+			s.noteMaker(at, m, caller)
+			s.tellJoined(at, m, out)
 		}
 	case LeaveRoom, RemoveMember:
 		s.tellLeft(at, m, user != caller, out)
-		s.leave(m)
+		s.leave(at, m)
 	case SetMemberRole:
 		if m.owner != c.Owner {
 			m.owner = c.Owner
@@ -189,6 +201,11 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 }
+
+const (
+	createdNotice  = "created the room"
+	archivedNotice = "archived the room"
+)
 
 func topicNotice(topic string) string {
 	if topic == "" {
@@ -213,26 +230,10 @@ func (s *State) refuseChange(r *room, caller, user *account, c ChangeRoom) Code 
 		return NotMember
 	case !manages && c.Op.needsManager():
 		return NotAllowed
-	case joins && r.member(user) == nil:
-		return s.refuseJoin(r, user)
 	case c.Op == SetTopic:
 		return refuseTopic(c.Topic)
 	}
 	return OK
-}
-
-func (s *State) refuseJoin(r *room, a *account) Code {
-	switch {
-	case len(r.members) >= MaxMembers:
-		return RoomFull
-	case s.inTooManyRooms(a):
-		return TooManyRooms
-	}
-	return OK
-}
-
-func (s *State) inTooManyRooms(a *account) bool {
-	return len(a.rooms) >= MaxRoomsEach || s.rooms.memberships >= MaxMemberships
 }
 
 func refuseTopic(topic string) Code {
@@ -246,27 +247,25 @@ func refuseTopic(topic string) Code {
 }
 
 func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
-	if out.Result.Code = s.refuseCreate(caller, c); out.Result.Code != OK {
+	if out.Result = s.refuseCreate(at, caller, c); out.Result.Code != OK {
 		return
 	}
 	r := s.openRoom(at, strings.Clone(c.Room.Name))
 	r.topic, r.private = strings.Clone(c.Topic), c.Private
 	s.join(r, caller).owner = true
-	s.post(at, r, caller, Message{Notice: true, Body: "created the room"}, out)
+	s.post(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
 }
 
-func (s *State) refuseCreate(caller *account, c ChangeRoom) Code {
+func (s *State) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {
 	switch name := c.Room.Name; {
 	case !validRoomName(name):
-		return BadName
+		return Result{Code: BadName}
 	case s.room(Where{Name: name}) != nil:
-		return NameTaken
+		return Result{Code: NameTaken}
 	case fold(name) == General && !caller.admin: // its owner would get every newcomer
-		return NotAllowed
-	case len(s.rooms.live) >= MaxRooms || s.inTooManyRooms(caller):
-		return TooManyRooms
+		return Result{Code: NotAllowed}
 	}
-	return refuseTopic(c.Topic)
+	return cmp.Or(s.limitCreating(at, caller), Result{Code: refuseTopic(c.Topic)})
 }
 
 func (s *State) openRoom(at Stamp, name string) *room {
@@ -285,8 +284,14 @@ func (s *State) addRoom(r *room) {
 }
 
 func (s *State) archive(r *room) {
-	r.archived = true
 	s.rooms.live = without(s.rooms.live, r.key, compareRoomKey)
+	s.markArchived(r)
+}
+
+// markArchived is archive for a room that its caller takes out of rooms.live.
+func (s *State) markArchived(r *room) {
+	r.archived = true
+	s.addToTally(r.creator, tally{active: -1})
 	s.touchRoom(r)
 }
 
@@ -303,7 +308,9 @@ func (s *State) openGeneral(at Stamp) {
 }
 
 func (s *State) joinGeneral(a *account) {
-	if r := s.room(Where{Name: General}); r != nil && !r.private && r.member(a) == nil && s.refuseJoin(r, a) == OK {
+	r := s.room(Where{Name: General})
+	if r != nil && !r.private && r.member(a) == nil &&
+		!s.reached(limitMembers, len(r.members)) && !s.reached(limitClusterMemberships, s.rooms.memberships) {
 		s.join(r, a)
 	}
 }
@@ -319,10 +326,13 @@ func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
 	r.members = insert(r.members, m, a.uid, compareMember)
 	a.rooms = insert(a.rooms, m, r.thread.id, compareJoined)
 	s.rooms.memberships++
+	if joined == 0 {
+		s.findCreator(r)
+	}
 	return m
 }
 
-func (s *State) leave(m *membership) {
+func (s *State) leave(at Stamp, m *membership) {
 	r, a := m.room, m.account
 	m.deferFrom(0)
 	r.members = without(r.members, a.uid, compareMember)
@@ -330,13 +340,14 @@ func (s *State) leave(m *membership) {
 	s.rooms.memberships--
 	s.touchMembership(m)
 	s.touchMark(a, r.thread.id)
+	s.noteLeft(at, m)
 	if r.private && !r.archived && len(r.members) == 0 { // nobody could get in again
 		s.archive(r)
 	}
 }
 
-func (s *State) leaveAll(a *account) {
+func (s *State) leaveAll(at Stamp, a *account) {
 	for len(a.rooms) > 0 {
-		s.leave(a.rooms[len(a.rooms)-1])
+		s.leave(at, a.rooms[len(a.rooms)-1])
 	}
 }

@@ -29,13 +29,21 @@ var membershipState = &table{
 	Table: membershipTable, rows: (*State).membershipRows, rowAt: (*State).membershipAt, loadRow: (*State).loadMembership,
 	check:  checkedElsewhere, // with their rooms
 	learn:  (*mender).learnMembership,
-	forget: func(s *State, d deletion) { s.leaveAll(d.account) },
+	forget: func(s *State, d deletion) { s.leaveAll(d.at, d.account) },
 }
 
 func (s *State) touchRoom(r *room) { s.touchRow(roomTable, rowKey{uint64(r.thread.id)}) }
 
-func (s *State) touchMembership(m *membership) {
-	s.touchRow(membershipTable, rowKey{uint64(m.room.thread.id), uint64(m.account.uid)})
+func (s *State) touchMembership(m *membership) { s.touchRow(membershipTable, m.key()) }
+
+func (m *membership) key() rowKey { return rowKey{uint64(m.room.thread.id), uint64(m.account.uid)} }
+
+// membership finds the one with a key, or gives nil.
+func (s *State) membership(key rowKey) *membership {
+	if a := s.byUID(UID(key[1])); a != nil {
+		return lookup(a.rooms, ConversationID(key[0]), compareJoined)
+	}
+	return nil
 }
 
 func (s *State) roomRows(each func(row.Row)) {
@@ -57,7 +65,7 @@ func (s *State) roomAt(key rowKey) (row.Row, bool) {
 }
 
 func (s *State) membershipAt(key rowKey) (row.Row, bool) {
-	if m := lookup(s.byUID(UID(key[1])).rooms, ConversationID(key[0]), compareJoined); m != nil {
+	if m := s.membership(key); m != nil {
 		return m.row(), true
 	}
 	return row.Row{}, false
@@ -140,7 +148,7 @@ func (r *room) check() error {
 		return errors.New("bad name or topic")
 	case (t.last == 0) != (t.chain == Chain{}):
 		return fmt.Errorf("last %d, chain %x", t.last, t.chain)
-	case len(r.members) > MaxMembers:
+	case len(r.members) > mostMembers:
 		return fmt.Errorf("%d members", len(r.members))
 	}
 	for i, m := range r.members {

@@ -15,12 +15,14 @@ type roomTwin struct {
 	queued map[string]int
 	open   int      // rooms write into a feed with fewer events
 	told   []string // by the last entry
+	twinLimits
 }
 
 type twinRoom struct {
 	id                ConversationID
 	name              string
 	private, archived bool
+	creator           string // empty once it has left below level 7
 	said              []twinSaid
 	members           map[string]*twinMember
 }
@@ -34,6 +36,7 @@ type twinSaid struct {
 type twinMember struct {
 	joined, fed, read int // fed: the last message that the feed has
 	announced, owner  bool
+	maker             string // who joined or invited at level 7
 }
 
 func (r *twinRoom) first(who string) int {
@@ -161,7 +164,10 @@ func (tw *roomTwin) change(at Stamp, who string, c ChangeRoom) Code {
 		if tw.find(Where{Name: c.Room.Name}) != nil {
 			return NameTaken
 		}
-		r := &twinRoom{id: ConversationID(at.Index), name: c.Room.Name, private: c.Private,
+		if code := tw.refuseMore(who, who, nil); code != OK {
+			return code
+		}
+		r := &twinRoom{id: ConversationID(at.Index), name: c.Room.Name, private: c.Private, creator: who,
 			members: map[string]*twinMember{who: {announced: true, owner: true}}}
 		tw.rooms = append(tw.rooms, r)
 		tw.say(r, twinSaid{author: who, notice: true})
@@ -177,24 +183,35 @@ func (tw *roomTwin) change(at Stamp, who string, c ChangeRoom) Code {
 	switch m, last := r.members[c.User], len(r.said); {
 	case c.Op == SetTopic || c.Op == ArchiveRoom:
 		r.archived = c.Op == ArchiveRoom
-		tw.say(r, twinSaid{author: who, notice: true})
+		tw.say(r, twinSaid{author: who, notice: true, body: map[bool]string{true: "archived"}[r.archived]})
 	case m == nil:
-		if r.members[c.User] = (&twinMember{joined: last, fed: last, read: last}); tw.queued[c.User] < tw.open {
+		if code := tw.refuseMore(who, c.User, r); code != OK {
+			return code
+		}
+		r.members[c.User] = &twinMember{joined: last, fed: last, read: last, maker: map[bool]string{true: who}[tw.teams]}
+		if tw.queued[c.User] < tw.open {
 			tw.catchUp(r, c.User)
 		}
 	case c.Op == LeaveRoom || c.Op == RemoveMember:
-		if m.announced {
-			tw.catchUp(r, c.User)
-			tw.tell(c.User, map[bool]EventKind{true: LeftEvent, false: RemovedEvent}[c.User == who], r, last, last)
-		}
-		delete(r.members, c.User)
-		r.archived = r.archived || r.private && len(r.members) == 0
+		tw.dismiss(r, c.User, map[bool]EventKind{true: LeftEvent, false: RemovedEvent}[c.User == who])
 	case c.Op == SetMemberRole && m.owner != c.Owner:
 		if m.owner = c.Owner; tw.current(r, c.User) {
 			tw.tell(c.User, map[bool]EventKind{true: OwnerEvent, false: MemberEvent}[c.Owner], r, last, last)
 		}
 	}
 	return OK
+}
+
+func (tw *roomTwin) dismiss(r *twinRoom, who string, kind EventKind) {
+	if r.members[who].announced {
+		tw.catchUp(r, who)
+		tw.tell(who, kind, r, len(r.said), len(r.said))
+	}
+	delete(r.members, who)
+	r.archived = r.archived || r.private && len(r.members) == 0
+	if who == r.creator && !tw.teams {
+		r.creator = ""
+	}
 }
 
 func (r *twinRoom) refuse(who string, c ChangeRoom) Code {
@@ -268,7 +285,7 @@ func randomRoomCommand(s *State, draw func(n int) int) Command {
 func TestRoomsAgreeWithTwin(t *testing.T) {
 	met := map[any]bool{}
 	for seed := range uint64(60) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runRoomTwin(t, rand.New(rand.NewPCG(seed, 0)).IntN, met) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runRoomTwin(t, rand.New(rand.NewPCG(seed, 0)).IntN, met, false) })
 	}
 	for _, want := range []any{NameTaken, NoSuchRoom, NoSuchUser, NotMember, NotAllowed, NoSuchMessage, TooLate, Unsent,
 		MessageEvent, CatchUpEvent, EditEvent, JoinedEvent, LeftEvent, RemovedEvent, OwnerEvent, MemberEvent} {
@@ -276,12 +293,12 @@ func TestRoomsAgreeWithTwin(t *testing.T) {
 	}
 }
 
-func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool) {
+func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool, limited bool) {
 	tw := &roomTwin{queued: map[string]int{}, open: []int{1, 4, 200}[draw(3)]}
 	w := withRooms(t, queue(2*tw.open))
 	w.internal(ByOperator{1, SetRole{"eve", true}})
 	w.every = uint64(1 + draw(9))
-	for range 200 { // too few for anybody to say more than KeptNumbers messages in one room
+	for step := range 200 { // too few for anybody to say more than KeptNumbers messages in one room
 		who := people[draw(3)]
 		switch draw(60) {
 		case 0:
@@ -291,15 +308,22 @@ func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool) {
 		case 2:
 			w.at.Time += EditWindowNs - 5*second
 		}
-		if draw(6) == 0 {
+		if limited && step >= 50 && draw(20) == 0 {
+			tw.limitSomething(w, draw)
+		} else if draw(6) == 0 {
 			events := draw(tw.queued[who] + 1)
 			w.heard(dev(who), w.s.Cursor(w.uid(who))+uint64(events))
 			tw.heard(who, events)
 		} else {
 			cmd := randomRoomCommand(w.s, draw)
-			got := w.do(dev(who), cmd).Code
-			equal(t, fmt.Sprintf("%s: %+v", who, cmd), got, tw.apply(w.at, who, cmd))
-			met[got] = true
+			if tw.teams && draw(3) == 0 {
+				cmd = randomLimitedCommand(w.s, w.uid(who), draw)
+			}
+			got := w.do(dev(who), cmd)
+			equal(t, fmt.Sprintf("%s: %+v", who, cmd), got.Code, tw.applyLimited(w.at, who, cmd))
+			equal(t, "limit", got.Label, tw.reached)
+			limit, _, _ := strings.Cut(got.Label, "=")
+			met[got.Code], met[limit] = true, true
 		}
 		var told []string
 		for _, e := range w.out.Events {

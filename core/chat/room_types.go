@@ -26,7 +26,7 @@ func ParseWhere(name string) Where {
 // General is the room that new accounts join.
 const General = "#general"
 
-// The limits of rooms, edits and read marks.
+// The limits of rooms, edits and read marks. From level Teams on, the first four are the defaults of settings.
 const (
 	MaxMembers     = 1000      // of a room
 	MaxMemberships = 1_000_000 // in a cluster

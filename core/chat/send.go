@@ -145,6 +145,10 @@ func (s *State) refuseSend(at Stamp, from, to *account, c *Send) Result {
 			room -= room / reserved
 		}
 	}
+	if share := max(s.queueLimit()/2, leastShare); at.Level >= Teams && s.settings.SendPerSec != 0 &&
+		conv != nil && conv.last-conv.side(to).delivered >= share {
+		room = min(room, share)
+	}
 	if to.queued() >= room {
 		return Result{Code: QueueFull}
 	}
@@ -157,6 +161,10 @@ const (
 	reserved = 10
 	little   = 1000
 )
+
+// One sender may fill half of a queue, so that others can send more than a little. A short queue is not divided: leastShare
+// messages always pass this rule.
+const leastShare = 1000
 
 func (s *State) refuseBody(body string) Code {
 	switch {

@@ -8,11 +8,31 @@ import (
 	"strings"
 )
 
-// Set changes a setting, for an administrator or an operator. Name and Value are those of Settings.With.
+// Set changes a setting, for an administrator or an operator. Name and Value are as State.DescribeSettings has them.
 type Set struct{ Name, Value string }
 
-func (Set) info() Info {
-	return Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
+func (c Set) info() Info {
+	info := Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
+	if _, ok := limitNamed(c.Name); ok {
+		info.Level = Teams
+	}
+	return info
+}
+
+// Check says why a cluster would refuse the command, if it would.
+func (c Set) Check() (err error) {
+	if l, ok := limitNamed(c.Name); ok {
+		_, err = l.parse(c.Value)
+	} else {
+		_, err = DefaultSettings().With(c.Name, c.Value)
+	}
+	return err
+}
+
+// LimitsWriting says that the command changes a limit that is off where Settings.SendPerSec is 0.
+func (c Set) LimitsWriting() bool {
+	l, ok := limitNamed(c.Name)
+	return ok && limitRules[l].onWriting
 }
 
 func (c Set) appendTo(b []byte) []byte { return appendText(appendText(b, c.Name), c.Value) }
@@ -23,7 +43,7 @@ func (c Set) apply(s *State, x execution) { s.set(x.at, c, x.out) }
 
 func (c Set) audit(*Outcome) string { return "set " + c.Name + " to " + c.Value }
 
-// BadSetting refuses a Set. Settings.With says why.
+// BadSetting refuses a Set. Set.Check says why.
 const BadSetting Code = "E_BAD_SETTING"
 
 // Setting is one setting as people read and write it.
@@ -127,6 +147,10 @@ func (s *State) LongestBody() int { return max(s.longestBody, s.settings.MaxBody
 
 // set changes a setting, and whatever in the state the new value would not allow.
 func (s *State) set(at Stamp, c Set, out *Outcome) {
+	if l, ok := limitNamed(c.Name); ok && at.Level >= Teams {
+		out.Result.Code = s.setLimit(l, c.Value)
+		return
+	}
 	was := s.settings
 	next, err := was.With(c.Name, c.Value)
 	if err != nil {

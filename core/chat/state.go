@@ -10,8 +10,8 @@
 // that changed a hundred times in a batch is written once.
 //
 // command.go lists the commands, and tables.go the kinds of stored state. Each command stands with its bytes and rules in the file of
-// its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room, edit,
-// unread. read and view say what may be asked.
+// its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room,
+// room_clean, edit, unread. read and view say what may be asked.
 package chat
 
 import "parley/core/row"
@@ -19,6 +19,7 @@ import "parley/core/row"
 // State is the chat at one index of the log. One goroutine owns it.
 type State struct {
 	settings Settings
+	limits   limits
 	level    uint8 // in force: see Level; 0: the first
 
 	// accounts are all that ever were, by uid. The deleted ones keep a name to be shown.
@@ -42,6 +43,7 @@ type State struct {
 	unsent []unsent // by index, and so by time
 
 	stretches []stretch // by their first entries
+	days map[UID]writingDay // of living accounts; looked up only
 
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator
@@ -71,6 +73,7 @@ func (s *State) empty() {
 		names:    map[string]*account{}, deleted: map[string]int64{},
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
+		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{},
 	}
 }
 
@@ -91,7 +94,12 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 	}
 	switch {
 	case info.From.Any(FromAccounts), info.From.Any(FromAdmins) && d.owner.admin:
-		cmd.apply(s, execution{at: at, id: dev, device: d, evidence: ev, out: out})
+		x := execution{at: at, id: dev, device: d, evidence: ev, out: out}
+		if cost := s.dailyCost(at, cmd, &info); cost > 0 {
+			s.applyWithinDay(cmd, x, cost)
+		} else {
+			cmd.apply(s, x)
+		}
 	case info.From.Any(FromAdmins):
 		out.Result.Code = NotAdmin
 	}

@@ -14,6 +14,7 @@ var tables = []*table{
 	messageState, threadState, feedState,
 	roomState, membershipState, readMarkState, unsentState, editState, editLogState, editedState,
 	stretchState,
+	limitState, writingDayState, roomCreatorState, membershipMakerState,
 }
 
 // Tables lists the row kinds of the chat.

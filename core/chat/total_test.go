@@ -2,6 +2,7 @@ package chat
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -43,7 +44,7 @@ func (w *world) step(who, kind, x, y byte) {
 	w.at.Time += int64(who>>4&7) * 9 * second
 	cmd := command(kind, x, y)
 	if w.s.Level() >= Rooms {
-		w.at.Level = Rooms
+		w.at.Level = w.s.Level()
 	}
 	switch id := fuzzDevice(who); {
 	case who%8 == 7:
@@ -76,6 +77,12 @@ func command(kind, x, y byte) Command {
 			ChangeRoom{Op: RoomOp(1 + y>>5), Room: in, User: name, Private: y&4 != 0, Owner: y&8 != 0}, Send{To: in.Name, Body: "@" + name},
 			Edit{in, uint64(y >> 5), name}, Unsend{in, uint64(y >> 5)}, MarkRead{in, uint64(y >> 5), y&4 != 0},
 		}[kind%5]
+	}
+	if kind >= 120 {
+		return []Command{
+			LeaveRooms{name}, CleanRooms{name, y%2 == 0}, ByOperator{uint64(y % 4), CleanRooms{Name: name}},
+			ByOperator{uint64(y % 4), Set{limitRules[x%byte(limitCount)].name, fmt.Sprint(y >> 2)}},
+		}[kind%4]
 	}
 	switch kind % 12 {
 	case 1:

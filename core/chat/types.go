@@ -88,7 +88,7 @@ type Result struct {
 	Cursor uint64 // Login: the account cursor
 	Queued uint64 // Login: events above it
 
-	Label string // E_LOGGED_IN_ELSEWHERE: the device in use …
+	Label string // a refusal by a limit: its name and value, "max-rooms=1000". E_LOGGED_IN_ELSEWHERE: the device in use …
 	Since int64  // … and the date of its login
 
 	Conversation ConversationID // Send

@@ -1,0 +1,91 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// The daily limit bounds what one account adds to every server's disk. Apply counts, so the count survives whatever the rows
+// survive, and the refusal is a recorded answer that no client repeats.
+
+// DailyLimit refuses a text of an account that has written too much within its day.
+const DailyLimit Code = "E_DAILY_LIMIT"
+
+const (
+	dayNs = 24 * 3600 * second
+	// rowBytes is about what a message's rows take beside its text.
+	rowBytes = 128
+)
+
+// writingDay begins with the first text that an account writes after its last day has ended.
+type writingDay struct {
+	since int64 // cluster time
+	bytes int64
+}
+
+// dailyCost is what a command counts for if it succeeds. What adds no text is free, so an account at its limit can still take
+// messages back, leave and archive. Other limits bound what these commands store.
+func (s *State) dailyCost(at Stamp, cmd Command, info *Info) int64 {
+	if at.Level < Teams || info.Rate != Writing || s.settings.SendPerSec == 0 {
+		return 0
+	}
+	if c, ok := cmd.(ChangeRoom); info.Bytes == 0 && !(ok && c.Op == SetTopic) { // removing a topic leaves a notice
+		return 0
+	}
+	return int64(info.Bytes) + rowBytes
+}
+
+// applyWithinDay applies a command that costs so many bytes, if its caller has them left.
+func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
+	uid := x.caller().uid
+	day, begun := s.days[uid]
+	if !begun || x.at.Time-day.since >= dayNs {
+		day = writingDay{since: x.at.Time}
+	}
+	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
+		x.out.Result = s.refusedBy(limitDailyBytes, DailyLimit)
+		return
+	}
+	if cmd.apply(s, x); x.out.Result.Code == OK {
+		s.days[uid] = day
+		s.touchRow(writingDayTable, rowKey{uint64(uid)})
+	}
+}
+
+var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true, Columns: numberColumns("account", "since", "bytes")}
+
+var writingDayState = &table{
+	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.accounts {
+			if r, ok := s.dayAt(rowKey{uint64(a.uid)}); ok {
+				each(r)
+			}
+		}
+	},
+	forget: func(s *State, d deletion) {
+		if _, begun := s.days[d.account.uid]; begun {
+			delete(s.days, d.account.uid)
+			s.touchRow(writingDayTable, rowKey{uint64(d.account.uid)})
+		}
+	},
+}
+
+func (s *State) dayAt(key rowKey) (row.Row, bool) {
+	day, begun := s.days[UID(key[0])]
+	if !begun {
+		return row.Row{}, false
+	}
+	return numberRow(writingDayTable, key[0], uint64(day.since), uint64(day.bytes)), true
+}
+
+func (s *State) loadDay(v []row.Value) error {
+	a := s.byUID(UID(v[0].Int))
+	if a == nil || a.ended != 0 || !limitDailyBytes.allows(v[2].Int) {
+		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
+	}
+	s.days[a.uid] = writingDay{v[1].Int, v[2].Int}
+	return nil
+}

@@ -1,0 +1,176 @@
+package chat
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"parley/core/row"
+)
+
+// The limits that keep one account from using up what others need. They are settings of level Teams: Set changes them, and
+// docs/limits.md explains them. Their defaults are rules of that level.
+
+// A limit is the key of its row, so a new one comes last.
+type limit uint8
+
+const (
+	limitRooms limit = iota
+	limitCreated
+	limitJoined
+	limitAdded
+	limitAddedPerson
+	limitAddedRoom
+	limitMembers
+	limitClusterRooms
+	limitClusterMemberships
+	limitInvites
+	limitBlocked
+	limitLogins
+	limitDailyBytes
+	limitCount
+)
+
+// limitRules describes each limit. One onWriting refuses what level Rooms allows, so it is off where Settings.SendPerSec is 0.
+var limitRules = [limitCount]struct {
+	name           string
+	standard, most int64
+	onWriting      bool
+	meaning        string
+}{
+	limitRooms:              {"max-rooms", 1000, 1_000_000, true, "active rooms that one account has created"},
+	limitCreated:            {"max-created", 10_000, 10_000_000, true, "rooms that one account has created, archived ones too"},
+	limitJoined:             {"max-joined", MaxRoomsEach, 100_000, false, "active rooms that one account is in by its own choice"},
+	limitAdded:              {"max-added", 100_000, 100_000_000, true, "memberships that one account has made by inviting"},
+	limitAddedPerson:        {"max-added-person", MaxRoomsEach, 100_000, false, "rooms to which one account has invited the same person"},
+	limitAddedRoom:          {"max-added-room", MaxMembers / 2, mostMembers, true, "people whom a member who is no owner has invited to one room"},
+	limitMembers:            {"max-members", MaxMembers, mostMembers, false, "members of a room"},
+	limitClusterRooms:       {"cluster-rooms", MaxRooms, 10_000_000, false, "active rooms in all"},
+	limitClusterMemberships: {"cluster-memberships", MaxMemberships, 100_000_000, false, "memberships in all"},
+	limitInvites:            {"max-invites", 200, MaxInvites, true, "open invites that one administrator has made"},
+	limitBlocked:            {"max-blocked", maxBlocked, 100_000, false, "accounts that one account blocks"},
+	limitLogins:             {"max-logins", 1000, 1_000_000, true, "logins of new devices per day and account"},
+	limitDailyBytes:         {"daily-bytes", 64 << 20, 1 << 40, true, "bytes that one account writes per day"},
+}
+
+// mostMembers bounds the events of one message, whatever the limit on members is set to.
+const mostMembers = 10_000
+
+// limits holds the values that were set; 0: the default.
+type limits [limitCount]int64
+
+func (v *limits) value(l limit) int64 {
+	if v[l] == 0 {
+		return limitRules[l].standard
+	}
+	return v[l]
+}
+
+// limit is the value in force. For a limit that is off it is more than anybody can have.
+func (s *State) limit(l limit) int64 {
+	if limitRules[l].onWriting && s.settings.SendPerSec == 0 {
+		return math.MaxInt64
+	}
+	return s.limits.value(l)
+}
+
+// reached says that who has n may have no more.
+func (s *State) reached(l limit, n int) bool { return int64(n) >= s.limit(l) }
+
+// refusedBy is a refusal whose Label names the limit and its value: "max-rooms=1000".
+func (s *State) refusedBy(l limit, code Code) Result {
+	return Result{Code: code, Label: fmt.Sprintf("%s=%d", limitRules[l].name, s.limit(l))}
+}
+
+func limitNamed(name string) (limit, bool) {
+	for l := range limitCount {
+		if limitRules[l].name == name {
+			return l, true
+		}
+	}
+	return 0, false
+}
+
+func (l limit) allows(n int64) bool { return 1 <= n && n <= limitRules[l].most }
+
+func (l limit) parse(value string) (int64, error) {
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || !l.allows(n) {
+		return 0, fmt.Errorf("%s cannot be %.40q, want 1 to %d", limitRules[l].name, value, limitRules[l].most)
+	}
+	return n, nil
+}
+
+func (s *State) setLimit(l limit, value string) Code {
+	n, err := l.parse(value)
+	if err != nil {
+		return BadSetting
+	}
+	s.limits[l] = n
+	s.touchRow(limitTable, rowKey{uint64(l)})
+	return OK
+}
+
+// DescribeSettings lists the settings in force for people: those of Settings.Describe, then the limits.
+func (s *State) DescribeSettings() []Setting {
+	var list []Setting
+	for l := range limitCount {
+		rule := &limitRules[l]
+		d := Setting{Name: rule.name, Value: strconv.FormatInt(s.limits.value(l), 10), Allowed: fmt.Sprintf("1 to %d", rule.most), Meaning: rule.meaning}
+		if rule.onWriting {
+			d.Meaning += "; off where send-rate is 0"
+		}
+		list = append(list, d)
+	}
+	return slices.Concat(s.settings.Describe(), list)
+}
+
+// LoginsPerDay is how many devices one account may open in a day. The leader enforces it before the log, because a login
+// that Apply refuses leaves a tombstone, too.
+func (s *State) LoginsPerDay() int { return int(s.limits.value(limitLogins)) }
+
+// ConversationCount is how many rooms and direct conversations an account is in.
+func (s *State) ConversationCount(uid UID) int {
+	if a := s.byUID(uid); a != nil {
+		return len(a.rooms) + len(a.conversations)
+	}
+	return 0
+}
+
+// limitTable has a row for each limit that was set.
+var limitTable = &row.Table{Name: "limit_value", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "value")}
+
+var limitState = &table{
+	Table: limitTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	rows: func(s *State, each func(row.Row)) {
+		for l, n := range s.limits {
+			if n != 0 {
+				each(numberRow(limitTable, uint64(l), uint64(n)))
+			}
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return numberRow(limitTable, key[0], uint64(s.limits[key[0]])), true
+	},
+	loadRow: (*State).loadLimit, salvage: salvagedAtTeams((*State).loadLimit),
+}
+
+func (s *State) loadLimit(v []row.Value) error {
+	if id := v[0].Int; id < 0 || id >= int64(limitCount) || !limit(id).allows(v[1].Int) {
+		return fmt.Errorf("there is no limit %d that can be %d", id, v[1].Int)
+	}
+	s.limits[v[0].Int] = v[1].Int
+	return nil
+}
+
+// salvagedAtTeams is the salvage of a hot table of level Teams. Each row that stands proves that level.
+func salvagedAtTeams(load func(*State, []row.Value) error) func(*mender, []row.Row) {
+	return func(m *mender, rows []row.Row) {
+		for _, r := range rows {
+			if load(m.s, r.Values) == nil {
+				m.s.level = max(m.s.level, Teams)
+			}
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Cleaning up after an account that made too many rooms or invitations. No message is removed.
+
+const (
+	// cleanBatch is how many rooms and memberships one command changes.
+	cleanBatch = 1000
+	// excessBatch is how many rooms the deletion of an account archives.
+	excessBatch = 10_000
+)
+
+// CleanRooms archives the rooms that an account has created, without a notice. It also removes from them those whom that account
+// invited, and who have written nothing there. Result.Seq counts the rooms, Result.Discarded the memberships. One command does
+// a bounded part of the work: repeat it until both are 0.
+type CleanRooms struct {
+	// Name means the living account of that name, or else all deleted ones. If it is empty, the command archives the rooms
+	// without members whose creator is deleted or not known.
+	Name    string
+	Deleted bool // the deleted accounts are meant, even if a living one has the name
+}
+
+func (CleanRooms) info() Info {
+	return Info{Kind: 30, Name: "cleanrooms", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+func (c CleanRooms) appendTo(b []byte) []byte { return appendFlag(appendText(b, c.Name), c.Deleted) }
+
+func (CleanRooms) decode(r *reader) Command { return CleanRooms{Name: r.text(), Deleted: r.flag()} }
+
+func (c CleanRooms) audit(out *Outcome) string {
+	whose := "abandoned rooms"
+	if c.Name != "" {
+		whose = "rooms of " + c.Name
+	}
+	return fmt.Sprintf("cleaned up the %s: %d archived, %d memberships ended", whose, out.Result.Seq, out.Result.Discarded)
+}
+
+func (c CleanRooms) apply(s *State, x execution) {
+	if c.Name == "" {
+		x.out.Result.Seq = s.archiveWhere(cleanBatch, func(r *room) bool {
+			return len(r.members) == 0 && r.key != General && (r.creator == 0 || s.byUID(r.creator).ended != 0)
+		})
+		return
+	}
+	bearers := s.bearers(c.Name)
+	if a := s.recipient(c.Name); a != nil && c.Deleted {
+		bearers = slices.DeleteFunc(bearers, func(b *account) bool { return b == a })
+	} else if a != nil {
+		bearers = []*account{a}
+	}
+	if len(bearers) == 0 {
+		x.out.Result.Code = NoSuchUser
+		return
+	}
+	archived := s.archiveWhere(cleanBatch, func(r *room) bool { return r.createdBy(bearers) })
+	var unwanted []*membership
+	for _, r := range s.rooms.all {
+		if len(unwanted) < cleanBatch && r.archived && len(r.members) > 0 && r.createdBy(bearers) {
+			unwanted = appendUnwanted(unwanted, r.members, bearers)
+		}
+	}
+	x.out.Result = Result{Seq: archived, Discarded: s.dismiss(x, unwanted, cleanBatch-int(archived), true)}
+}
+
+// LeaveRooms takes the caller out of the rooms to which an account has invited it, unless the caller has written there.
+// Result.Discarded counts them. One command does a bounded part of the work: repeat it until that is 0.
+type LeaveRooms struct {
+	// InvitedBy means every account that has or had this name. If it is empty, the caller leaves the archived rooms in which
+	// it has written nothing, however it got there.
+	InvitedBy string
+}
+
+func (LeaveRooms) info() Info {
+	return Info{Kind: 31, Name: "leaverooms", Level: Teams, From: FromAccounts, Rate: Writing}
+}
+
+func (c LeaveRooms) appendTo(b []byte) []byte { return appendText(b, c.InvitedBy) }
+
+func (LeaveRooms) decode(r *reader) Command { return LeaveRooms{InvitedBy: r.text()} }
+
+func (c LeaveRooms) apply(s *State, x execution) {
+	var unwanted []*membership
+	if mine := x.caller().rooms; c.InvitedBy == "" {
+		unwanted = slices.DeleteFunc(slices.Clone(mine), func(m *membership) bool { return !m.room.archived || m.hasWritten() })
+	} else if bearers := s.bearers(c.InvitedBy); len(bearers) > 0 {
+		unwanted = appendUnwanted(nil, mine, bearers)
+	} else {
+		x.out.Result.Code = NoSuchUser
+	}
+	x.out.Result.Discarded = s.dismiss(x, unwanted, cleanBatch, false)
+}
+
+// bearers are the accounts that have or had a name, by uid.
+func (s *State) bearers(name string) (list []*account) {
+	key := fold(name)
+	for _, a := range s.accounts {
+		if a.key == key {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// createdBy says whether one of the bearers of a name is known to have created the room. If the creator left below level Teams,
+// the hash chain still shows who it was, as long as the room has only the notices of its creation and its end.
+func (r *room) createdBy(bearers []*account) bool {
+	t := &r.thread
+	i, _ := slices.BinarySearchFunc(bearers, UID(t.id), compareUID)
+	if i == 0 || r.key == General {
+		return false
+	}
+	uid := bearers[i-1].uid // who had the name last before the room was made
+	if r.creator != 0 || t.last > 2 {
+		return r.creator == uid
+	}
+	created := Chain{}.Next(1, uid, createdNotice)
+	return t.chain == created || r.archived && t.chain == created.Next(2, uid, archivedNotice)
+}
+
+// appendUnwanted appends the memberships that one of the bearers of a name has made, and whose members have written nothing. Where
+// no row says who made one, the room's creator is taken for it.
+func appendUnwanted(list, from []*membership, bearers []*account) []*membership {
+	for _, m := range from {
+		if !m.hasWritten() && (lookup(bearers, m.inviter(), compareUID) != nil || m.by == 0 && m.room.createdBy(bearers)) {
+			list = append(list, m)
+		}
+	}
+	return list
+}
+
+// dismiss ends up to most of the memberships, and counts them.
+func (s *State) dismiss(x execution, list []*membership, most int, removed bool) uint64 {
+	list = list[:min(len(list), most)]
+	for _, m := range list {
+		s.tellLeft(x.at, m, removed, x.out)
+		s.leave(x.at, m)
+	}
+	return uint64(len(list))
+}
+
+// archiveWhere archives up to most of the active rooms that are due, by name, and counts them.
+func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
+	s.rooms.live = slices.DeleteFunc(s.rooms.live, func(r *room) bool {
+		if n == most || !due(r) {
+			return false
+		}
+		n++
+		s.markArchived(r)
+		return true
+	})
+	return n
+}
+
+// archiveExcess belongs to the deletion of an account. If it has more active rooms than the limit, as it can where that is off,
+// those without members are archived. The rooms of other accounts stay: people may read them without joining.
+func (s *State) archiveExcess(d deletion) {
+	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
+		s.archiveWhere(excessBatch, func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
+	}
+}

@@ -1,0 +1,247 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// From level Teams on, a room counts against its creator, and a membership against who made it: the member who joined, or the
+// account that invited. So nobody can use up the limit of somebody else.
+
+// tally is what counts against an account. It follows from the rows of rooms and memberships, at every level.
+type tally struct {
+	created int // rooms
+	active  int // those of them that are not archived
+	added   int // memberships of others
+}
+
+func (s *State) addToTally(uid UID, more tally) {
+	t := s.rooms.tallies[uid]
+	t = tally{t.created + more.created, t.active + more.active, t.added + more.added}
+	if t == (tally{}) || uid == 0 {
+		delete(s.rooms.tallies, uid)
+	} else {
+		s.rooms.tallies[uid] = t
+	}
+}
+
+func count[T any](list []T, counts func(T) bool) (n int) {
+	for _, item := range list {
+		n += int(bit(counts(item)))
+	}
+	return n
+}
+
+// limitCreating checks the limits for a new room.
+func (s *State) limitCreating(at Stamp, caller *account) Result {
+	switch t := s.rooms.tallies[caller.uid]; {
+	case at.Level < Teams:
+		if len(s.rooms.live) >= MaxRooms {
+			return Result{Code: TooManyRooms}
+		}
+	case s.reached(limitRooms, t.active):
+		return s.refusedBy(limitRooms, TooManyRooms)
+	case s.reached(limitCreated, t.created):
+		return s.refusedBy(limitCreated, TooManyRooms)
+	case s.reached(limitClusterRooms, len(s.rooms.live)):
+		return s.refusedBy(limitClusterRooms, TooManyRooms)
+	}
+	return s.limitJoining(at, &room{}, caller, caller)
+}
+
+// limitJoining checks the limits for a membership that caller makes for user.
+func (s *State) limitJoining(at Stamp, r *room, caller, user *account) Result {
+	if at.Level < Teams {
+		switch {
+		case len(r.members) >= MaxMembers:
+			return Result{Code: RoomFull}
+		case len(user.rooms) >= MaxRoomsEach || s.rooms.memberships >= MaxMemberships:
+			return Result{Code: TooManyRooms}
+		}
+		return Result{}
+	}
+	// Few lists are as long as a limit, so few are counted.
+	full := func(l limit, list []*membership, counts func(*membership) bool) bool {
+		return s.reached(l, len(list)) && s.reached(l, count(list, counts))
+	}
+	byCaller := func(m *membership) bool { return m.inviter() == caller.uid }
+	switch invites := caller != user; {
+	case s.reached(limitMembers, len(r.members)):
+		return s.refusedBy(limitMembers, RoomFull)
+	case !invites && full(limitJoined, user.rooms, (*membership).chosen):
+		return s.refusedBy(limitJoined, TooManyRooms)
+	case invites && full(limitAddedPerson, user.rooms, byCaller):
+		return s.refusedBy(limitAddedPerson, TooManyRooms)
+	case invites && full(limitAddedRoom, r.members, byCaller) && !r.managedBy(caller):
+		return s.refusedBy(limitAddedRoom, TooManyRooms)
+	case invites && s.reached(limitAdded, s.rooms.tallies[caller.uid].added):
+		return s.refusedBy(limitAdded, TooManyRooms)
+	case s.reached(limitClusterMemberships, s.rooms.memberships):
+		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+	}
+	return Result{}
+}
+
+// inviter is the account that made the membership for its member, 0 if none is known to have.
+func (m *membership) inviter() UID {
+	if m.by == m.account.uid {
+		return 0
+	}
+	return m.by
+}
+
+func (m *membership) hasWritten() bool { return m.own != "" }
+
+// chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once the member
+// has written in the room, as every creator has.
+func (m *membership) chosen() bool {
+	return !m.room.archived && (m.by == m.account.uid || m.by == 0 && m.room.key != General && m.hasWritten())
+}
+
+// A room's creator is the member who joined before its first message. So a room needs a row only once its creator has left, and
+// rooms of level Rooms count without being converted. If the creator left below level Teams, the room counts against nobody.
+
+// findCreator follows a change of the members who joined before the first message.
+func (s *State) findCreator(r *room) {
+	if r.creatorLeft || r.key == General {
+		return
+	}
+	s.setCreator(r, r.firstMember())
+}
+
+func (r *room) firstMember() UID {
+	if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.joined == 0 }); i >= 0 {
+		return r.members[i].account.uid
+	}
+	return 0
+}
+
+func (s *State) setCreator(r *room, uid UID) {
+	active := int(bit(!r.archived))
+	s.addToTally(r.creator, tally{created: -1, active: -active})
+	r.creator = uid
+	s.addToTally(r.creator, tally{created: 1, active: active})
+}
+
+// noteMaker keeps who made a new membership.
+func (s *State) noteMaker(at Stamp, m *membership, by *account) {
+	if at.Level >= Teams {
+		m.by = by.uid
+		s.addToTally(m.inviter(), tally{added: 1})
+		s.touchMaker(m)
+	}
+}
+
+// noteLeft follows the end of a membership.
+func (s *State) noteLeft(at Stamp, m *membership) {
+	r := m.room
+	if m.by != 0 {
+		s.addToTally(m.inviter(), tally{added: -1})
+		s.touchMaker(m)
+	}
+	if at.Level >= Teams && r.creator == m.account.uid {
+		r.creatorLeft = true
+		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
+	}
+	if m.joined == 0 {
+		s.findCreator(r)
+	}
+}
+
+// checkTallies counts anew.
+func (s *State) checkTallies() error {
+	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
+	for _, r := range s.rooms.all {
+		if !r.creatorLeft && r.key != General && r.creator != r.firstMember() {
+			return fmt.Errorf("room %d has the creator %d, and the first member %d", r.thread.id, r.creator, r.firstMember())
+		}
+		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
+		for _, m := range r.members {
+			if m.inviter() != 0 {
+				counted.addToTally(m.inviter(), tally{added: 1})
+			}
+		}
+	}
+	for _, a := range s.accounts {
+		if got, want := s.rooms.tallies[a.uid], counted.rooms.tallies[a.uid]; got != want {
+			return fmt.Errorf("account %d has %+v, counted were %+v", a.uid, want, got)
+		}
+	}
+	return nil
+}
+
+// roomCreatorTable has a row for each room whose creator left it at level Teams.
+var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "account")}
+
+var roomCreatorState = &table{
+	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcess,
+	loadRow: (*State).loadCreator, salvage: salvagedAtTeams((*State).loadCreator),
+	rows: func(s *State, each func(row.Row)) {
+		for _, r := range s.rooms.all {
+			if r.creatorLeft {
+				each(r.creatorRow())
+			}
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return s.roomByID(ConversationID(key[0])).creatorRow(), true
+	},
+}
+
+func (r *room) creatorRow() row.Row {
+	return numberRow(roomCreatorTable, uint64(r.thread.id), uint64(r.creator))
+}
+
+func (s *State) loadCreator(v []row.Value) error {
+	r, a := s.roomByID(ConversationID(v[0].Int)), s.byUID(UID(v[1].Int))
+	if r == nil || a == nil {
+		return fmt.Errorf("no room %d, or no account %d", v[0].Int, v[1].Int)
+	}
+	r.creatorLeft = true
+	s.setCreator(r, a.uid)
+	return nil
+}
+
+// membershipMakerTable has a row for each membership that a join or an invitation made at level Teams.
+var membershipMakerTable = &row.Table{
+	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "account", "maker"),
+}
+
+var membershipMakerState = &table{
+	Table: membershipMakerTable, check: checkedElsewhere, // with the creators
+	forget:  outlivesAccounts, // of the maker; the member's go with its memberships
+	loadRow: (*State).loadMaker, salvage: salvagedAtTeams((*State).loadMaker),
+	rows: func(s *State, each func(row.Row)) {
+		for _, r := range s.rooms.all {
+			for _, m := range r.members {
+				if m.by != 0 {
+					each(m.makerRow())
+				}
+			}
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if m := s.membership(key); m != nil && m.by != 0 {
+			return m.makerRow(), true
+		}
+		return row.Row{}, false
+	},
+}
+
+func (s *State) touchMaker(m *membership) { s.touchRow(membershipMakerTable, m.key()) }
+
+func (m *membership) makerRow() row.Row {
+	return numberRow(membershipMakerTable, uint64(m.room.thread.id), uint64(m.account.uid), uint64(m.by))
+}
+
+func (s *State) loadMaker(v []row.Value) error {
+	m, by := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)}), s.byUID(UID(v[2].Int))
+	if m == nil || m.by != 0 || by == nil {
+		return fmt.Errorf("no membership of %d in room %d that account %d can have made", v[1].Int, v[0].Int, v[2].Int)
+	}
+	m.by = by.uid
+	s.addToTally(m.inviter(), tally{added: 1})
+	return nil
+}
