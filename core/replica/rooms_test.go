@@ -190,7 +190,7 @@ func TestRoomCommandsAreRateLimited(t *testing.T) {
 	for _, cmd := range []chat.Command{toOps("x"), chat.Edit{In: ops}, chat.Unsend{In: ops}, chat.ChangeRoom{Op: chat.SetTopic, Room: ops}} {
 		a.want(a.do(ada, cmd), session.NotApplied, string(replica.Rate))
 	}
-	for range 8 {
+	for range 4 * (2 + 2) { // for the burst, and for her two rooms
 		a.apply(ada, chat.MarkRead{In: ops})
 	}
 	a.want(a.do(ada, chat.MarkRead{In: ops}), session.NotApplied, string(replica.Rate))

@@ -27,6 +27,7 @@ const (
 	reading work = iota
 	writing
 	hashing
+	loggingIn
 )
 
 type activity struct {
