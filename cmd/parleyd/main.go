@@ -107,6 +107,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd status    show the state of the cluster\n" +
 			"  parleyd set       show or change settings\n" +
 			"  parleyd user      list and manage accounts\n" +
+			"  parleyd room      archive all rooms that one account has created\n" +
 			"  parleyd invite    print a string with which a person or a server can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    check a server's data for damage\n" +
@@ -129,9 +130,9 @@ func newRoot(io stdio) *cobra.Command {
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}
-	root.AddCommand(newBackup(io), newRecover(io), newLog(io), newUser(io), newSet(io))
+	root.AddCommand(newBackup(io), newRecover(io), newLog(io), newUser(io), newRoom(io), newSet(io))
 	root.AddCommand(newJoin(io), newMembers(io), newLead(io))
-	findsData(root, "invite", "members", "lead", "set", "user", "upgrade")
+	findsData(root, "invite", "members", "lead", "set", "user", "room", "upgrade")
 	return root
 }
 

@@ -26,7 +26,8 @@ func newSet(io stdio) *cobra.Command {
 		Short: "Show or change the cluster's settings",
 		Long: "set shows all settings, or the value of one. With a VALUE it changes that one in the whole cluster, and waits\n" +
 			"until the change is in force. It works on any server that runs, and can be repeated.\n\n" +
-			"A change puts feature level 5 in force. Older versions cannot take part afterwards.",
+			"A change puts feature level 5 in force. Older versions cannot take part afterwards.\n" +
+			"The limits from max-rooms on can be changed once level 7 is in force: see parleyd upgrade.",
 		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -38,7 +39,7 @@ func newSet(io stdio) *cobra.Command {
 			return f.show(cmd.Context(), io, args)
 		},
 	}
-	for _, s := range chat.DefaultSettings().Describe() {
+	for _, s := range chat.New(chat.DefaultSettings()).DescribeSettings() {
 		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
 	}
 	cmd.Flags().StringVar(&f.data, "data", "", "the directory of a server that runs")
@@ -48,7 +49,7 @@ func newSet(io stdio) *cobra.Command {
 }
 
 func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
-	if _, err := chat.DefaultSettings().With(set.Name, set.Value); err != nil {
+	if err := set.Check(); err != nil {
 		return f.misuse(err)
 	}
 	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
@@ -67,7 +68,19 @@ func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
 	case "invite":
 		fmt.Fprintf(io.err, "new people need an invite: parleyd invite --data %s\n", f.data)
 	}
+	f.tellIfOff(ctx, io, set)
 	return nil
+}
+
+// tellIfOff says that a limit which was just set has no effect yet. The change is made, so a failure to ask is no error.
+func (f *setFlags) tellIfOff(ctx context.Context, io stdio, set chat.Set) {
+	if !set.LimitsWriting() {
+		return
+	}
+	list, _ := readSettings(ctx, f.data)
+	if slices.ContainsFunc(list, func(s chat.Setting) bool { return s.Name == "send-rate" && s.Value == "0" }) {
+		fmt.Fprintf(io.err, "this limit is off while send-rate is 0; to put it in force: parleyd set send-rate 5 --data %s\n", f.data)
+	}
 }
 
 func (f *setFlags) misuse(err error) error {

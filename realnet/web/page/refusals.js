@@ -5,10 +5,36 @@ import { count } from './text.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
-/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'>>} Details */
+/** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs' | 'result'>>} Details */
 
 /** @param {Details} reply */
 const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
+
+/**
+ * LIMITS has the words for each limit that a refusal can name, by its setting. # is its value.
+ * @type {Record<string, string | undefined>}
+ */
+const LIMITS = {
+  'max-rooms': 'You have created # rooms that are still active. Archive one first.',
+  'max-created': 'You have created # rooms, counting archived ones.',
+  'max-joined': 'You have joined or created # active rooms. Leave one first.',
+  'max-added': 'You have added people to rooms # times. Ask another member to do it.',
+  'max-added-person': 'You have added this person to # rooms. Ask another member to do it.',
+  'max-added-room': 'You have added # people to this room. Ask an owner to add more.',
+  'max-members': 'This room is full: it may have # members.',
+  'cluster-rooms': 'There are # active rooms here. Somebody must archive one first.',
+  'cluster-memberships': 'The rooms here have # members in all. Somebody must leave one first.',
+};
+
+/** @param {string} name */
+const setting = (name) => `The limit is the setting ${name}, which an operator can change.`;
+
+/** @param {string} otherwise for a server that names no limit @returns {(reply: Details) => string} */
+const limited = (otherwise) => (reply) => {
+  const [name, value] = (reply.result?.label ?? '').split('=');
+  const text = LIMITS[name];
+  return text ? `${text.replace('#', value)} ${setting(name)}` : otherwise;
+};
 
 /** @type {Record<string, string | ((reply: Details) => string) | undefined>} */
 const TEXTS = {
@@ -19,6 +45,7 @@ const TEXTS = {
   E_BLOCKED: 'You have blocked this person. Unblock them under Details.',
   E_BUSY: 'The server is busy.',
   E_CANCELLED: 'It was cancelled.',
+  E_DAILY_LIMIT: `You have written as much as one account may in a day, and can write again within 24 hours. ${setting('daily-bytes')}`,
   E_FENCED: 'Your account was signed in on another device.',
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
   E_NAME_TAKEN: 'That name is taken.',
@@ -33,24 +60,24 @@ const TEXTS = {
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
   E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why ?? ''}`,
-  E_QUEUE_FULL: 'Too many messages wait for this person. Try again when they have been here.',
-  E_RATE: (reply) => `That is too much at once. ${reply.afterMs ? again(reply) : ''}`,
+  E_QUEUE_FULL: `Too many messages wait for this person. Try again when they have been here. ${setting('max-queue')}`,
+  E_RATE: (reply) => `That is too much at once${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,
   E_RECREATED: 'That account was deleted. Somebody else has its name now.',
   E_REGISTRATION_CLOSED: 'Nobody can sign up here at present.',
   E_REPLICAS_DIFFER: 'The servers hold different data. An operator has to look at them.',
   E_RESTORED: 'The cluster was restored from a backup that does not have it.',
   E_WENT_BACK: 'The servers were put back to an older copy that does not have it.',
   E_RETRY: 'Something changed at the same moment. Try again.',
-  E_ROOM_FULL: 'This room is full.',
+  E_ROOM_FULL: limited('This room is full.'),
   E_SHORT_PASSWORD: () => `A password needs at least ${state.hello.policy.minPassword} characters.`,
   E_SUSPENDED: 'This account is suspended. Ask an administrator.',
   E_TOO_LARGE: 'The text is too long.',
   E_TOO_LATE: 'A message can be changed for one day only.',
-  E_TOO_MANY_BLOCKED: 'You cannot block more people.',
-  E_TOO_MANY_DEVICES: 'This account has too many devices. Sign out on one of them.',
+  E_TOO_MANY_BLOCKED: `You cannot block more people. ${setting('max-blocked')}`,
+  E_TOO_MANY_DEVICES: `This account has too many devices. Sign out on one of them. ${setting('max-devices')}`,
   E_TOO_MANY_GUESSES: (reply) => `Too many wrong passwords. ${again(reply)}`,
   E_TOO_MANY_INVITES: 'There are too many open invites.',
-  E_TOO_MANY_ROOMS: 'There are too many rooms. Leave or archive one.',
+  E_TOO_MANY_ROOMS: limited('There are too many rooms. Leave or archive one.'),
   E_UNAVAILABLE: (reply) => reply.why || 'Too few servers answer.',
   E_UNKNOWN: 'It may have gone through. Look before you repeat it.',
   E_UNSENT: 'That message was taken back.',

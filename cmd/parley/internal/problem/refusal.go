@@ -17,7 +17,7 @@ import (
 // Details are what a sentence about a code may name.
 type Details struct {
 	Name    string // the account that was asked for
-	Label   string // the device that is in use
+	Label   string // the device that is in use, or the limit that was reached: "max-rooms=1000"
 	Since   int64  // its login, Unix milliseconds
 	date    int64  // E_RECREATED: when the earlier account was deleted
 	afterMs int64  // worth asking again then
@@ -39,7 +39,7 @@ var sentences = map[string]sentence{
 	"E_BAD_TEXT": {exit.Data, "the message is not valid UTF-8 without NUL", ""},
 	"E_EMPTY":    {exit.Data, "the message is empty", ""},
 	"E_TOO_LARGE": {exit.Data, "the message is larger than the cluster takes",
-		"split it, or send each line of standard input with --lines"},
+		"split it, or send each line of standard input with --lines; the limit is the setting max-body"},
 
 	"E_NO_SUCH_MESSAGE": {exit.Data, "there is no such message to answer", "parley history {conv} shows the numbers"},
 
@@ -55,7 +55,7 @@ var sentences = map[string]sentence{
 	"E_REPLICAS_DIFFER": {exit.NotApplied, "the servers hold different data, and none of them is known to be right",
 		"whoever runs them must start those that are down, or say who is right: parleyd condemn --help"},
 	"E_OLDER_SERVER": {exit.NotApplied, "a server of this cluster is too old for this: {why}", "whoever runs the servers can upgrade it"},
-	"E_QUEUE_FULL":   {exit.NotApplied, "the queue of {name} is full", "it takes messages again when some are read"},
+	"E_QUEUE_FULL":   {exit.NotApplied, "the queue of {name} is full", "it takes messages again when some are read; the setting max-queue is its length, of which one sender gets a part"},
 	"E_TIMEOUT":      {exit.NotApplied, "no answer in time", "parley status shows all servers"},
 	"E_VOIDED":       {exit.NotApplied, "given up: it never was applied, and never will be", ""},
 	"E_RETRY":        {exit.NotApplied, "the account changed while it was asked", "run the command again"},
@@ -76,10 +76,10 @@ var sentences = map[string]sentence{
 	"E_FENCED":              {exit.Refused, "another device has taken over", "parley login NAME --takeover takes it back"},
 	"E_REGISTRATION_CLOSED": {exit.Refused, "this cluster takes no new accounts", "ask whoever runs it"},
 	"E_DEVICE_IN_USE":       {exit.Refused, "this device belongs to another account", "parley logout first, or use another --profile"},
-	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out"},
+	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out; the limit is the setting max-devices"},
 	"E_BLOCKED":             {exit.Refused, "you have blocked {name}, and would get no answer", "parley unblock {bare}"},
 	"E_NOT_BLOCKED":         {exit.Refused, "{name} is not blocked", "parley block lists who is"},
-	"E_TOO_MANY_BLOCKED":    {exit.Refused, "you have blocked too many accounts", "parley block lists them, parley unblock NAME ends one"},
+	"E_TOO_MANY_BLOCKED":    {exit.Refused, "you have blocked too many accounts", "parley block lists them, parley unblock NAME ends one; the limit is the setting max-blocked"},
 	"E_YOURSELF":            {exit.Refused, "that is you", ""},
 	"E_SHORT_PASSWORD":      {exit.Refused, "the password is too short for this cluster", "choose a longer one"},
 	"E_NOT_MEMBER":          {exit.Refused, "this conversation is not yours", ""},
@@ -94,7 +94,8 @@ var sentences = map[string]sentence{
 	"E_NO_SUCH_ROOM":   {exit.NoSuch, "no such room {room}", "parley room list shows the rooms; a private one needs an invitation from a member"},
 	"E_NOT_ALLOWED":    {exit.Refused, "only an owner of {room} may do this", "parley room members {conv} shows the owners; if there is none, ask an administrator"},
 	"E_ROOM_FULL":      {exit.Refused, "{room} is full", "somebody must leave it first; a public room can be read without joining"},
-	"E_TOO_MANY_ROOMS": {exit.Refused, "the account or the cluster has too many rooms or memberships", "leave or archive a room first"},
+	"E_TOO_MANY_ROOMS": {exit.Refused, "the account or the cluster has too many rooms or memberships", "leave a room first; the limits are the settings max-joined, cluster-rooms and cluster-memberships"},
+	"E_DAILY_LIMIT":    {exit.Refused, "this account has written as much as it may in a day", "it can write again within 24 hours; the limit is the setting daily-bytes"},
 	"E_TOO_LATE":       {exit.Refused, "a message can be changed or taken back only for a day", "send a correction as a reply"},
 	"E_UNSENT":         {exit.Refused, "that message was taken back", "it cannot be changed any more; send a new one"},
 	"E_BAD_SEARCH":     {exit.Data, "cannot search for that: {why}", `give a few words; "two words" is a phrase, dep* the beginning of a word`},
@@ -115,10 +116,35 @@ var (
 	messageSentences = map[string]sentence{
 		"E_NO_SUCH_MESSAGE": {exit.Data, "there is no message {seq} in this conversation", "parley history {conv} shows the numbers"},
 		"E_NOT_ALLOWED":     {exit.Refused, "message {seq} is not a text that you wrote", "parley history {conv} shows the numbers"},
-		"E_TOO_LARGE":       {exit.Data, "the text is larger than the cluster takes", "shorten it"},
+		"E_TOO_LARGE":       {exit.Data, "the text is larger than the cluster takes", "shorten it; the limit is the setting max-body"},
 		"E_RETRY":           {exit.NotApplied, "message {seq} was only just written", "run the command again"},
 	}
 )
+
+// limitSentences replace text and hint where a refusal names its limit, by the name of the setting. {n} is its value.
+var limitSentences = map[string]struct{ text, remedy string }{
+	"max-rooms":           {"you have created {n} rooms that are still active", "archive one first"},
+	"max-created":         {"you have created {n} rooms, counting archived ones", "use a room that is there"},
+	"max-joined":          {"you have joined or created {n} active rooms", "leave one first"},
+	"max-added":           {"you have invited people to rooms {n} times", "ask another member to invite {bare}"},
+	"max-added-person":    {"you have invited {bare} to {n} rooms", "ask another member to do it"},
+	"max-added-room":      {"you have invited {n} people to {room}", "ask an owner to invite {bare}"},
+	"max-members":         {"{room} is full: it may have {n} members", "somebody must leave it first"},
+	"cluster-rooms":       {"the cluster has {n} active rooms", "somebody must archive one first"},
+	"cluster-memberships": {"the rooms of the cluster have {n} members in all", "somebody must leave a room first"},
+	"daily-bytes":         {"this account may write {n} bytes in a day, and this text would exceed that", "it can write again within 24 hours"},
+}
+
+// naming puts the limit that a label names into the sentence.
+func (s sentence) naming(label string) sentence {
+	name, value, _ := strings.Cut(label, "=")
+	words, known := limitSentences[name]
+	if _, err := strconv.ParseUint(value, 10, 63); known && err == nil {
+		s.text = strings.ReplaceAll(words.text, "{n}", value) + " (limit " + name + ")"
+		s.hint = words.remedy + ", or whoever runs the servers raises the limit: parleyd set " + name + " NUMBER --data DIR"
+	}
+	return s
+}
 
 // Refusal is the problem for a code of the cluster's.
 func Refusal(class session.Class, code string, d Details) *Error {
@@ -141,6 +167,12 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if d.Seq != 0 {
 		s = cmp.Or(messageSentences[code], s)
+	}
+	if code != "E_LOGGED_IN_ELSEWHERE" {
+		s = s.naming(d.Label)
+	}
+	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") { // Why may also be about a connection
+		s.text = "{why}"
 	}
 	var limit *client.LimitError
 	if errors.As(d.Why, &limit) {

@@ -1,0 +1,100 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+)
+
+// cleanedJSON says what a command that cleans up has done.
+type cleanedJSON struct {
+	V           int    `json:"v"`
+	T           string `json:"t"`
+	Rooms       uint64 `json:"rooms"`       // archived
+	Memberships uint64 `json:"memberships"` // ended
+	Pos         uint64 `json:"pos"`
+}
+
+func cleanRoomsCommand(a *app.App) *cobra.Command {
+	var deleted, abandoned, yes bool
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Archive all rooms that NAME has created, also after that account is deleted. Those whom NAME has invited and
+who have written nothing there are taken out. No message is removed, but archiving cannot be undone.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			name, err := nameOrFlag(cmd, list, abandoned, "--abandoned")
+			if err != nil {
+				return err
+			}
+			if !yes {
+				return &problem.Error{Exit: exit.Usage, Text: "archiving rooms cannot be undone", Hint: "add --yes to do it"}
+			}
+			return runSingle(cmd.Context(), a, cleanUp(chat.CleanRooms{Name: name, Deleted: deleted}, name, func(did cleanedJSON) string {
+				return fmt.Sprintf("Archived %s, and ended %s.", format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
+			}))
+		},
+	}
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
+	cmd.Flags().BoolVar(&abandoned, "abandoned", false, "instead of NAME: the rooms without members whose creator is deleted or not known")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do it, though it cannot be undone")
+	return cmd
+}
+
+func leaveRoomsCommand(a *app.App) *cobra.Command {
+	var archived bool
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Leave all rooms to which NAME has invited you, also after that account is deleted. You stay in those in which you
+have written. To get back into a private room you need a new invitation. parley block NAME stops further invitations.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			name, err := nameOrFlag(cmd, list, archived, "--archived")
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, cleanUp(chat.LeaveRooms{InvitedBy: name}, name, func(did cleanedJSON) string {
+				return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
+			}))
+		},
+	}
+	cmd.Flags().BoolVar(&archived, "archived", false, "instead of NAME: the archived rooms in which you have written nothing")
+	return cmd
+}
+
+// nameOrFlag gives the one argument, or nothing if a flag takes its place.
+func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (string, error) {
+	name := strings.TrimPrefix(strings.Join(list, ""), "@")
+	switch {
+	case set == (len(list) > 0):
+		return "", &problem.Error{Exit: exit.Usage, Text: "give either a NAME or " + flag, Hint: cmd.CommandPath() + " --help"}
+	case !set && !format.ValidName(name):
+		return "", problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
+	}
+	return name, nil
+}
+
+// cleanUp repeats a command until it has nothing left to do.
+func cleanUp(cmd chat.Command, name string, words func(cleanedJSON) string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		did := cleanedJSON{V: 1, T: "cleaned"}
+		for {
+			reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
+			if err != nil {
+				return cluster.JobResult{}, err
+			}
+			r := &reply.Result
+			did.Rooms, did.Memberships, did.Pos = did.Rooms+r.Seq, did.Memberships+r.Discarded, uint64(reply.Pos.Index)
+			if r.Seq+r.Discarded == 0 {
+				return cluster.Decided(reply, did, words(did)), nil
+			}
+		}
+	}
+}

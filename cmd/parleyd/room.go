@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/core/chat"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+)
+
+type cleanFlags struct {
+	data, record            string
+	deleted, abandoned, yes bool
+}
+
+func newRoom(io stdio) *cobra.Command {
+	var f cleanFlags
+	room := &cobra.Command{
+		Use: "room", Short: "Clean up rooms", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	room.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	clean := &cobra.Command{
+		Use:   "clean NAME|--abandoned --data DIR",
+		Short: "Archive all rooms that one account has created",
+		Long: "clean archives all rooms that NAME has created, also after that account is deleted. It takes out those whom NAME\n" +
+			"has invited and who have written nothing there. No message is removed, but archiving cannot be undone.\n\n" +
+			"It works on any server that runs, can be repeated, and needs feature level 7.",
+		Example: "  parleyd room clean eve --data DIR\n  parleyd room clean --abandoned --data DIR",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := strings.Join(args, "")
+			if len(args) > 1 || (name == "") != f.abandoned || f.abandoned && f.deleted || f.data == "" {
+				return usage("it is parleyd room %s", cmd.Use)
+			}
+			return f.clean(cmd.Context(), io, chat.CleanRooms{Name: name, Deleted: f.deleted})
+		},
+	}
+	clean.Flags().BoolVar(&f.deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
+	clean.Flags().BoolVar(&f.abandoned, "abandoned", false, "archive the rooms without members whose creator is deleted or not known")
+	clean.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	clean.Flags().StringVar(&f.record, "record", "", recordUsage)
+	room.AddCommand(clean)
+	return room
+}
+
+// clean repeats the command until it has nothing left to do.
+func (f *cleanFlags) clean(ctx context.Context, io stdio, cmd chat.CleanRooms) error {
+	if err := f.confirm(ctx, io); err != nil {
+		return err
+	}
+	if err := recordOperator(ctx, f.record, f.data, transcribe.Command(cmd).Kind, cmd.Name); err != nil {
+		return err
+	}
+	var rooms, memberships uint64
+	for {
+		var did chat.Result
+		err := askServer(ctx, f.data, func(ctx context.Context) (err error) {
+			did, err = realnet.Operate(ctx, f.data, cmd)
+			return err
+		})
+		switch {
+		case did.Code == chat.NoSuchUser:
+			return &exitError{exitNo, fmt.Errorf("no %saccount has had the name %q", either(f.deleted, "deleted ", ""), cmd.Name),
+				"the first message of a room names its creator"}
+		case err != nil:
+			return err
+		case did.Seq+did.Discarded == 0:
+			_, err = fmt.Fprintf(io.out, "rooms archived: %d, memberships ended: %d\n", rooms, memberships)
+			return err
+		}
+		rooms, memberships = rooms+did.Seq, memberships+did.Discarded
+	}
+}
+
+func (f *cleanFlags) confirm(ctx context.Context, io stdio) error {
+	if f.yes {
+		return nil
+	}
+	if _, typed := terminalOf(io); !typed {
+		return &exitError{exitUsage, errors.New("archiving rooms cannot be undone"), "add --yes to do it"}
+	}
+	answer, err := promptLine(ctx, io, "Archiving cannot be undone. Type yes to go on: ", false)
+	if err == nil && strings.TrimSpace(answer) != "yes" {
+		err = errors.New("nothing was changed")
+	}
+	return err
+}
