@@ -104,8 +104,11 @@ func (x *roomStep) create() string {
 		return codeNameTaken
 	case st.where == general && !x.admin:
 		return codeNotAllowed
+	case x.refusedByLimit(x.me.account):
+		return codeTooManyRooms
 	}
-	x.room = room{no: x.sp.roomNo(roomKey{call: st.ID}), name: st.where, id: st.at, private: st.verb == RoomCreatePrivate}
+	x.room = room{no: x.sp.roomNo(roomKey{call: st.ID}), name: st.where, id: st.at, private: st.verb == RoomCreatePrivate,
+		creator: x.me.account}
 	x.room.put(member{account: x.me.account, owner: true})
 	x.say()
 	return ""
@@ -150,25 +153,31 @@ func (x *roomStep) add(acct int32) string {
 	case already:
 	case x.room.isFull(x.s):
 		return codeRoomFull
+	case x.refusedByLimit(acct):
+		return codeTooManyRooms
 	case !invited.blocks:
-		x.room.admit(acct)
+		x.room.admit(acct, x.me.account)
 	}
 	return ""
 }
 
 func (r *room) isFull(s *state) bool {
-	return len(r.members) >= maxMembers && len(r.living(s)) >= maxMembers
+	most := s.settings.limits.of(ofMembers)
+	return len(r.members) >= most && len(r.living(s)) >= most
 }
 
-func (r *room) admit(acct int32) {
+func (r *room) admit(acct, by int32) {
 	last := r.last.count()
-	r.put(member{account: acct, joined: last, mark: last})
+	r.put(member{account: acct, invited: by != acct, inviter: by, joined: last, mark: last})
 }
 
 func (sp *spec) joinGeneral(s *state, acct int32) {
+	if most := int(s.settings.limits[ofMemberships]); most != 0 && s.countFor(acct, acct, 0)[ofMemberships] >= most {
+		return
+	}
 	if named := s.roomNamed(general); named != nil && !named.private && !named.isFull(s) {
 		r := *named
-		r.admit(acct)
+		r.admit(acct, acct)
 		s.setRoom(r)
 	}
 }

@@ -12,6 +12,7 @@ type room struct {
 	name              string // folded; empty for a direct conversation
 	id                uint64 // 0 while no answer has shown it
 	private, archived bool
+	creator           int32 // of a room other than #general
 
 	last    *message // of a direct conversation only in copies: state.convs has it
 	members []member // by account; deleted accounts stay in the list, and do not count
@@ -23,6 +24,8 @@ type room struct {
 type member struct {
 	account int32
 	owner   bool
+	invited bool // by inviter
+	inviter int32
 	blocks  bool   // the partner, in a direct conversation
 	joined  uint64 // the room's last number at that time
 	mark    uint64 // as it was set last
@@ -113,7 +116,8 @@ func (o *operation) said(body uint32) bool {
 }
 
 func (m member) hash() key {
-	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked)
+	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked).
+		with(uint64(m.inviter)<<1 | uint64(bit(m.invited)))
 }
 
 func (e *edit) hash() key { return salt.with(e.seq).with(uint64(e.body)) }

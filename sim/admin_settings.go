@@ -11,6 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 )
 
 // Settings change and operators manage accounts. The judge has a model of both. The checker "accounts" adds what it cannot see:
@@ -86,6 +87,9 @@ func (k *checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.SetPassword:
 		l.passwords[uid] = append(l.passwords[uid], password{c.Hash[len(operatorSalt):], e.Index})
 		call.Kind, call.Name = lin.AdminReset, c.Name
+	case chat.CleanRooms:
+		cleaning := transcribe.Command(c)
+		call.Kind, call.Name = cleaning.Kind, cleaning.Name
 	case chat.DeleteUser:
 		if uid == 0 {
 			return
@@ -124,6 +128,11 @@ func (k *checks) settingChanged(e *raft.Entry, c chat.Set) {
 	}
 	if c.Name != "auth" {
 		l.rights.settings[c.Name] = c.Value
+	}
+	for _, s := range l.chat.DescribeSettings()[len(l.chat.Settings().Describe()):] {
+		if want, set := l.rights.settings[s.Name]; set && s.Value != want {
+			k.fail(ofAccounts, "after entry %d the limit %s is %s, want %s", e.Index, s.Name, s.Value, want)
+		}
 	}
 	for _, s := range l.chat.Settings().Describe() {
 		if want := k.setting(s.Name); s.Value != want {

@@ -44,11 +44,18 @@ func (k *checks) managedRoom(at raft.Index, by chat.UID, v *conversationRecord) 
 		return
 	}
 	k.looked(ofAccounts)
-	admin := k.ledger.rights.admins[by] && !slices.ContainsFunc(v.present(), func(m *memberRecord) bool { return m.owner })
-	k.w.markIf(admin, RoomAdministered, k.w.servers[0].name)
-	if may := admin || v.member(by) != nil && v.member(by).owner; may != (code == chat.OK) {
+	k.w.markIf(k.administers(by, v), RoomAdministered, k.w.servers[0].name)
+	if may := k.manages(by, v); may != (code == chat.OK) {
 		k.fail(ofAccounts, "entry %d comes to %q; account %d may manage the room: %t", at, code, by, may)
 	}
+}
+
+func (k *checks) administers(uid chat.UID, v *conversationRecord) bool {
+	return k.ledger.rights.admins[uid] && !slices.ContainsFunc(v.present(), func(m *memberRecord) bool { return m.owner })
+}
+
+func (k *checks) manages(uid chat.UID, v *conversationRecord) bool {
+	return k.administers(uid, v) || v.member(uid) != nil && v.member(uid).owner
 }
 
 func (k *checks) editedInTime(at raft.Index, v *conversationRecord, seq uint64) {

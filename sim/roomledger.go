@@ -11,16 +11,18 @@ import (
 // roomLedger is who is in which conversation by the committed log, what has been edited, and what is unread. It follows
 // docs/rooms.md, and takes from core only the results of commands. It keeps the past, since replicas answer from there.
 type roomLedger struct {
-	on      bool // the plan has rooms; else nothing is kept
-	inForce bool // the log has raised the level
+	on         bool // the plan has rooms; else nothing is kept
+	inForce    bool // the log has raised the level
+	olderRooms bool // below level Teams somebody joined a room, or a creator left
 
-	accounts      []*accountRecord // living ones, by uid
+	names         map[chat.UID]string // of all accounts
+	accounts      []*accountRecord    // living ones, by uid
 	conversations []*conversationRecord
 	edits         map[uint64][]chat.Revision // by the entry that made the message
 }
 
 func newRoomLedger(p *Plan) roomLedger {
-	return roomLedger{on: p.hasRooms(), edits: map[uint64][]chat.Revision{}}
+	return roomLedger{on: p.hasRooms(), edits: map[uint64][]chat.Revision{}, names: map[chat.UID]string{}}
 }
 
 // What docs/rooms.md promises. The numbers are not taken from core, where they could be wrong.
@@ -34,12 +36,14 @@ type accountRecord struct {
 	name           string
 	blocks         map[chat.UID]bool
 	length, cursor uint64 // of its feed
+	today          dayRecord
 }
 
 type conversationRecord struct {
 	id                chat.ConversationID
 	name              string // empty: a direct conversation
 	private, archived bool
+	creator           chat.UID // 0: a direct conversation, #general, or its creator left below level Teams
 	messages          []messageRecord
 	members           []*memberRecord // former ones, too
 }
@@ -55,6 +59,7 @@ type memberRecord struct {
 	since, until raft.Index // until is 0 while it lasts
 	hidden       uint64     // it may not read the messages up to here
 	owner        bool
+	maker        chat.UID // who joined or invited at level Teams
 
 	announced bool   // its feed has the join, or needs no word of it
 	fed       uint64 // its feed has the messages up to here
@@ -109,14 +114,18 @@ func (k *checks) followRooms(at raft.Index, by chat.UID, cmd chat.Command) {
 	}
 	if by != 0 {
 		k.allowedInRoom(at, by, cmd)
+		k.withinLimits(at, by, cmd)
 	}
-	if by != 0 && l.outcome.Result.Code == chat.OK && k.w.failure == nil {
+	if c, ok := cmd.(chat.ByOperator); ok {
+		cmd = c.Command
+	}
+	if l.outcome.Result.Code == chat.OK && k.w.failure == nil {
 		k.roomCommand(at, by, cmd)
 	}
 	if !b.inForce && l.chat.Level() >= chat.Rooms {
 		b.begin(at)
 	}
-	b.forgetDeleted(at, l.chat)
+	k.forgetDeleted(at)
 	heard, _ := cmd.(chat.Heard)
 	for _, item := range heard.Items {
 		if feed, code := l.chat.Attach(item.Device); code == chat.OK {
@@ -142,14 +151,16 @@ func (b *roomLedger) begin(at raft.Index) {
 	b.inForce, b.conversations = true, append(b.conversations, general)
 }
 
-func (b *roomLedger) forgetDeleted(at raft.Index, state *chat.State) {
+func (k *checks) forgetDeleted(at raft.Index) {
+	b := &k.rooms
 	b.accounts = slices.DeleteFunc(b.accounts, func(a *accountRecord) bool {
-		if uid, _ := state.Lookup(a.name); uid == a.uid {
+		if uid, _ := k.ledger.chat.Lookup(a.name); uid == a.uid {
 			return false
 		}
 		for _, v := range b.conversations {
-			v.dismiss(at, a.uid)
+			k.dismiss(at, v, a.uid)
 		}
+		k.archiveExcess(a.uid)
 		return true
 	})
 }
@@ -159,9 +170,14 @@ func (k *checks) roomCommand(at raft.Index, by chat.UID, cmd chat.Command) {
 	b, result := &k.rooms, &k.ledger.outcome.Result
 	v := b.conversation(result.Conversation)
 	switch c := cmd.(type) {
+	case chat.CleanRooms:
+		k.cleaned(at, c)
+	case chat.LeaveRooms:
+		k.leftRooms(at, by, c)
 	case chat.Signup:
+		b.names[by] = c.Name
 		b.accounts = append(b.accounts, &accountRecord{uid: by, name: c.Name, blocks: map[chat.UID]bool{}})
-		if v = firstOf(b.conversations, func(v *conversationRecord) bool { return v.name == chat.General && !v.archived && !v.private }); v != nil {
+		if v = firstOf(b.conversations, func(v *conversationRecord) bool { return v.name == chat.General && !v.archived && !v.private }); v != nil && k.generalHasPlace(v) {
 			v.admit(at, b.account(by)).announced = true
 		}
 	case chat.Block:
@@ -199,18 +215,25 @@ func (b *roomLedger) open(at raft.Index, name string, private bool, founders ...
 }
 
 func (k *checks) roomChanged(at raft.Index, v *conversationRecord, by chat.UID, c *chat.ChangeRoom) {
+	k.rooms.olderRooms = k.rooms.olderRooms || !k.atTeams(at) && (c.Op == chat.JoinRoom || c.Op == chat.InviteMember)
 	switch concerned := k.rooms.account(k.ledger.outcome.Result.UID); c.Op {
 	case chat.CreateRoom:
-		k.say(at, k.rooms.open(at, c.Room.Name, c.Private, by), by, "")
+		if v = k.rooms.open(at, c.Room.Name, c.Private, by); !v.isGeneral() {
+			v.creator = by
+		}
+		k.say(at, v, by, "")
 	case chat.SetTopic, chat.ArchiveRoom:
 		v.archived = c.Op == chat.ArchiveRoom
 		k.say(at, v, by, "")
 	case chat.JoinRoom, chat.InviteMember:
-		if !concerned.blocks[by] {
-			v.admit(at, concerned)
+		if concerned.blocks[by] {
+			break
+		}
+		if m := v.admit(at, concerned); m.since == at && k.atTeams(at) {
+			m.maker = by
 		}
 	case chat.LeaveRoom, chat.RemoveMember:
-		v.dismiss(at, concerned.uid)
+		k.dismiss(at, v, concerned.uid)
 	case chat.SetMemberRole:
 		if m := v.member(concerned.uid); m != nil {
 			m.owner = c.Owner
@@ -228,9 +251,12 @@ func (v *conversationRecord) admit(at raft.Index, a *accountRecord) *memberRecor
 	return m
 }
 
-func (v *conversationRecord) dismiss(at raft.Index, uid chat.UID) {
+func (k *checks) dismiss(at raft.Index, v *conversationRecord, uid chat.UID) {
 	if m := v.member(uid); m != nil {
 		m.until = at
+	}
+	if v.creator == uid && !k.atTeams(at) {
+		v.creator, k.rooms.olderRooms = 0, true
 	}
 }
 

@@ -37,7 +37,8 @@ const (
 
 func roomMarks() (list []markInfo) {
 	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, RoomOnOldDevice,
-		EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted} {
+		EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted,
+		RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone} {
 		list = append(list, markInfo{m, false})
 	}
 	return list
@@ -54,10 +55,11 @@ func (p *Plan) addRooms(r *roll) {
 			p.Ops[i].Kind = kinds[r.upTo(len(kinds))]
 		}
 	}
+	p.addLimits(r)
 }
 
 func (p *Plan) hasRooms() bool {
-	kinds := roomOpKinds()
+	kinds := append(roomOpKinds(), DoLimit)
 	return slices.ContainsFunc(p.Ops, func(o Op) bool { return slices.Contains(kinds, o.Kind) })
 }
 
@@ -236,6 +238,10 @@ func roomCommandText(cmd chat.Command) string {
 		return fmt.Sprintf("take back message %d of %s", c.Seq, whereText(c.In))
 	case chat.MarkRead:
 		return fmt.Sprintf("move the read mark of %s to %d", whereText(c.In), c.Seq)
+	case chat.CleanRooms:
+		return fmt.Sprintf("clean up the rooms of %q", c.Name)
+	case chat.LeaveRooms:
+		return fmt.Sprintf("leave the rooms that %q has invited to", c.InvitedBy)
 	}
 	return ""
 }

@@ -1,0 +1,106 @@
+package linearizability
+
+import "slices"
+
+// The specification of cleaning up, written from docs/limits.md. It assumes that the rooms were made at feature level 7: of older
+// ones a server may not know the creator.
+
+// The kinds of OpAdmin that change many rooms. Their Name may be empty.
+const (
+	AdminClean        = "clean"         // archives the rooms that Name has created, or the abandoned ones
+	AdminCleanDeleted = "clean-deleted" // the same, for the deleted accounts of that name only
+	AdminLeaveRooms   = "leave-rooms"   // any account leaves the rooms to which Name has invited it, or archived ones
+)
+
+// cleanBatch is how much one command changes. One that has more to do leaves some of it, and no history says which.
+const cleanBatch = 1000
+
+func (o *operation) cleansRooms() bool {
+	return o.adminKind() == AdminClean || o.adminKind() == AdminCleanDeleted || o.adminKind() == AdminLeaveRooms
+}
+
+// eachRoom gives a copy of each room, archived ones too.
+func (s *state) eachRoom(yield func(room) bool) {
+	for no := range s.rooms {
+		if r := s.rooms[no]; r != nil && !r.isDirect() && !yield(*r) {
+			return
+		}
+	}
+}
+
+func (r *room) hasMessageOf(m member) bool {
+	for msg := r.last; msg.count() > m.joined; msg = msg.prev {
+		if msg.author == m.account {
+			return true
+		}
+	}
+	return false
+}
+
+// meant lists the accounts that a call which cleans up names.
+func (sp *spec) meant(s *state, st *step) (list []int32) {
+	if living := s.names[st.key]; living != nobody && st.adminKind() == AdminClean {
+		return []int32{living}
+	}
+	for acct, a := range s.accounts {
+		if sp.signups[acct].key == st.key && (a.life == dead || a.life == alive && st.adminKind() == AdminLeaveRooms) {
+			list = append(list, int32(acct))
+		}
+	}
+	return list
+}
+
+func (sp *spec) cleanRooms(s *state, st *step) outcome {
+	named, meant := st.userName() != "", sp.meant(s, st)
+	if named && len(meant) == 0 {
+		return outcome{code: codeNoSuchUser}
+	}
+	changes := 0
+	for r := range s.eachRoom {
+		invited := func(m member) bool { return m.invited && slices.Contains(meant, m.inviter) }
+		goes, archives := func(member) bool { return false }, false
+		switch {
+		case st.adminKind() == AdminLeaveRooms:
+			goes = func(m member) bool {
+				return m.account == s.devices[st.dev].account && (invited(m) || !named && r.archived)
+			}
+		case r.name == general:
+		case !named:
+			archives = s.accounts[r.creator].life == dead && len(r.living(s)) == 0
+		case slices.Contains(meant, r.creator):
+			goes, archives = invited, true
+		}
+		if archives && r.isLive(s) {
+			r.archived, changes = true, changes+1
+		}
+		for _, m := range r.living(s) {
+			if goes(m) && !r.hasMessageOf(m) {
+				r.remove(m.account)
+				changes++
+			}
+		}
+		s.setRoom(r)
+	}
+	sp.imprecise = sp.imprecise || changes > cleanBatch
+	return outcome{}
+}
+
+// archiveExcess follows the deletion of an account. If it has more active rooms than the limit, the empty ones are archived.
+func (sp *spec) archiveExcess(s *state, acct int32) {
+	var active []room
+	for r := range s.eachRoom {
+		if r.name != general && r.creator == acct && r.isLive(s) {
+			active = append(active, r)
+		}
+	}
+	if len(active) <= s.settings.limits.of(ofRooms) {
+		return
+	}
+	sp.imprecise = sp.imprecise || s.settings.limits == roomLimits{} // nothing says that the cluster has feature level 7
+	for _, r := range active {
+		if len(r.living(s)) == 0 {
+			r.archived = true
+			s.setRoom(r)
+		}
+	}
+}
