@@ -173,7 +173,7 @@ func (k *checks) writes(at raft.Index, a *accountRecord, cmd chat.Command) bool 
 	}
 	today.bytes += len(text) + 128
 	if k.ledger.outcome.Result.Code == chat.OK {
-		a.today = today
+		a.today = dayRecord{today.since, today.bytes + 10*len(k.ledger.outcome.Events)}
 	}
 	return !k.exceeds("daily-bytes", today.bytes)
 }

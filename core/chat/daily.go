@@ -16,6 +16,8 @@ const (
 	dayNs = 24 * 3600 * second
 	// rowBytes is about what a message's rows take beside its text.
 	rowBytes = 128
+	// eventBytes is about what each feed stores of a message. An abandoned device keeps that for months.
+	eventBytes = 10
 )
 
 // writingDay begins with the first text that an account writes after its last day has ended.
@@ -48,6 +50,7 @@ func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
 		return
 	}
 	if cmd.apply(s, x); x.out.Result.Code == OK {
+		day.bytes += eventBytes * int64(len(x.out.Events)) // known only now, so the last text of a day may overdraw
 		s.days[uid] = day
 		s.touchRow(writingDayTable, rowKey{uint64(uid)})
 	}
@@ -83,7 +86,7 @@ func (s *State) dayAt(key rowKey) (row.Row, bool) {
 
 func (s *State) loadDay(v []row.Value) error {
 	a := s.byUID(UID(v[0].Int))
-	if a == nil || a.ended != 0 || !limitDailyBytes.allows(v[2].Int) {
+	if a == nil || a.ended != 0 || v[2].Int < 1 {
 		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
 	}
 	s.days[a.uid] = writingDay{v[1].Int, v[2].Int}

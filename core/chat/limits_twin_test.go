@@ -64,7 +64,7 @@ func (tw *roomTwin) applyLimited(at Stamp, who string, cmd Command) Code {
 	}
 	code := tw.apply(at, who, cmd)
 	if code == OK {
-		tw.written[who] = append(day, twinText{at.Time, bytes})
+		tw.written[who] = append(day, twinText{at.Time, bytes + 10*len(tw.told)})
 	}
 	return code
 }
