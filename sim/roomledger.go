@@ -13,6 +13,7 @@ import (
 type roomLedger struct {
 	on         bool // the plan has rooms; else nothing is kept
 	inForce    bool // the log has raised the level
+	atTeams    bool // an account's command had level Teams, so none of a lower level can follow
 	olderRooms bool // below level Teams somebody joined a room, or a creator left
 
 	names         map[chat.UID]string // of all accounts

@@ -48,7 +48,7 @@ func (c *client) limit(r *roll, op Op) {
 		return
 	}
 	// The judge takes the maker of each room and membership for known, and servers may not know those of an earlier level.
-	known := !k.rooms.olderRooms
+	known := k.rooms.atTeams && !k.rooms.olderRooms
 	if len(k.ledger.rights.settings) < 4 || r.upTo(4) == 0 {
 		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.upTo(6))]}, drawLimit(r, known)}
 		if r.upTo(3) == 0 { // for a moment: the judge has no model of it
@@ -132,6 +132,7 @@ func (k *checks) withinLimits(at raft.Index, by chat.UID, cmd chat.Command) {
 	if result.Code == chat.Fenced || !k.atTeams(at) {
 		return
 	}
+	k.rooms.atTeams = true
 	want := ""
 	c, isChange := cmd.(chat.ChangeRoom)
 	switch {
