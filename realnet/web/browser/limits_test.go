@@ -3,6 +3,8 @@ package browser
 import (
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"parley/core/chat"
 )
 
@@ -20,6 +22,7 @@ func TestLimitsAndCleaning(t *testing.T) {
 	for _, set := range [][2]string{{"send-rate", "5"}, {"cluster-rooms", "3"}, {"daily-bytes", "1"}} {
 		run(t, program(t, "parleyd"), "set", set[0], set[1], "--data", c.dir(1))
 	}
+	ada.do(chromedp.Reload()) // so that it knows her role
 	ada.sees("#rooms", "junk")
 	ada.openConversation("general")
 	ada.say("hello")

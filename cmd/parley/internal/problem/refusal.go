@@ -172,7 +172,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s = s.naming(d.Label)
 	}
 	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") { // Why may also be about a connection
-		s.text = "{why}"
+		s.text, s.hint = "{why}", "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"
 	}
 	var limit *client.LimitError
 	if errors.As(d.Why, &limit) {
