@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -79,7 +78,7 @@ func (c *client) limit(r *roll, op Op) {
 // drawLimit leaves max-rooms alone unless every room's creator is known.
 func drawLimit(r *roll, known bool) chat.Set {
 	choices := [][]string{
-		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"}, {"max-added", "2", "5"},
+		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"}, {"max-joined", "3"}, {"max-added", "2", "5"},
 		{"max-added-person", "1"}, {"max-added-room", "1"}, {"max-members", "2", "1000"}, {"cluster-rooms", "8", "100"},
 		{"cluster-memberships", "16", "100"}, {"daily-bytes", "100000"},
 	}[2*bit(!known):]
@@ -231,7 +230,7 @@ func (b *roomLedger) usage(by, user chat.UID, into *conversationRecord) map[stri
 	return have
 }
 
-func (v *conversationRecord) isGeneral() bool { return strings.EqualFold(v.name, chat.General) }
+func (v *conversationRecord) isGeneral() bool { return v.name == chat.General }
 
 // isActive is false, too, for a private room that has lost its last member.
 func (v *conversationRecord) isActive() bool {

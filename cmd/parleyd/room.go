@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/core/chat"
-	"parley/linearizability/transcribe"
+	lin "parley/linearizability"
 	"parley/realnet"
 )
 
@@ -53,7 +53,7 @@ func (f *cleanFlags) clean(ctx context.Context, io stdio, cmd chat.CleanRooms) e
 	if err := f.confirm(ctx, io); err != nil {
 		return err
 	}
-	if err := recordOperator(ctx, f.record, f.data, transcribe.Command(cmd).Kind, cmd.Name); err != nil {
+	if err := recordOperator(ctx, f.record, f.data, either(cmd.Deleted, lin.AdminCleanDeleted, lin.AdminClean), cmd.Name); err != nil {
 		return err
 	}
 	var rooms, memberships uint64

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 
@@ -70,7 +69,7 @@ func (v *limits) value(l limit) int64 {
 // limit is the value in force. For a limit that is off it is more than anybody can have.
 func (s *State) limit(l limit) int64 {
 	if limitRules[l].onWriting && s.settings.SendPerSec == 0 {
-		return math.MaxInt64
+		return 1 << 62
 	}
 	return s.limits.value(l)
 }
