@@ -17,7 +17,8 @@ const (
 	AdminSet     = "set"    // Name is setting=value
 )
 
-var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet}
+var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
+	AdminClean, AdminCleanDeleted, AdminLeaveRooms}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -35,6 +36,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 	case AdminSet:
 		sp.set(s, st)
 		return outcome{}
+	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:
+		return sp.cleanRooms(s, st)
 	case AdminInvite:
 		return outcome{}
 	}
@@ -62,6 +65,9 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		s.setName(st.key, nobody)
 	}
 	s.setAccount(acct, a)
+	if a.life == dead {
+		sp.archiveExcess(s, acct)
+	}
 	return outcome{account: acct}
 }
 
@@ -71,6 +77,8 @@ func (o *operation) adminDeed() string {
 		return "makes an invite"
 	case AdminReset:
 		return "resets the password of " + o.userName()
+	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:
+		return "cleans up after " + quoted(o.userName())
 	}
 	return o.adminKind() + "s " + o.userName()
 }

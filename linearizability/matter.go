@@ -43,7 +43,7 @@ func newMatter(c *reduction) *matter {
 	}
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
-		m.all = m.all || st.op == opRoom || st.op == opHistory && c.sp.rooms.edited
+		m.all = m.all || st.op == opRoom || st.cleansRooms() || st.op == opHistory && c.sp.rooms.edited
 		if st.op == opLogin && (st.in.meta.MaxDevices > 0 || c.state.settings.maxDevices > 0) { // it counts the others
 			for _, dev := range c.sp.users[st.key] {
 				m.devices[dev] = true
@@ -131,7 +131,7 @@ func (m *matter) made(c *reduction, st *step, out outcome) bool {
 	case opSend:
 		return out.code == "" && m.convs[both(out.author, out.account)]
 	case opSignup, opLogin, opAdmin:
-		return m.keys[st.key] || m.devices[st.dev] || st.adminKind() == AdminSet
+		return m.keys[st.key] || m.devices[st.dev] || st.adminKind() == AdminSet || st.cleansRooms()
 	}
 	return m.devices[st.dev] || m.accounts[c.state.devices[st.dev].account]
 }

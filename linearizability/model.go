@@ -286,6 +286,7 @@ func (sp *spec) delete(s *state, st *step) outcome {
 	a.life, a.lease = dead, nobody
 	s.setAccount(acct, a)
 	s.setName(sp.signups[acct].key, nobody)
+	sp.archiveExcess(s, acct)
 	return outcome{}
 }
 

@@ -134,7 +134,8 @@ func (o *operation) onlyCounts() bool {
 
 // outside says that o was refused for a reason that the specification lacks.
 func (o *operation) outside() bool {
-	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
+	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() &&
+		(o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
 }
 
 // request names a command whatever became of it.
@@ -179,6 +180,7 @@ type record struct {
 
 	// See noteSetting.
 	loginChanges          bool
+	setsLimits            bool // a command may have set a limit of rooms
 	leastNames, leastRows uint64
 
 	sought *sought // what the search found, once it was asked

@@ -24,10 +24,11 @@ const (
 type settings struct {
 	otherLogin bool
 	maxDevices uint32
+	limits     roomLimits
 }
 
 func (v settings) hash() key {
-	k := cellKey(settingsCell, int32(v.maxDevices))
+	k := v.limits.addTo(cellKey(settingsCell, int32(v.maxDevices)))
 	if v.otherLogin {
 		return k.with(1)
 	}
@@ -59,6 +60,7 @@ func (r *record) noteSetting(o *operation) {
 	if name == "" || o.code() != "" {
 		return
 	}
+	r.setsLimits = r.setsLimits || o.setsLimit()
 	switch name {
 	case setLogin:
 		r.loginChanges = true
@@ -92,6 +94,8 @@ func (sp *spec) set(s *state, st *step) {
 		for acct := range s.accounts {
 			sp.allowOne(s, int32(acct))
 		}
+	default:
+		next.limits = next.limits.with(name, n)
 	}
 	s.setSettings(next)
 }

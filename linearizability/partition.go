@@ -30,7 +30,7 @@ type nameNode struct {
 }
 
 func (p *parts) partition(ops []*operation) [][]*operation {
-	if slices.ContainsFunc(ops, func(o *operation) bool { return o.adminKind() == AdminSet }) { // it touches everybody
+	if slices.ContainsFunc(ops, func(o *operation) bool { return o.adminKind() == AdminSet || o.cleansRooms() }) { // it touches everybody
 		return [][]*operation{slices.Clone(ops)}
 	}
 	p.parent, p.keys = p.parent[:0], p.keys[:0]

@@ -17,6 +17,8 @@ type roomCommands struct {
 	unanswered  []*operation
 	shown       map[roomPlace]push // the first push of each message whose command has no answer
 	blocks      map[uint64]bool    // uids of those who may have blocked somebody; 0: of anybody
+	cleaned     bool               // a command may have ended many memberships
+	limited     bool               // a signup may have found no place in #general
 }
 
 type roomPlace struct{ room, seq uint64 }
@@ -33,6 +35,7 @@ func (ev *evidence) roomCommands() roomCommands {
 		case o.op == opBlock:
 			c.blocks[ev.deviceUID[o.device]] = true
 		case o.op != opRoom:
+			c.cleaned, c.limited = c.cleaned || o.cleansRooms(), c.limited || o.setsLimit(ofMembers, ofMemberships)
 		case o.edits():
 			c.edits[o.seq] = append(c.edits[o.seq], o)
 		case o.unknown():
@@ -85,7 +88,7 @@ func (w *follower) mayBeIn(o *operation, id uint64) bool {
 // mayHave says whether an unanswered command may have made the account join a room, or leave it.
 func (w *follower) mayHave(does func(roomCall) bool, id uint64) bool {
 	signup := w.signupOf[w.uid]
-	return w.uid == 0 || slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
+	return w.uid == 0 || w.commands.cleaned && does(roomCall{verb: RoomLeave}) || slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
 		mine := w.mayBeBy(o, w.uid)
 		if o.namesMember() {
 			mine = signup == nil || signup.key == o.key
@@ -271,7 +274,7 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 // owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the account left.
 func (w *follower) owedSinceSignup(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	return o != nil && signup != nil && w.whole && w.precedes(signup, o) && w.keys <= maxMembers &&
+	return o != nil && signup != nil && w.whole && w.precedes(signup, o) && w.keys <= maxMembers && !w.commands.limited &&
 		w.rooms.names[o.ans.Room] == general && w.rooms.began[o.ans.Room] == nil &&
 		!slices.ContainsFunc(w.commands.unanswered, func(c *operation) bool { return c.creates() && c.where == general })
 }

@@ -123,7 +123,7 @@ type roomFacts struct {
 }
 
 func newRoomFacts(ops []*operation) roomFacts {
-	if !slices.ContainsFunc(ops, func(o *operation) bool { return o.op == opRoom }) {
+	if !slices.ContainsFunc(ops, func(o *operation) bool { return o.op == opRoom || o.cleansRooms() }) {
 		return roomFacts{}
 	}
 	f := roomFacts{used: true, since: forever, names: map[uint64]string{}, began: map[uint64]*operation{}}

@@ -38,12 +38,12 @@ func ReadSettings(ctx context.Context, dir string) (list []chat.Setting, err err
 
 // Settings implements the wire's Admin.
 func (a *admin) Settings(ctx context.Context, _ *wire.SettingsRequest) (*wire.SettingsReply, error) {
-	settings, err := readChat(ctx, a.server, (*chat.State).Settings)
+	settings, err := readChat(ctx, a.server, (*chat.State).DescribeSettings)
 	if err != nil {
 		return nil, err
 	}
 	reply := &wire.SettingsReply{}
-	for _, s := range settings.Describe() {
+	for _, s := range settings {
 		reply.Settings = append(reply.Settings, &wire.Setting{Name: s.Name, Value: s.Value, Allowed: s.Allowed, Meaning: s.Meaning})
 	}
 	return reply, nil

@@ -64,7 +64,7 @@ func (k *checks) permitted(e *raft.Entry, d *deviceRecord, req *replica.Request,
 	g, result := &k.ledger.rights, &k.ledger.outcome.Result
 	k.w.markIf(result.Code == chat.Suspended, LoginSuspended, k.w.servers[0].name)
 	switch req.Command.(type) {
-	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set:
+	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms:
 		k.looked(ofAccounts)
 		if result.Code != chat.Fenced && g.admins[d.uid] == (result.Code == chat.NotAdmin) {
 			k.fail(ofAccounts, "entry %d, %s, comes to %q; its caller is an administrator: %t", e.Index, commandText(req.Command), result.Code, g.admins[d.uid])

@@ -152,6 +152,8 @@ func (c *client) do(op Op) {
 		c.edit(r, op)
 	case DoMarkRead:
 		c.markRead(r)
+	case DoLimit:
+		c.limit(r, op)
 	case DoRepeat:
 		c.repeat(r)
 	case DoDouble:

@@ -125,7 +125,7 @@ const (
 
 func opKinds() []OpKind {
 	return []OpKind{DoSend, DoList, DoHistory, DoWhoami, DoLogout, DoDelete, DoTakeover, DoPasswd, DoRepeat, DoRest,
-		DoRoomSend, DoRoom, DoRoomRead, DoEdit, DoMarkRead,
+		DoRoomSend, DoRoom, DoRoomRead, DoEdit, DoMarkRead, DoLimit,
 		DoDouble, DoPeek, DoBrowse, DoReadTwice, DoMoveFeed, DoSquat, DoHurry, DoBlock, DoOverclaim, DoQuit, DoMistype,
 		DoOperate, DoAdminister, DoJoin, DoSet, DoManage, DoSearch}
 }

@@ -242,7 +242,7 @@ func commandText(c chat.Command) string {
 		return "delete the account"
 	case chat.Send:
 		return fmt.Sprintf("send %q to %q", c.Body, c.To)
-	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead:
+	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
 		return roomCommandText(c)
 	case chat.Void:
 		return "void"

@@ -13,7 +13,7 @@ import (
 // where the history shows them, and their author is told what everybody is told. docs/chat.md lists what still gives a
 // block away. In the other direction nothing is sent either, for no answer would come.
 
-// maxBlocked is how many accounts one may block.
+// maxBlocked is how many accounts one may block, unless that limit is set.
 const maxBlocked = 1000
 
 // Block keeps what an account says from now on out of one's own feed; Unblock ends that.
@@ -39,7 +39,7 @@ func (s *State) block(d *device, name string, out *Outcome) {
 		out.Result.Code = Yourself
 		return
 	case a.blocks(other):
-	case len(a.extras().blocked) >= maxBlocked:
+	case s.reached(limitBlocked, len(a.extras().blocked)):
 		out.Result.Code = TooManyBlocked
 		return
 	default:

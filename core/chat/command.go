@@ -24,6 +24,7 @@ var commands = []Command{
 	Send{}, Void{}, Block{}, Unblock{},
 	ChangeRoom{}, Edit{}, Unsend{}, MarkRead{},
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
+	CleanRooms{}, LeaveRooms{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

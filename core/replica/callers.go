@@ -70,6 +70,7 @@ func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply
 		r.Name = m.trueName(cmd)
 		r.Conn, r.ID = c.conn, c.id
 		m.deliver(r, out)
+		m.countContact(c.origin, cmd, &r)
 		if r.Code == "" {
 			d.opened(c.origin)
 		}

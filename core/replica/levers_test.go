@@ -165,6 +165,11 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 		{"E_YOURSELF", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Block{Name: "ada"}) }},
 		{"E_NOT_ADMIN", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.Suspend{Name: "bob"}) }},
 		{"E_BAD_SETTING", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.Set{Name: "colour"}) }},
+		{"E_DAILY_LIMIT", true, func(s *chat.Settings) { s.SendPerSec = 5 }, func(a *alone) replica.Reply {
+			ada := administrator(a)
+			a.do(ada, chat.Set{Name: "daily-bytes", Value: "1"})
+			return say(a, ada, "bob", "hi")
+		}},
 		{"E_BAD_INVITE", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateInvite{}) }},
 		{"E_SUSPENDED", true, nil, func(a *alone) replica.Reply {
 			a.do(administrator(a), chat.Suspend{Name: "bob"})

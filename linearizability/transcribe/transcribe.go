@@ -56,6 +56,10 @@ func administration(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSuspend, Name: c.Name}
 	case chat.Set:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminSet, Name: c.Name + "=" + c.Value}
+	case chat.CleanRooms:
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Deleted, lin.AdminCleanDeleted, lin.AdminClean), Name: c.Name}
+	case chat.LeaveRooms:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminLeaveRooms, Name: c.InvitedBy}
 	case chat.Resume:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminResume, Name: c.Name}
 	case chat.ResetPassword:

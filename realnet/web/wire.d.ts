@@ -59,6 +59,8 @@ declare namespace Sent {
     listConversations: ListConversations;
     listRooms: ListRooms;
     listMembers: ListMembers;
+    cleanRooms: CleanRooms;
+    leaveRooms: LeaveRooms;
     list: List;
     history: History;
     whoami: Whoami;
@@ -183,6 +185,15 @@ declare namespace Sent {
 
   type ListMembers = {
     room?: Where;
+  };
+
+  type CleanRooms = {
+    name?: string;
+    deleted?: boolean;
+  };
+
+  type LeaveRooms = {
+    invitedBy?: string;
   };
 
   type List = {

@@ -261,6 +261,23 @@ var callRows = []*callRow{
 		func(c chat.Suspend) error { return text("name", c.Name) },
 	),
 	call(
+		func(c chat.CleanRooms) *Call_CleanRooms {
+			return &Call_CleanRooms{&CleanRooms{Name: c.Name, Deleted: c.Deleted}}
+		},
+		func(w *Call) (chat.CleanRooms, error) {
+			m := w.GetCleanRooms()
+			return chat.CleanRooms{Name: m.GetName(), Deleted: m.GetDeleted()}, nil
+		},
+		func(c chat.CleanRooms) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.LeaveRooms) *Call_LeaveRooms { return &Call_LeaveRooms{&LeaveRooms{InvitedBy: c.InvitedBy}} },
+		func(w *Call) (chat.LeaveRooms, error) {
+			return chat.LeaveRooms{InvitedBy: w.GetLeaveRooms().GetInvitedBy()}, nil
+		},
+		func(c chat.LeaveRooms) error { return text("name", c.InvitedBy) },
+	),
+	call(
 		func(c chat.Resume) *Call_Resume { return &Call_Resume{&Resume{Name: c.Name}} },
 		func(w *Call) (chat.Resume, error) { return chat.Resume{Name: w.GetResume().GetName()}, nil },
 		func(c chat.Resume) error { return text("name", c.Name) },

@@ -3090,6 +3090,8 @@ type Call struct {
 	//	*Call_ListConversations
 	//	*Call_ListRooms
 	//	*Call_ListMembers
+	//	*Call_CleanRooms
+	//	*Call_LeaveRooms
 	//	*Call_List
 	//	*Call_History
 	//	*Call_Whoami
@@ -3411,6 +3413,24 @@ func (x *Call) GetListMembers() *ListMembers {
 	return nil
 }
 
+func (x *Call) GetCleanRooms() *CleanRooms {
+	if x != nil {
+		if x, ok := x.What.(*Call_CleanRooms); ok {
+			return x.CleanRooms
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetLeaveRooms() *LeaveRooms {
+	if x != nil {
+		if x, ok := x.What.(*Call_LeaveRooms); ok {
+			return x.LeaveRooms
+		}
+	}
+	return nil
+}
+
 func (x *Call) GetList() *List {
 	if x != nil {
 		if x, ok := x.What.(*Call_List); ok {
@@ -3553,6 +3573,14 @@ type Call_ListMembers struct {
 	ListMembers *ListMembers `protobuf:"bytes,36,opt,name=list_members,json=listMembers,proto3,oneof"`
 }
 
+type Call_CleanRooms struct {
+	CleanRooms *CleanRooms `protobuf:"bytes,37,opt,name=clean_rooms,json=cleanRooms,proto3,oneof"`
+}
+
+type Call_LeaveRooms struct {
+	LeaveRooms *LeaveRooms `protobuf:"bytes,38,opt,name=leave_rooms,json=leaveRooms,proto3,oneof"`
+}
+
 type Call_List struct {
 	List *List `protobuf:"bytes,48,opt,name=list,proto3,oneof"`
 }
@@ -3618,6 +3646,10 @@ func (*Call_ListConversations) isCall_What() {}
 func (*Call_ListRooms) isCall_What() {}
 
 func (*Call_ListMembers) isCall_What() {}
+
+func (*Call_CleanRooms) isCall_What() {}
+
+func (*Call_LeaveRooms) isCall_What() {}
 
 func (*Call_List) isCall_What() {}
 
@@ -4787,6 +4819,103 @@ func (x *ResetPassword) GetName() string {
 	return ""
 }
 
+// CleanRooms and LeaveRooms need feature level 7. Package chat says what their fields mean.
+type CleanRooms struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Deleted       bool                   `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CleanRooms) Reset() {
+	*x = CleanRooms{}
+	mi := &file_parley_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CleanRooms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CleanRooms) ProtoMessage() {}
+
+func (x *CleanRooms) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
+func (*CleanRooms) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *CleanRooms) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CleanRooms) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+type LeaveRooms struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	InvitedBy     string                 `protobuf:"bytes,1,opt,name=invited_by,json=invitedBy,proto3" json:"invited_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaveRooms) Reset() {
+	*x = LeaveRooms{}
+	mi := &file_parley_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaveRooms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaveRooms) ProtoMessage() {}
+
+func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
+func (*LeaveRooms) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *LeaveRooms) GetInvitedBy() string {
+	if x != nil {
+		return x.InvitedBy
+	}
+	return ""
+}
+
 // Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
 // down to Listing. Package chat says what the fields mean.
 type Where struct {
@@ -4799,7 +4928,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +4940,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +4953,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Where) GetName() string {
@@ -4855,7 +4984,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +4996,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +5009,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -4936,7 +5065,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4948,7 +5077,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5090,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -4995,7 +5124,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5007,7 +5136,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5020,7 +5149,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -5048,7 +5177,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5060,7 +5189,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5073,7 +5202,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -5108,7 +5237,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5120,7 +5249,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5133,7 +5262,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -5167,7 +5296,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5179,7 +5308,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5192,7 +5321,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -5218,7 +5347,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5230,7 +5359,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5243,7 +5372,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -5276,7 +5405,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5288,7 +5417,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5301,7 +5430,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -5420,7 +5549,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5432,7 +5561,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5445,7 +5574,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -5480,7 +5609,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5492,7 +5621,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5505,7 +5634,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -5550,7 +5679,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5562,7 +5691,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5575,7 +5704,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -5675,7 +5804,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5687,7 +5816,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5700,7 +5829,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -5740,7 +5869,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +5881,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5765,7 +5894,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -5789,7 +5918,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5801,7 +5930,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5814,7 +5943,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -5874,7 +6003,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5886,7 +6015,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5899,7 +6028,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -5997,7 +6126,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6009,7 +6138,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6022,7 +6151,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -6051,7 +6180,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6192,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6205,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Member) GetId() uint64 {
@@ -6115,7 +6244,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6127,7 +6256,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6140,7 +6269,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -6213,7 +6342,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6225,7 +6354,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6238,7 +6367,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -6383,7 +6512,7 @@ type Result struct {
 	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Cursor        uint64                 `protobuf:"varint,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	Queued        uint64                 `protobuf:"varint,6,opt,name=queued,proto3" json:"queued,omitempty"`
-	Label         string                 `protobuf:"bytes,7,opt,name=label,proto3" json:"label,omitempty"`
+	Label         string                 `protobuf:"bytes,7,opt,name=label,proto3" json:"label,omitempty"` // the device in use, or the limit that was reached: "max-rooms=1000"
 	Since         int64                  `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
 	Conversation  uint64                 `protobuf:"varint,9,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	MemberA       uint64                 `protobuf:"varint,10,opt,name=member_a,json=memberA,proto3" json:"member_a,omitempty"`
@@ -6399,7 +6528,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6411,7 +6540,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6424,7 +6553,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Result) GetCode() string {
@@ -6550,7 +6679,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6562,7 +6691,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6575,7 +6704,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Page) GetNames() []string {
@@ -6611,7 +6740,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6623,7 +6752,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6636,7 +6765,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -6724,7 +6853,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6736,7 +6865,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6749,7 +6878,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -6822,7 +6951,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6834,7 +6963,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6847,7 +6976,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -6951,7 +7080,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6963,7 +7092,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6976,7 +7105,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -7051,7 +7180,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7063,7 +7192,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7076,7 +7205,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -7151,7 +7280,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7163,7 +7292,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7176,7 +7305,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -7292,7 +7421,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7304,7 +7433,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7317,7 +7446,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -7370,7 +7499,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7382,7 +7511,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7395,7 +7524,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 // StatusReply describes one replica, for operators.
@@ -7449,7 +7578,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7461,7 +7590,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7474,7 +7603,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -7782,7 +7911,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7794,7 +7923,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7807,7 +7936,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -7846,7 +7975,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7858,7 +7987,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7871,7 +8000,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -7978,7 +8107,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7990,7 +8119,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8003,7 +8132,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -8042,7 +8171,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8054,7 +8183,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8067,7 +8196,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 type UpgradeRequest struct {
@@ -8078,7 +8207,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8090,7 +8219,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8103,7 +8232,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 type UpgradeReply struct {
@@ -8115,7 +8244,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8127,7 +8256,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8140,7 +8269,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -8161,7 +8290,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8173,7 +8302,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8186,7 +8315,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -8216,7 +8345,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8228,7 +8357,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8241,7 +8370,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -8474,7 +8603,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xef\f\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xe3\r\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -8511,7 +8640,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x12list_conversations\x18\" \x01(\v2\x1c.parley.v1.ListConversationsH\x00R\x11listConversations\x125\n" +
 	"\n" +
 	"list_rooms\x18# \x01(\v2\x14.parley.v1.ListRoomsH\x00R\tlistRooms\x12;\n" +
-	"\flist_members\x18$ \x01(\v2\x16.parley.v1.ListMembersH\x00R\vlistMembers\x12%\n" +
+	"\flist_members\x18$ \x01(\v2\x16.parley.v1.ListMembersH\x00R\vlistMembers\x128\n" +
+	"\vclean_rooms\x18% \x01(\v2\x15.parley.v1.CleanRoomsH\x00R\n" +
+	"cleanRooms\x128\n" +
+	"\vleave_rooms\x18& \x01(\v2\x15.parley.v1.LeaveRoomsH\x00R\n" +
+	"leaveRooms\x12%\n" +
 	"\x04list\x180 \x01(\v2\x0f.parley.v1.ListH\x00R\x04list\x12.\n" +
 	"\ahistory\x181 \x01(\v2\x12.parley.v1.HistoryH\x00R\ahistory\x12+\n" +
 	"\x06whoami\x182 \x01(\v2\x11.parley.v1.WhoamiH\x00R\x06whoami\x12;\n" +
@@ -8585,7 +8718,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Resume\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
 	"\rResetPassword\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"+\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\":\n" +
+	"\n" +
+	"CleanRooms\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\adeleted\x18\x02 \x01(\bR\adeleted\"+\n" +
+	"\n" +
+	"LeaveRooms\x12\x1d\n" +
+	"\n" +
+	"invited_by\x18\x01 \x01(\tR\tinvitedBy\"+\n" +
 	"\x05Where\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"\xaf\x01\n" +
@@ -8989,7 +9130,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -9055,45 +9196,47 @@ var file_parley_proto_goTypes = []any{
 	(*Suspend)(nil),           // 61: parley.v1.Suspend
 	(*Resume)(nil),            // 62: parley.v1.Resume
 	(*ResetPassword)(nil),     // 63: parley.v1.ResetPassword
-	(*Where)(nil),             // 64: parley.v1.Where
-	(*ChangeRoom)(nil),        // 65: parley.v1.ChangeRoom
-	(*Edit)(nil),              // 66: parley.v1.Edit
-	(*Unsend)(nil),            // 67: parley.v1.Unsend
-	(*MarkRead)(nil),          // 68: parley.v1.MarkRead
-	(*ListConversations)(nil), // 69: parley.v1.ListConversations
-	(*ListRooms)(nil),         // 70: parley.v1.ListRooms
-	(*ListMembers)(nil),       // 71: parley.v1.ListMembers
-	(*Summary)(nil),           // 72: parley.v1.Summary
-	(*RoomMember)(nil),        // 73: parley.v1.RoomMember
-	(*Listing)(nil),           // 74: parley.v1.Listing
-	(*Attach)(nil),            // 75: parley.v1.Attach
-	(*Ack)(nil),               // 76: parley.v1.Ack
-	(*Detach)(nil),            // 77: parley.v1.Detach
-	(*ServerFrame)(nil),       // 78: parley.v1.ServerFrame
-	(*ServerHello)(nil),       // 79: parley.v1.ServerHello
-	(*Ancestor)(nil),          // 80: parley.v1.Ancestor
-	(*Member)(nil),            // 81: parley.v1.Member
-	(*Policy)(nil),            // 82: parley.v1.Policy
-	(*Reply)(nil),             // 83: parley.v1.Reply
-	(*Result)(nil),            // 84: parley.v1.Result
-	(*Page)(nil),              // 85: parley.v1.Page
-	(*Thread)(nil),            // 86: parley.v1.Thread
-	(*Identity)(nil),          // 87: parley.v1.Identity
-	(*Message)(nil),           // 88: parley.v1.Message
-	(*Event)(nil),             // 89: parley.v1.Event
-	(*Attached)(nil),          // 90: parley.v1.Attached
-	(*Push)(nil),              // 91: parley.v1.Push
-	(*Closing)(nil),           // 92: parley.v1.Closing
-	(*StatusRequest)(nil),     // 93: parley.v1.StatusRequest
-	(*StatusReply)(nil),       // 94: parley.v1.StatusReply
-	(*RollbackReport)(nil),    // 95: parley.v1.RollbackReport
-	(*MemberStatus)(nil),      // 96: parley.v1.MemberStatus
-	(*BackupStatus)(nil),      // 97: parley.v1.BackupStatus
-	(*BackupRequest)(nil),     // 98: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 99: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 100: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 101: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 102: parley.v1.BackupHead
+	(*CleanRooms)(nil),        // 64: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),        // 65: parley.v1.LeaveRooms
+	(*Where)(nil),             // 66: parley.v1.Where
+	(*ChangeRoom)(nil),        // 67: parley.v1.ChangeRoom
+	(*Edit)(nil),              // 68: parley.v1.Edit
+	(*Unsend)(nil),            // 69: parley.v1.Unsend
+	(*MarkRead)(nil),          // 70: parley.v1.MarkRead
+	(*ListConversations)(nil), // 71: parley.v1.ListConversations
+	(*ListRooms)(nil),         // 72: parley.v1.ListRooms
+	(*ListMembers)(nil),       // 73: parley.v1.ListMembers
+	(*Summary)(nil),           // 74: parley.v1.Summary
+	(*RoomMember)(nil),        // 75: parley.v1.RoomMember
+	(*Listing)(nil),           // 76: parley.v1.Listing
+	(*Attach)(nil),            // 77: parley.v1.Attach
+	(*Ack)(nil),               // 78: parley.v1.Ack
+	(*Detach)(nil),            // 79: parley.v1.Detach
+	(*ServerFrame)(nil),       // 80: parley.v1.ServerFrame
+	(*ServerHello)(nil),       // 81: parley.v1.ServerHello
+	(*Ancestor)(nil),          // 82: parley.v1.Ancestor
+	(*Member)(nil),            // 83: parley.v1.Member
+	(*Policy)(nil),            // 84: parley.v1.Policy
+	(*Reply)(nil),             // 85: parley.v1.Reply
+	(*Result)(nil),            // 86: parley.v1.Result
+	(*Page)(nil),              // 87: parley.v1.Page
+	(*Thread)(nil),            // 88: parley.v1.Thread
+	(*Identity)(nil),          // 89: parley.v1.Identity
+	(*Message)(nil),           // 90: parley.v1.Message
+	(*Event)(nil),             // 91: parley.v1.Event
+	(*Attached)(nil),          // 92: parley.v1.Attached
+	(*Push)(nil),              // 93: parley.v1.Push
+	(*Closing)(nil),           // 94: parley.v1.Closing
+	(*StatusRequest)(nil),     // 95: parley.v1.StatusRequest
+	(*StatusReply)(nil),       // 96: parley.v1.StatusReply
+	(*RollbackReport)(nil),    // 97: parley.v1.RollbackReport
+	(*MemberStatus)(nil),      // 98: parley.v1.MemberStatus
+	(*BackupStatus)(nil),      // 99: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 100: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 101: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 102: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 103: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 104: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	9,   // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -9129,9 +9272,9 @@ var file_parley_proto_depIdxs = []int32{
 	33,  // 30: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
 	40,  // 31: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
 	41,  // 32: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	75,  // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	76,  // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	77,  // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	77,  // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	78,  // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	79,  // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
 	42,  // 36: parley.v1.Call.signup:type_name -> parley.v1.Signup
 	43,  // 37: parley.v1.Call.login:type_name -> parley.v1.Login
 	44,  // 38: parley.v1.Call.logout:type_name -> parley.v1.Logout
@@ -9146,86 +9289,88 @@ var file_parley_proto_depIdxs = []int32{
 	61,  // 47: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
 	62,  // 48: parley.v1.Call.resume:type_name -> parley.v1.Resume
 	63,  // 49: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	65,  // 50: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	66,  // 51: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	67,  // 52: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	68,  // 53: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	69,  // 54: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	70,  // 55: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	71,  // 56: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	49,  // 57: parley.v1.Call.list:type_name -> parley.v1.List
-	50,  // 58: parley.v1.Call.history:type_name -> parley.v1.History
-	51,  // 59: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	58,  // 60: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	52,  // 61: parley.v1.Call.set:type_name -> parley.v1.Set
-	53,  // 62: parley.v1.Call.search:type_name -> parley.v1.Search
-	55,  // 63: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	88,  // 64: parley.v1.Hit.message:type_name -> parley.v1.Message
-	1,   // 65: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	64,  // 66: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	64,  // 67: parley.v1.Edit.in:type_name -> parley.v1.Where
-	64,  // 68: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	64,  // 69: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	64,  // 70: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	64,  // 71: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	72,  // 72: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	73,  // 73: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	36,  // 74: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	79,  // 75: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	90,  // 76: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	91,  // 77: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	83,  // 78: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	92,  // 79: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	81,  // 80: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	82,  // 81: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	80,  // 82: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	2,   // 83: parley.v1.Reply.class:type_name -> parley.v1.Class
-	84,  // 84: parley.v1.Reply.result:type_name -> parley.v1.Result
-	85,  // 85: parley.v1.Reply.page:type_name -> parley.v1.Page
-	86,  // 86: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	87,  // 87: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	54,  // 88: parley.v1.Reply.found:type_name -> parley.v1.Found
-	74,  // 89: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	88,  // 90: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	3,   // 91: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	89,  // 92: parley.v1.Push.event:type_name -> parley.v1.Event
-	88,  // 93: parley.v1.Push.message:type_name -> parley.v1.Message
-	72,  // 94: parley.v1.Push.read:type_name -> parley.v1.Summary
-	4,   // 95: parley.v1.Closing.why:type_name -> parley.v1.Why
-	5,   // 96: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	96,  // 97: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	82,  // 98: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	97,  // 99: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	95,  // 100: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	102, // 101: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	33,  // 102: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	8,   // 103: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	12,  // 104: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	6,   // 105: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	39,  // 106: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	93,  // 107: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	98,  // 108: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	21,  // 109: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	24,  // 110: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	99,  // 111: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	20,  // 112: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	14,  // 113: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	8,   // 114: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	13,  // 115: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	7,   // 116: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	78,  // 117: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	94,  // 118: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	101, // 119: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	22,  // 120: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	25,  // 121: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	100, // 122: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	83,  // 123: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	11,  // 124: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	114, // [114:125] is the sub-list for method output_type
-	103, // [103:114] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	67,  // 50: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	68,  // 51: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	69,  // 52: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	70,  // 53: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	71,  // 54: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	72,  // 55: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	73,  // 56: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	64,  // 57: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	65,  // 58: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	49,  // 59: parley.v1.Call.list:type_name -> parley.v1.List
+	50,  // 60: parley.v1.Call.history:type_name -> parley.v1.History
+	51,  // 61: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	58,  // 62: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	52,  // 63: parley.v1.Call.set:type_name -> parley.v1.Set
+	53,  // 64: parley.v1.Call.search:type_name -> parley.v1.Search
+	55,  // 65: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	90,  // 66: parley.v1.Hit.message:type_name -> parley.v1.Message
+	1,   // 67: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	66,  // 68: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	66,  // 69: parley.v1.Edit.in:type_name -> parley.v1.Where
+	66,  // 70: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	66,  // 71: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	66,  // 72: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	66,  // 73: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	74,  // 74: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	75,  // 75: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	36,  // 76: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	81,  // 77: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	92,  // 78: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	93,  // 79: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	85,  // 80: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	94,  // 81: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	83,  // 82: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	84,  // 83: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	82,  // 84: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	2,   // 85: parley.v1.Reply.class:type_name -> parley.v1.Class
+	86,  // 86: parley.v1.Reply.result:type_name -> parley.v1.Result
+	87,  // 87: parley.v1.Reply.page:type_name -> parley.v1.Page
+	88,  // 88: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	89,  // 89: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	54,  // 90: parley.v1.Reply.found:type_name -> parley.v1.Found
+	76,  // 91: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	90,  // 92: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	3,   // 93: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	91,  // 94: parley.v1.Push.event:type_name -> parley.v1.Event
+	90,  // 95: parley.v1.Push.message:type_name -> parley.v1.Message
+	74,  // 96: parley.v1.Push.read:type_name -> parley.v1.Summary
+	4,   // 97: parley.v1.Closing.why:type_name -> parley.v1.Why
+	5,   // 98: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	98,  // 99: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	84,  // 100: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	99,  // 101: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	97,  // 102: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	104, // 103: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	33,  // 104: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	8,   // 105: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	12,  // 106: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	6,   // 107: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	39,  // 108: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	95,  // 109: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	100, // 110: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	21,  // 111: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	24,  // 112: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	101, // 113: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	20,  // 114: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	14,  // 115: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	8,   // 116: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	13,  // 117: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	7,   // 118: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	80,  // 119: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	96,  // 120: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	103, // 121: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	22,  // 122: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	25,  // 123: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	102, // 124: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	85,  // 125: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	11,  // 126: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	116, // [116:127] is the sub-list for method output_type
+	105, // [105:116] is the sub-list for method input_type
+	105, // [105:105] is the sub-list for extension type_name
+	105, // [105:105] is the sub-list for extension extendee
+	0,   // [0:105] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -9268,6 +9413,8 @@ func file_parley_proto_init() {
 		(*Call_ListConversations)(nil),
 		(*Call_ListRooms)(nil),
 		(*Call_ListMembers)(nil),
+		(*Call_CleanRooms)(nil),
+		(*Call_LeaveRooms)(nil),
 		(*Call_List)(nil),
 		(*Call_History)(nil),
 		(*Call_Whoami)(nil),
@@ -9281,7 +9428,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   97,
+			NumMessages:   99,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -3,6 +3,7 @@
 /** @import { Conversation } from './conversations.js' */
 /** @import { Child } from './dom.js' */
 import { manageAccount } from './admin.js';
+import { cleanRooms, leaveRooms } from './cleanup.js';
 import { ask } from './connection.js';
 import { alertsOf, linkTo, loadConversations, setAlerts } from './conversations.js';
 import { avatar, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf } from './dom.js';
@@ -32,7 +33,8 @@ export function browseRooms() {
       el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member'), c.topic].filter(Boolean).join(' · '))))));
     fill(more, listing.more && button('More', () => load(listing.conversations.at(-1)?.name ?? '')));
   };
-  dialog('Rooms', el('div.buttons', button('Create a room', createRoom, '.primary')), list, more);
+  dialog('Rooms', el('div.buttons', button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms),
+    state.me.admin && button('Clean up', cleanRooms)), list, more);
   return load('');
 }
 

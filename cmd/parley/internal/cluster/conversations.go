@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"parley/cmd/parley/internal/app"
@@ -125,12 +127,13 @@ func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []stri
 
 // MoveMarks tells the cluster what was read, if it keeps read marks. A refusal does no harm: one has left that room.
 func MoveMarks(ctx context.Context, link app.Link, marks event.ReadMarks) error {
-	for id, seq := range marks {
-		if _, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: id}, Seq: seq}); problem.HasCode(err, "E_OLDER_SERVER") {
-			return nil
-		} else if err != nil {
-			return err
-		}
+	ids := slices.Collect(maps.Keys(marks))
+	err := Together(len(ids), func(i int) error {
+		_, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: ids[i]}, Seq: marks[ids[i]]})
+		return err
+	})
+	if problem.HasCode(err, "E_OLDER_SERVER") {
+		return nil
 	}
-	return nil
+	return err
 }

@@ -84,7 +84,7 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 		{sendDone{3, sent, nil}, "-- 2 pending messages are sent", "[@bob] "},
 		{typed{"four"}, `<send bob "four">`, "[@bob] "},
 		{sendDone{4, sent, no("E_QUEUE_FULL", problem.Details{Name: "bob"})},
-			"-- the queue of \"bob\" is full\n-- it takes messages again when some are read\n-- not sent to bob: four", "[@bob] "},
+			"-- the queue of \"bob\" is full\n-- it takes messages again when some are read; the setting max-queue is its length, of which one sender gets a part\n-- not sent to bob: four", "[@bob] "},
 		{typed{"five"}, `<send bob "five">`, "[@bob] "},
 		{sendDone{5, queued, nil}, "09:00 S[bob] five\n-- bob is away, and gets it on return", "[@bob] "},
 		{typed{"six"}, `<send bob "six">`, "[@bob] "},

@@ -85,6 +85,8 @@ var table = []verb{
 	{use: "block [NAME]", short: "Block messages from NAME; without NAME, list who is blocked", group: groupMessages, command: blockCommand},
 	{use: "unblock NAME", short: "Stop blocking NAME", group: groupMessages, command: unblockCommand},
 	{use: "room", short: "Create, join and manage rooms", group: groupMessages, command: roomCommand},
+	{use: "room leave-all [NAME]", short: "Leave the rooms that NAME has invited you to, or the archived ones", command: leaveRoomsCommand},
+	{use: "room clean [NAME]", short: "For administrators: archive all rooms that NAME has created", command: cleanRoomsCommand},
 	{use: "mark read CONV [SEQ]", short: "Mark a conversation as read, to its end or up to SEQ",
 		arguments: []argument{argConversation}, command: markCommand(markRead)},
 	{use: "mark unread CONV [SEQ]", short: "Mark it as unread, from SEQ or from the last message that you received",

@@ -155,15 +155,16 @@ func markRead(name string, seq uint64) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		for _, c := range list {
-			if c.Unread == 0 {
-				continue
-			}
-			one, err := moveMark(ctx, s, c, chat.MarkRead{Seq: cmp.Or(seq, c.Last)})
-			if err != nil {
-				return r, err
-			}
-			r.Lines, r.Pos = append(r.Lines, one.Lines...), one.Pos
+		list = slices.DeleteFunc(list, func(c chat.Summary) bool { return c.Unread == 0 })
+		moved := make([]cluster.JobResult, len(list))
+		if err := cluster.Together(len(list), func(i int) (err error) {
+			moved[i], err = moveMark(ctx, s, list[i], chat.MarkRead{Seq: cmp.Or(seq, list[i].Last)})
+			return err
+		}); err != nil {
+			return r, err
+		}
+		for _, one := range moved {
+			r.Lines, r.Pos = append(r.Lines, one.Lines...), max(r.Pos, one.Pos)
 		}
 		if r.Pos == 0 {
 			r.Notes = []string{nothingUnread}
