@@ -27,7 +27,7 @@ type RefusedError struct{ Code chat.Code }
 func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 
 // Operate gives a command of an operator (chat.OperatorMay) to the server that runs in dir, leader or not, and waits until it is
-// in force there. It puts the command's feature level in force first.
+// in force there. It puts the command's feature level in force first, up to chat.Rooms. Later levels wait for UpgradeCluster.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
 	return operate(ctx, dir, cmd, "")
 }

@@ -17,7 +17,10 @@ import (
 // when somebody needs more and all members have said that they know more. Who has said nothing knows the first level.
 //
 // A cluster that was raised cannot go back to the version before. So only the level that it was founded with (Config.Level) comes
-// by itself. Newer ones wait until somebody asks for them, with Require or with a command that needs them.
+// by itself. Newer ones wait until an operator asks for them with Require. Up to lastOnDemand a command that needs one asks too.
+
+// lastOnDemand is the highest level that a command puts in force. Version 0.2 promised that for its own commands.
+const lastOnDemand = chat.Rooms
 
 // levels is what a replica has heard of what the members know.
 type levels struct {
@@ -145,7 +148,11 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	if c.Command != nil && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
 		return false // a stranger raises no level: identify turns the call away
 	}
-	if chat.InfoOf(c.Command).Background { // only a leader that has applied its log knows that the level is missing
+	if _, operator := c.Query.(Operate); operator && level > lastOnDemand {
+		return false // operate looks again, once the state is known to be the present one
+	}
+	if c.Command != nil && level > lastOnDemand || chat.InfoOf(c.Command).Background {
+		// Only a leader that has applied its log knows that the level is missing.
 		if m.leads() && m.ready {
 			m.refuseBelow(level, c, out)
 		}
@@ -164,8 +171,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	return true
 }
 
-// refuseBelow answers a query or a command from the background while its level is not in force. These do not raise the level,
-// because that cannot be undone.
+// refuseBelow answers a call whose level is not in force, and that must not raise it, because that cannot be undone: a query, a
+// command from the background, or a command above lastOnDemand.
 func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 	why := m.whoIsBehind(level)
 	if why == "" && max(m.cfg.Level, m.levels.asked) >= level {
@@ -176,11 +183,14 @@ func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 		}
 		return
 	}
-	missing := "rooms and read marks"
-	if level > chat.Rooms {
-		missing = fmt.Sprintf("feature level %d", level)
+	switch {
+	case level <= lastOnDemand:
+		why = cmp.Or(why, "this cluster has no rooms and read marks yet: run parleyd upgrade on one of its servers")
+	case why == "":
+		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade on one of the servers", level)
+	default:
+		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade; %s", level, why)
 	}
-	why = cmp.Or(why, "this cluster has no "+missing+" yet: run parleyd upgrade on one of its servers")
 	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 }
 

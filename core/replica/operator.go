@@ -47,6 +47,8 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 		m.rejectQuery(c, chat.TooLarge, out)
 	case m.comparing.split:
 		m.refuseFor(c, Differ, time.Second, out)
+	case chat.LevelOf(numbered) > max(m.chat.Level(), lastOnDemand):
+		m.refuseBelow(chat.LevelOf(numbered), c, out)
 	default:
 		m.operations = append(m.operations, operation{key{c.Conn, c.ID}, numbered, m.now, m.now + operateWithin})
 	}
