@@ -5,7 +5,7 @@ import "slices"
 // The specification knows what administrators do to accounts and devices. It does not know who is one, nor which invites
 // are good: operators need not record that. Refusals for these reasons are outside it.
 
-// The kinds of OpAdmin. All but AdminInvite have a Name.
+// The kinds of OpAdmin. All but AdminInvite and AdminRevoke have a Name.
 const (
 	AdminInvite  = "invite"
 	AdminPromote = "promote"
@@ -15,16 +15,22 @@ const (
 	AdminReset   = "reset"  // of the password; closes the account's devices
 	AdminDelete  = "delete" // as OpDelete by the account itself
 	AdminSet     = "set"    // Name is setting=value
+	AdminRevoke  = "revoke" // an invite
 )
 
 var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
-	AdminClean, AdminCleanDeleted, AdminLeaveRooms}
+	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
 
 // adminKind is empty unless o is an OpAdmin.
 func (o *operation) adminKind() string { return adminKinds[o.kind] }
+
+// aboutInvites says that o changes only invites, of which the specification knows nothing.
+func (o *operation) aboutInvites() bool {
+	return o.adminKind() == AdminInvite || o.adminKind() == AdminRevoke
+}
 
 // closesNamed says that o, if it succeeds, closes all devices of the account that it names.
 func (o *operation) closesNamed() bool {
@@ -38,7 +44,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return outcome{}
 	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:
 		return sp.cleanRooms(s, st)
-	case AdminInvite:
+	case AdminInvite, AdminRevoke:
 		return outcome{}
 	}
 	acct := s.names[st.key]
@@ -75,6 +81,8 @@ func (o *operation) adminDeed() string {
 	switch o.adminKind() {
 	case AdminInvite:
 		return "makes an invite"
+	case AdminRevoke:
+		return "revokes an invite"
 	case AdminReset:
 		return "resets the password of " + o.userName()
 	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:

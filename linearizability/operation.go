@@ -129,7 +129,7 @@ func (o *operation) changesNothing() bool { return o.isRead() || o.code() == cod
 
 // onlyCounts says that o uses up its number and renews a lease, and changes nothing else that a history shows.
 func (o *operation) onlyCounts() bool {
-	return o.op == opVoid || o.op == opPasswd && !o.CloseOthers || o.adminKind() == AdminInvite
+	return o.op == opVoid || o.op == opPasswd && !o.CloseOthers || o.aboutInvites()
 }
 
 // outside says that o was refused for a reason that the specification lacks.

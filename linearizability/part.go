@@ -41,7 +41,7 @@ func (ev *evidence) missing() string {
 		case o.op == opLogin && o.code() == codeSuspended && !(suspended[o.key] && made[fold(o.userName())]) && strange(0):
 			return fmt.Sprintf("%s is suspended, and nobody here did that", quoted(o.userName()))
 		case !o.ok():
-		case (o.op == opBlock || o.op == opUnblock || o.op == opAdmin && o.adminKind() != AdminInvite && o.adminKind() != AdminSet) &&
+		case (o.op == opBlock || o.op == opUnblock || o.op == opAdmin && !o.aboutInvites() && o.adminKind() != AdminSet) &&
 			!made[fold(o.userName())] && strange(o.ans.UID):
 			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), nobodyHere)
 		case o.op == opLogin && (!made[fold(o.userName())] || o.ret < since[o.key] && ev.signupOf[o.ans.UID] == nil) && strange(o.ans.UID):

@@ -60,7 +60,7 @@ func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account,
 			}
 			for _, a := range page.GetAccounts() {
 				if !yield(chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(),
-					Devices: int(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued()}, nil) {
+					Devices: int(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated()}, nil) {
 					return
 				}
 			}
@@ -96,9 +96,29 @@ func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.Ac
 	}
 	for _, a := range list {
 		reply.Accounts = append(reply.Accounts, &wire.Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended,
-			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued})
+			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated})
 	}
 	return reply, nil
+}
+
+// ReadInvites asks the server that runs in dir for the open invites, in the order in which they expire.
+func ReadInvites(ctx context.Context, dir string) ([]chat.OpenInvite, error) {
+	cc, err := dialAdmin(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer cc.Close()
+	reply, err := wire.NewAdminClient(cc).Invites(ctx, &wire.ListInvites{})
+	if err != nil {
+		return nil, adminError(err, errNoMajority)
+	}
+	return wire.DecodeInvites(reply)
+}
+
+// Invites implements the wire's Admin.
+func (a *admin) Invites(ctx context.Context, _ *wire.ListInvites) (*wire.InviteList, error) {
+	list, err := readChat(ctx, a.server, func(*chat.State) []chat.OpenInvite { return a.server.machine.Invites() })
+	return wire.EncodeInvites(list), err
 }
 
 // readChat has the loop call read, after a barrier.

@@ -101,7 +101,7 @@ func (c Resume) apply(s *State, x execution) {
 
 func (c Resume) audit(*Outcome) string { return "resumed " + c.Name }
 
-// ResetPassword gives an account the credential in the evidence, and closes its devices.
+// ResetPassword gives an account the credential in the evidence, and closes its devices. From level Teams on its invites end.
 type ResetPassword struct{ Name string }
 
 func (ResetPassword) info() Info {
@@ -116,6 +116,7 @@ func (c ResetPassword) apply(s *State, x execution) {
 	if a := s.target(x.by(), c.Name, x.out); a != nil {
 		a.hash, a.version = x.evidence.Hash, x.at.Index
 		s.touch(a)
+		s.endInvitesWithPassword(x.at, a)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 	}
 }
@@ -224,6 +225,7 @@ type Account struct {
 	Devices   int    `json:"devices"` // logged in, and not fenced
 	Online    bool   `json:"online"`  // one of them holds a lease
 	Queued    uint64 `json:"queued"`
+	Recreated int64  `json:"recreated_ms,omitempty"` // date at which an earlier account of this name was deleted
 }
 
 // Accounts lists up to limit accounts by name, from the given one on.
@@ -231,6 +233,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 	i, _ := slices.BinarySearchFunc(s.byKey, fold(from), compareKey)
 	for _, a := range s.byKey[i:min(i+limit, len(s.byKey))] {
 		shown := Account{Name: a.name, UID: a.uid, Admin: a.admin, Suspended: a.suspended, Online: a.holder() != nil, Queued: a.queued()}
+		shown.Recreated = a.recreated
 		for _, d := range a.devices {
 			if !s.fenced(d) {
 				shown.Devices++

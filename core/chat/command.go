@@ -24,7 +24,7 @@ var commands = []Command{
 	Send{}, Void{}, Block{}, Unblock{},
 	ChangeRoom{}, Edit{}, Unsend{}, MarkRead{},
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
-	CleanRooms{}, LeaveRooms{},
+	CleanRooms{}, LeaveRooms{}, RevokeInvite{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

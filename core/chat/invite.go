@@ -3,6 +3,7 @@ package chat
 import (
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,9 @@ import (
 
 // InviteHash is the SHA-256 of an invite's code; the code itself never enters a machine. Zero stands for no invite.
 type InviteHash [32]byte
+
+// ID is how people name an invite. Nobody can sign up with it, or with the whole hash.
+func (h InviteHash) ID() string { return hex.EncodeToString(h[:4]) }
 
 // CreateInvite lets Uses people sign up with the code that has this hash, for LifeNs of cluster time. With Admin they become
 // administrators. If the caller has an invite with this hash already, that one stays as it is.
@@ -38,8 +42,33 @@ func (c CreateInvite) apply(s *State, x execution) {
 }
 
 func (c CreateInvite) audit(*Outcome) string {
-	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v", roleName(c.Admin), c.Uses, time.Duration(c.LifeNs))
+	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v, id %s", roleName(c.Admin), c.Uses, time.Duration(c.LifeNs), c.Hash.ID())
 }
+
+// RevokeInvite ends an invite, whoever made it. It does nothing if there is none with this hash, so it can be repeated.
+type RevokeInvite struct{ Hash InviteHash }
+
+func (RevokeInvite) info() Info {
+	return Info{Kind: 43, Name: "revokeinvite", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c RevokeInvite) appendTo(b []byte) []byte { return append(b, c.Hash[:]...) }
+
+func (RevokeInvite) decode(r *reader) Command { return RevokeInvite{Hash: InviteHash(r.token())} }
+
+func (c RevokeInvite) apply(s *State, _ execution) {
+	if i := s.findInvite(c.Hash); i >= 0 {
+		s.endInvite(i)
+	}
+}
+
+func (c RevokeInvite) audit(*Outcome) string { return "revoked the invite " + c.Hash.ID() }
+
+// TooManyOwnInvites refuses a CreateInvite of an administrator who has as many open invites as one account may.
+const TooManyOwnInvites Code = "E_TOO_MANY_OWN_INVITES"
+
+// maxInvitesEach is how many open invites one administrator may have, from level Teams on.
+const maxInvitesEach = 200
 
 // The limits of invites, and the terms of the one that a cluster is founded with.
 const (
@@ -84,6 +113,8 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 		return BadInvite
 	case i >= 0:
 		return OK
+	case at.Level >= Teams && s.hasAllInvites(by):
+		return TooManyOwnInvites
 	case len(s.invites) >= MaxInvites:
 		return TooManyInvites
 	}
@@ -94,6 +125,17 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	s.addInvite(v)
 	s.change(v.row())
 	return OK
+}
+
+// hasAllInvites says whether an account has reached its own limit. Operators have none, nor has anybody where sending is not limited.
+func (s *State) hasAllInvites(by UID) bool {
+	open := 0
+	for i := range s.invites {
+		if s.invites[i].by == by {
+			open++
+		}
+	}
+	return by != 0 && s.settings.SendPerSec != 0 && open >= maxInvitesEach
 }
 
 // useInvite counts the signup that has made a.
@@ -130,4 +172,35 @@ func (s *State) endInvitesOf(a *account) {
 			s.endInvite(i)
 		}
 	}
+}
+
+// endInvitesWithPassword belongs to each change of a password: a thief who knew the old one may have made invites.
+func (s *State) endInvitesWithPassword(at Stamp, a *account) {
+	if at.Level >= Teams {
+		s.endInvitesOf(a)
+	}
+}
+
+// OpenInvite is what administrators and operators see of an invite that can still be used.
+type OpenInvite struct {
+	Hash   InviteHash
+	By     string // the administrator who made it; empty: an operator
+	Uses   uint64 // that are left
+	Admins uint64 // so many of the next uses make an administrator
+	LeftNs int64  // cluster time until it expires
+}
+
+// Invites lists the invites that are open at a cluster time, in the order in which they expire.
+func (s *State) Invites(now int64) (list []OpenInvite) {
+	for _, v := range s.invites {
+		if v.expires <= now {
+			continue
+		}
+		open := OpenInvite{Hash: v.hash, Uses: v.uses, Admins: v.admins, LeftNs: v.expires - now}
+		if v.by != 0 {
+			open.By = s.byUID(v.by).name
+		}
+		list = append(list, open)
+	}
+	return list
 }

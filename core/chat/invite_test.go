@@ -134,3 +134,74 @@ func TestDamageDoesNotOpenRegistration(t *testing.T) {
 		}
 	}
 }
+
+// From level Teams on an account's invites end with its password, whoever changes it. Entries of earlier levels keep them.
+func TestInvitesEndWithThePassword(t *testing.T) {
+	for level, want := range map[uint8]Code{Rooms: OK, Teams: NoSuchInvite} {
+		for name, change := range map[string]func(*world){
+			"reset":    func(w *world) { w.try(dev("ada"), ResetPassword{"bob"}, Evidence{Hash: "new"}) },
+			"operator": func(w *world) { w.internal(ByOperator{2, SetPassword{"bob", "new"}}) },
+			"own":      func(w *world) { w.must(dev("bob"), Passwd{}) },
+		} {
+			w := administeredAt(t, level)
+			change(w)
+			w.s = w.reload()
+			equal(t, name+": bob's", w.join("cat", InviteHash{1}), want)
+			equal(t, name+": another", w.join("dan", founding), OK)
+		}
+	}
+	w := administeredAt(t, Teams)
+	equal(t, "a change that is refused", w.try(dev("bob"), Passwd{}, Evidence{Version: 1 << 40}).Code, Retry)
+	equal(t, "ends nothing", w.join("cat", InviteHash{1}), OK)
+}
+
+func administeredAt(t failer, level uint8) *world {
+	w := administered(t)
+	w.internal(Raise{level})
+	w.at.Level = level
+	return w
+}
+
+// Any administrator and any operator can revoke any invite, also twice. The list shows what is open, and by whom.
+func TestListAndRevokeInvites(t *testing.T) {
+	w := administeredAt(t, Teams)
+	list := w.s.Invites(w.at.Time)
+	equal(t, "open", len(list), 2)
+	equal(t, "bob's", list[0], OpenInvite{Hash: InviteHash{1}, By: "bob", Uses: 2, LeftNs: list[0].LeftNs})
+	equal(t, "the founding one", list[1], OpenInvite{Hash: founding, Uses: 7, LeftNs: FirstInviteLifeNs - w.at.Time})
+	equal(t, "later, though no entry came", len(w.s.Invites(w.at.Time+100*second)), 1)
+
+	w.join("cat", founding)
+	w.refused(dev("cat"), RevokeInvite{InviteHash{1}}, NotAdmin)
+	for range 2 {
+		w.must(dev("ada"), RevokeInvite{InviteHash{1}})
+	}
+	equal(t, "revoked", w.join("dan", InviteHash{1}), NoSuchInvite)
+	equal(t, "the other", w.join("dan", founding), OK)
+	w.internal(ByOperator{2, RevokeInvite{founding}})
+	equal(t, "stored", len(w.reload().invites), 0)
+}
+
+// One administrator cannot use up the cluster's invites. The limit is off below level Teams, and where sending is not limited.
+func TestInvitesOfOneAccountAreBounded(t *testing.T) {
+	for _, c := range []struct {
+		level uint8
+		rate  string
+		want  Code
+	}{{Teams, "10", TooManyOwnInvites}, {Teams, "0", OK}, {Rooms, "10", OK}} {
+		w := administeredAt(t, c.level)
+		w.must(dev("ada"), Set{"send-rate", c.rate})
+		w.every = 1 << 60
+		invite := func(i int) CreateInvite {
+			return CreateInvite{Hash: InviteHash{3, byte(i), byte(i >> 8)}, Uses: 1, LifeNs: FirstInviteLifeNs}
+		}
+		for i := range maxInvitesEach {
+			w.must(dev("ada"), invite(i))
+		}
+		w.must(dev("ada"), invite(0)) // a repeat is no further one
+		equal(t, "one more", w.try(dev("ada"), invite(maxInvitesEach), Evidence{}).Code, c.want)
+		w.must(dev("bob"), invite(maxInvitesEach+1))
+		w.must(dev("ada"), RevokeInvite{invite(0).Hash})
+		w.must(dev("ada"), invite(maxInvitesEach+2))
+	}
+}

@@ -148,6 +148,7 @@ func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outco
 			break
 		}
 		a.hash, a.version = ev.Hash, at.Index
+		w.newPassword(at, a)
 		if c.CloseOthers {
 			for _, other := range slices.Clone(a.devices) {
 				if other != d {
@@ -161,7 +162,7 @@ func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outco
 		w.block(a, c.Name, true, out)
 	case Unblock:
 		w.block(a, c.Name, false, out)
-	case CreateInvite, SetRole, Suspend, Resume, ResetPassword:
+	case CreateInvite, RevokeInvite, SetRole, Suspend, Resume, ResetPassword:
 		w.administer(at, a, cmd, ev, out)
 	case Send:
 		w.send(at, a, c, out)
@@ -206,6 +207,15 @@ func (w *twin) sweep(at Stamp) {
 	}
 }
 
+// newPassword forgets the invites of an account.
+func (w *twin) newPassword(at Stamp, a *twinAccount) {
+	for hash, v := range w.invites {
+		if v.by == a && at.Level >= Teams {
+			delete(w.invites, hash)
+		}
+	}
+}
+
 // administer is a command of by, or of an operator if that is nil.
 func (w *twin) administer(at Stamp, by *twinAccount, cmd Command, ev Evidence, out *Outcome) {
 	if by != nil && !by.admin {
@@ -218,6 +228,10 @@ func (w *twin) administer(at Stamp, by *twinAccount, cmd Command, ev Evidence, o
 		} else if old == nil {
 			w.invites[c.Hash] = &twinInvite{c, by, at.Time}
 		}
+		return
+	}
+	if c, ok := cmd.(RevokeInvite); ok {
+		delete(w.invites, c.Hash)
 		return
 	}
 	a := w.named(reflect.ValueOf(cmd).FieldByName("Name").String())
@@ -241,6 +255,7 @@ func (w *twin) administer(at Stamp, by *twinAccount, cmd Command, ev Evidence, o
 		a.suspended = true
 	case ResetPassword:
 		a.hash, a.version = ev.Hash, at.Index
+		w.newPassword(at, a)
 	}
 	for _, d := range slices.Clone(a.devices) {
 		w.close(a, d, DeviceClosed, out)

@@ -231,3 +231,71 @@ func TestANewerLevelStopsTheReplica(t *testing.T) {
 		t.Errorf("fatal %q, want the first entry and the newer level named", out.Fatal)
 	}
 }
+
+// A command of level Teams never puts that level in force, whoever gives it to whichever server. It says what it waits for.
+// Commands of earlier levels raise theirs and no more, and invites can be listed at each.
+func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
+	c := newTrio(t, 0)
+	people := c.signup(1)
+	for id := range raft.ID(3) {
+		c.tell(id+1, chat.NewestLevel)
+	}
+	// ask gives the answer that is not "come again".
+	ask := func(at int, call replica.Call) (r replica.Reply) {
+		t.Helper()
+		for range 10 {
+			c.step(at, replica.Calls{List: []replica.Call{call}})
+			for i := 0; len(c.replies) == 0 && i < 600; i++ {
+				c.now += 5 * time.Millisecond
+				c.step(i%3, replica.Tick{})
+			}
+			if r = c.replies[0]; r.Code != string(replica.Busy) {
+				break
+			}
+			c.wait(time.Second)
+		}
+		return r
+	}
+	operator := func(cmd chat.Command) replica.Call {
+		return replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: cmd}}
+	}
+	revoke, list := people.calls[0], people.calls[0]
+	revoke.DSeq, revoke.Through, revoke.Command = 2, 1, chat.RevokeInvite{Hash: chat.InviteHash{1}}
+	list.DSeq, list.Command, list.Query = 0, nil, replica.ListInvites{}
+	if r := ask(people.leader, list); r.Code != string(chat.NotAdmin) || r.Invites != nil {
+		t.Errorf("a member lists invites: %+v", r)
+	}
+	ask(people.leader, operator(chat.SetRole{Name: "u0", Admin: true}))
+	ask(people.leader, operator(chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: int64(time.Hour)}))
+
+	refused := func(why string) {
+		t.Helper()
+		follower := (people.leader + 1) % 3
+		for _, r := range []replica.Reply{ask(people.leader, revoke), ask(people.leader, operator(revoke.Command)), ask(follower, operator(revoke.Command))} {
+			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) || !strings.HasSuffix(r.Why, why) {
+				t.Errorf("%d %s %q, want E_OLDER_SERVER and %q", r.Class, r.Code, r.Why, why)
+			}
+		}
+		if r := ask(follower, revoke); r.Code != string(replica.NotLeader) {
+			t.Errorf("a follower, which may lack the entry that raised the level, answers %s", r.Code)
+		}
+		c.wait(3 * time.Second)
+		for i, m := range c.machines {
+			if m.Level() != chat.Administrators {
+				t.Fatalf("n%d has level %d in force", i+1, m.Level())
+			}
+		}
+	}
+	refused("waits for parleyd upgrade on one of the servers")
+	c.tell(3, chat.Rooms)
+	refused("waits for parleyd upgrade; n3 runs an older version: upgrade it first")
+	if r := ask(people.leader, list); r.Invites == nil || len(r.Invites.Open) != 1 {
+		t.Errorf("the list below the level: %+v", r)
+	}
+
+	c.tell(3, chat.NewestLevel)
+	ask(people.leader, replica.Call{Conn: 9, ID: 1, Query: replica.Require{Level: chat.Teams}})
+	if r := ask(people.leader, revoke); r.Class != session.Applied || len(ask(people.leader, list).Invites.Open) != 0 {
+		t.Errorf("after the upgrade: %+v", r)
+	}
+}

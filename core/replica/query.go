@@ -21,14 +21,14 @@ type Query interface {
 // queries has one value of each type of query.
 var queries = []Query{
 	List{}, History{}, Whoami{}, ListBlocked{}, Search{},
-	ListConversations{}, ListRooms{}, ListMembers{},
+	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
 	Barrier{}, Require{}, Operate{}, Change{},
 }
 
 // Queries gives the zero value of each type of query.
 func Queries() []Query { return slices.Clone(queries) }
 
-// shellQuery is one that only the shell asks. It needs no device, and it raises the level that it needs.
+// shellQuery is one that only the shell asks. It needs no device, and it may raise the level that it needs: see lacks.
 type shellQuery interface {
 	Query
 	fromShell()

@@ -50,6 +50,8 @@ func administration(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.CreateInvite:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminInvite}
+	case chat.RevokeInvite:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminRevoke}
 	case chat.SetRole:
 		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Admin, lin.AdminPromote, lin.AdminDemote), Name: c.Name}
 	case chat.Suspend:

@@ -67,6 +67,8 @@ declare namespace Sent {
     listBlocked: ListBlocked;
     set: Set;
     search: Search;
+    revokeInvite: RevokeInvite;
+    listInvites: ListInvites;
   };
 
   type Signup = {
@@ -228,6 +230,12 @@ declare namespace Sent {
     before?: number | `${bigint}`;
     limit?: number;
   };
+
+  type RevokeInvite = {
+    hash?: Base64;
+  };
+
+  type ListInvites = Record<string, never>;
 
   type Attach = {
     sub?: number | `${bigint}`;
@@ -409,6 +417,7 @@ declare namespace Received {
     name: string;
     listing?: Listing;
     check: number;
+    invites?: InviteList;
   };
 
   type Class =
@@ -452,6 +461,7 @@ declare namespace Received {
     room: string;
     first: number;
     authors: Array<string>;
+    namesake: number;
   };
 
   type Identity = {
@@ -486,6 +496,18 @@ declare namespace Received {
     uid: number;
     name: string;
     owner: boolean;
+  };
+
+  type InviteList = {
+    open: Array<OpenInvite>;
+  };
+
+  type OpenInvite = {
+    hash: Base64 | null;
+    by: string;
+    uses: number;
+    admins: number;
+    leftNs: number;
   };
 
   type Closing = {

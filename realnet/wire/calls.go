@@ -248,6 +248,21 @@ var callRows = []*callRow{
 		noTexts[chat.CreateInvite],
 	),
 	call(
+		func(c chat.RevokeInvite) *Call_RevokeInvite {
+			return &Call_RevokeInvite{&RevokeInvite{Hash: clone(c.Hash[:])}}
+		},
+		func(w *Call) (c chat.RevokeInvite, err error) {
+			err = fillAll("invite hash", c.Hash[:], w.GetRevokeInvite().GetHash())
+			return c, err
+		},
+		noTexts[chat.RevokeInvite],
+	),
+	call(
+		func(replica.ListInvites) *Call_ListInvites { return &Call_ListInvites{&ListInvites{}} },
+		func(*Call) (replica.ListInvites, error) { return replica.ListInvites{}, nil },
+		noTexts[replica.ListInvites],
+	).since(chat.Teams),
+	call(
 		func(c chat.SetRole) *Call_SetRole { return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin}} },
 		func(w *Call) (chat.SetRole, error) {
 			m := w.GetSetRole()

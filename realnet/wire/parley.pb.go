@@ -1962,6 +1962,7 @@ type Account struct {
 	Devices       uint32                 `protobuf:"varint,5,opt,name=devices,proto3" json:"devices,omitempty"`
 	Online        bool                   `protobuf:"varint,6,opt,name=online,proto3" json:"online,omitempty"`
 	Queued        uint64                 `protobuf:"varint,7,opt,name=queued,proto3" json:"queued,omitempty"`
+	Recreated     int64                  `protobuf:"varint,8,opt,name=recreated,proto3" json:"recreated,omitempty"` // date at which an earlier account of this name was deleted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2041,6 +2042,13 @@ func (x *Account) GetOnline() bool {
 func (x *Account) GetQueued() uint64 {
 	if x != nil {
 		return x.Queued
+	}
+	return 0
+}
+
+func (x *Account) GetRecreated() int64 {
+	if x != nil {
+		return x.Recreated
 	}
 	return 0
 }
@@ -3098,6 +3106,8 @@ type Call struct {
 	//	*Call_ListBlocked
 	//	*Call_Set
 	//	*Call_Search
+	//	*Call_RevokeInvite
+	//	*Call_ListInvites
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3485,6 +3495,24 @@ func (x *Call) GetSearch() *Search {
 	return nil
 }
 
+func (x *Call) GetRevokeInvite() *RevokeInvite {
+	if x != nil {
+		if x, ok := x.What.(*Call_RevokeInvite); ok {
+			return x.RevokeInvite
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListInvites() *ListInvites {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListInvites); ok {
+			return x.ListInvites
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -3605,6 +3633,14 @@ type Call_Search struct {
 	Search *Search `protobuf:"bytes,61,opt,name=search,proto3,oneof"`
 }
 
+type Call_RevokeInvite struct {
+	RevokeInvite *RevokeInvite `protobuf:"bytes,70,opt,name=revoke_invite,json=revokeInvite,proto3,oneof"`
+}
+
+type Call_ListInvites struct {
+	ListInvites *ListInvites `protobuf:"bytes,71,opt,name=list_invites,json=listInvites,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -3662,6 +3698,10 @@ func (*Call_ListBlocked) isCall_What() {}
 func (*Call_Set) isCall_What() {}
 
 func (*Call_Search) isCall_What() {}
+
+func (*Call_RevokeInvite) isCall_What() {}
+
+func (*Call_ListInvites) isCall_What() {}
 
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4916,6 +4956,207 @@ func (x *LeaveRooms) GetInvitedBy() string {
 	return ""
 }
 
+// RevokeInvite needs feature level 7. A server that knows that level answers ListInvites whichever is in force.
+type RevokeInvite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeInvite) Reset() {
+	*x = RevokeInvite{}
+	mi := &file_parley_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeInvite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeInvite) ProtoMessage() {}
+
+func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
+func (*RevokeInvite) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *RevokeInvite) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+type ListInvites struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListInvites) Reset() {
+	*x = ListInvites{}
+	mi := &file_parley_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListInvites) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListInvites) ProtoMessage() {}
+
+func (x *ListInvites) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
+func (*ListInvites) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{61}
+}
+
+type InviteList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Open          []*OpenInvite          `protobuf:"bytes,1,rep,name=open,proto3" json:"open,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InviteList) Reset() {
+	*x = InviteList{}
+	mi := &file_parley_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InviteList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InviteList) ProtoMessage() {}
+
+func (x *InviteList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
+func (*InviteList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *InviteList) GetOpen() []*OpenInvite {
+	if x != nil {
+		return x.Open
+	}
+	return nil
+}
+
+type OpenInvite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`                        // empty: an operator
+	Uses          uint64                 `protobuf:"varint,3,opt,name=uses,proto3" json:"uses,omitempty"`                   // that are left
+	Admins        uint64                 `protobuf:"varint,4,opt,name=admins,proto3" json:"admins,omitempty"`               // so many of the next uses make an administrator
+	LeftNs        int64                  `protobuf:"varint,5,opt,name=left_ns,json=leftNs,proto3" json:"left_ns,omitempty"` // cluster time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenInvite) Reset() {
+	*x = OpenInvite{}
+	mi := &file_parley_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenInvite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenInvite) ProtoMessage() {}
+
+func (x *OpenInvite) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
+func (*OpenInvite) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *OpenInvite) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *OpenInvite) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *OpenInvite) GetUses() uint64 {
+	if x != nil {
+		return x.Uses
+	}
+	return 0
+}
+
+func (x *OpenInvite) GetAdmins() uint64 {
+	if x != nil {
+		return x.Admins
+	}
+	return 0
+}
+
+func (x *OpenInvite) GetLeftNs() int64 {
+	if x != nil {
+		return x.LeftNs
+	}
+	return 0
+}
+
 // Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
 // down to Listing. Package chat says what the fields mean.
 type Where struct {
@@ -4928,7 +5169,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5181,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5194,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Where) GetName() string {
@@ -4984,7 +5225,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4996,7 +5237,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5250,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -5065,7 +5306,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5077,7 +5318,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5090,7 +5331,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -5124,7 +5365,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5136,7 +5377,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5149,7 +5390,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -5177,7 +5418,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5189,7 +5430,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5202,7 +5443,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -5237,7 +5478,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5249,7 +5490,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5262,7 +5503,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -5296,7 +5537,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5308,7 +5549,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5321,7 +5562,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -5347,7 +5588,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5359,7 +5600,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5372,7 +5613,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -5405,7 +5646,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5417,7 +5658,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5430,7 +5671,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -5549,7 +5790,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5561,7 +5802,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5574,7 +5815,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -5609,7 +5850,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +5862,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +5875,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -5679,7 +5920,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5691,7 +5932,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5704,7 +5945,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -5804,7 +6045,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5816,7 +6057,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5829,7 +6070,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -5869,7 +6110,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5881,7 +6122,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5894,7 +6135,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -5918,7 +6159,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5930,7 +6171,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5943,7 +6184,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -5986,7 +6227,7 @@ func (x *ServerFrame) GetClosings() []*Closing {
 type ServerHello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // "hidden": it is a detail of the status. Servers of 0.1 and 0.2 tell theirs
 	Cluster       []byte                 `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	ClusterName   string                 `protobuf:"bytes,4,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
 	Id            uint64                 `protobuf:"varint,5,opt,name=id,proto3" json:"id,omitempty"` // of the server
@@ -6003,7 +6244,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6015,7 +6256,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6028,7 +6269,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -6126,7 +6367,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6138,7 +6379,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6151,7 +6392,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -6180,7 +6421,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6192,7 +6433,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6205,7 +6446,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Member) GetId() uint64 {
@@ -6244,7 +6485,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6256,7 +6497,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6269,7 +6510,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -6336,13 +6577,14 @@ type Reply struct {
 	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                      // the account that a Send or Login named, if it is spelled otherwise
 	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                // ListConversations, ListRooms, ListMembers
 	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                   // of the log up to index: see Call.anchor. 0: none
+	Invites       *InviteList            `protobuf:"bytes,70,opt,name=invites,proto3" json:"invites,omitempty"`                // ListInvites
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6354,7 +6596,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6367,7 +6609,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -6503,6 +6745,13 @@ func (x *Reply) GetCheck() uint64 {
 	return 0
 }
 
+func (x *Reply) GetInvites() *InviteList {
+	if x != nil {
+		return x.Invites
+	}
+	return nil
+}
+
 // Result is the answer to a command; which fields count depends on it.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6528,7 +6777,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6540,7 +6789,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6553,7 +6802,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Result) GetCode() string {
@@ -6679,7 +6928,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +6940,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +6953,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Page) GetNames() []string {
@@ -6731,16 +6980,17 @@ type Thread struct {
 	NameB         string                 `protobuf:"bytes,5,opt,name=name_b,json=nameB,proto3" json:"name_b,omitempty"`
 	Messages      []*Message             `protobuf:"bytes,6,rep,name=messages,proto3" json:"messages,omitempty"`
 	Last          uint64                 `protobuf:"varint,7,opt,name=last,proto3" json:"last,omitempty"`
-	Room          string                 `protobuf:"bytes,8,opt,name=room,proto3" json:"room,omitempty"`        // a room has these instead of members and names
-	First         uint64                 `protobuf:"varint,9,opt,name=first,proto3" json:"first,omitempty"`     // that the account may read
-	Authors       []string               `protobuf:"bytes,10,rep,name=authors,proto3" json:"authors,omitempty"` // of each message
+	Room          string                 `protobuf:"bytes,8,opt,name=room,proto3" json:"room,omitempty"`           // a room has these instead of members and names
+	First         uint64                 `protobuf:"varint,9,opt,name=first,proto3" json:"first,omitempty"`        // that the account may read
+	Authors       []string               `protobuf:"bytes,10,rep,name=authors,proto3" json:"authors,omitempty"`    // of each message
+	Namesake      int64                  `protobuf:"varint,11,opt,name=namesake,proto3" json:"namesake,omitempty"` // the caller may mistake the partner for an account of that name which was deleted on this date
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6752,7 +7002,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6765,7 +7015,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -6838,6 +7088,13 @@ func (x *Thread) GetAuthors() []string {
 	return nil
 }
 
+func (x *Thread) GetNamesake() int64 {
+	if x != nil {
+		return x.Namesake
+	}
+	return 0
+}
+
 type Identity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
@@ -6853,7 +7110,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6865,7 +7122,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6878,7 +7135,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -6951,7 +7208,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6963,7 +7220,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6976,7 +7233,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -7080,7 +7337,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7092,7 +7349,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7105,7 +7362,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -7180,7 +7437,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7192,7 +7449,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7205,7 +7462,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -7280,7 +7537,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7292,7 +7549,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7305,7 +7562,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -7421,7 +7678,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7433,7 +7690,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7446,7 +7703,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -7493,13 +7750,14 @@ func (x *Closing) GetWentBack() bool {
 
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Proof         []byte                 `protobuf:"bytes,1,opt,name=proof,proto3" json:"proof,omitempty"` // that the caller can read a server's directory, see ProveStatus. Without it the reply has no details
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7511,7 +7769,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7524,10 +7782,17 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
-// StatusReply describes one replica, for operators.
+func (x *StatusRequest) GetProof() []byte {
+	if x != nil {
+		return x.Proof
+	}
+	return nil
+}
+
+// StatusReply describes one replica. PublicStatus in status.go says which fields everybody gets.
 type StatusReply struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	ClusterName     string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
@@ -7572,13 +7837,14 @@ type StatusReply struct {
 	Warnings        []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                      // what else is wrong with it, as sentences for operators
 	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                           // its wall clock, in Unix milliseconds; 0: it does not say
 	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"` // newest first
+	DetailsHidden   bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`      // the request had no valid proof
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7590,7 +7856,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7603,7 +7869,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -7900,6 +8166,13 @@ func (x *StatusReply) GetRollbackReports() []*RollbackReport {
 	return nil
 }
 
+func (x *StatusReply) GetDetailsHidden() bool {
+	if x != nil {
+		return x.DetailsHidden
+	}
+	return false
+}
+
 // RollbackReport says that a device of an account has seen a history that the cluster lacks. The device may lie.
 type RollbackReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7911,7 +8184,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7923,7 +8196,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7936,7 +8209,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -7975,7 +8248,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7987,7 +8260,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8000,7 +8273,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -8107,7 +8380,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8119,7 +8392,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8132,7 +8405,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -8171,7 +8444,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8183,7 +8456,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8196,7 +8469,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 type UpgradeRequest struct {
@@ -8207,7 +8480,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8219,7 +8492,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8232,7 +8505,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 type UpgradeReply struct {
@@ -8244,7 +8517,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8256,7 +8529,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8269,7 +8542,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -8290,7 +8563,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8302,7 +8575,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8315,7 +8588,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -8345,7 +8618,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8357,7 +8630,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8370,7 +8643,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -8519,7 +8792,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xad\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xcb\x01\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -8527,7 +8800,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tsuspended\x18\x04 \x01(\bR\tsuspended\x12\x18\n" +
 	"\adevices\x18\x05 \x01(\rR\adevices\x12\x16\n" +
 	"\x06online\x18\x06 \x01(\bR\x06online\x12\x16\n" +
-	"\x06queued\x18\a \x01(\x04R\x06queued\"\x1d\n" +
+	"\x06queued\x18\a \x01(\x04R\x06queued\x12\x1c\n" +
+	"\trecreated\x18\b \x01(\x03R\trecreated\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -8603,7 +8877,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xe3\r\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xe0\x0e\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -8650,7 +8924,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x06whoami\x182 \x01(\v2\x11.parley.v1.WhoamiH\x00R\x06whoami\x12;\n" +
 	"\flist_blocked\x183 \x01(\v2\x16.parley.v1.ListBlockedH\x00R\vlistBlocked\x12\"\n" +
 	"\x03set\x18< \x01(\v2\x0e.parley.v1.SetH\x00R\x03set\x12+\n" +
-	"\x06search\x18= \x01(\v2\x11.parley.v1.SearchH\x00R\x06searchB\x06\n" +
+	"\x06search\x18= \x01(\v2\x11.parley.v1.SearchH\x00R\x06search\x12>\n" +
+	"\rrevoke_invite\x18F \x01(\v2\x17.parley.v1.RevokeInviteH\x00R\frevokeInvite\x12;\n" +
+	"\flist_invites\x18G \x01(\v2\x16.parley.v1.ListInvitesH\x00R\vlistInvitesB\x06\n" +
 	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -8726,7 +9002,20 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"LeaveRooms\x12\x1d\n" +
 	"\n" +
-	"invited_by\x18\x01 \x01(\tR\tinvitedBy\"+\n" +
+	"invited_by\x18\x01 \x01(\tR\tinvitedBy\"\"\n" +
+	"\fRevokeInvite\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\"\r\n" +
+	"\vListInvites\"7\n" +
+	"\n" +
+	"InviteList\x12)\n" +
+	"\x04open\x18\x01 \x03(\v2\x15.parley.v1.OpenInviteR\x04open\"u\n" +
+	"\n" +
+	"OpenInvite\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x12\n" +
+	"\x04uses\x18\x03 \x01(\x04R\x04uses\x12\x16\n" +
+	"\x06admins\x18\x04 \x01(\x04R\x06admins\x12\x17\n" +
+	"\aleft_ns\x18\x05 \x01(\x03R\x06leftNs\"+\n" +
 	"\x05Where\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"\xaf\x01\n" +
@@ -8841,7 +9130,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bmax_body\x18\x04 \x01(\x04R\amaxBody\x12!\n" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
-	"inviteOnly\"\xcf\x04\n" +
+	"inviteOnly\"\x80\x05\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -8862,7 +9151,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x03why\x18\x0f \x01(\tR\x03why\x12\x12\n" +
 	"\x04name\x18\x10 \x01(\tR\x04name\x12,\n" +
 	"\alisting\x18\x11 \x01(\v2\x12.parley.v1.ListingR\alisting\x12\x14\n" +
-	"\x05check\x18\x12 \x01(\x04R\x05check\"\x86\x03\n" +
+	"\x05check\x18\x12 \x01(\x04R\x05check\x12/\n" +
+	"\ainvites\x18F \x01(\v2\x15.parley.v1.InviteListR\ainvites\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -8883,7 +9173,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tdiscarded\x18\x10 \x01(\x04R\tdiscarded\"0\n" +
 	"\x04Page\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x98\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xb4\x02\n" +
 	"\x06Thread\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x19\n" +
 	"\bmember_a\x18\x02 \x01(\x04R\amemberA\x12\x19\n" +
@@ -8895,7 +9185,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x04room\x18\b \x01(\tR\x04room\x12\x14\n" +
 	"\x05first\x18\t \x01(\x04R\x05first\x12\x18\n" +
 	"\aauthors\x18\n" +
-	" \x03(\tR\aauthors\"\xa2\x01\n" +
+	" \x03(\tR\aauthors\x12\x1a\n" +
+	"\bnamesake\x18\v \x01(\x03R\bnamesake\"\xa2\x01\n" +
 	"\bIdentity\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -8957,8 +9248,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
-	"\twent_back\x18\x06 \x01(\bR\bwentBack\"\x0f\n" +
-	"\rStatusRequest\"\xd2\t\n" +
+	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
+	"\rStatusRequest\x12\x14\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xf9\t\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -9005,7 +9297,8 @@ const file_parley_proto_rawDesc = "" +
 	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12\x1a\n" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
-	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\"A\n" +
+	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\x12%\n" +
+	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\"A\n" +
 	"\x0eRollbackReport\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\"\xd0\x02\n" +
@@ -9108,11 +9401,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x04Meet\x12\x16.parley.v1.MeetRequest\x1a\x14.parley.v1.MeetReply2\x81\x01\n" +
 	"\x04Chat\x12=\n" +
 	"\aSession\x12\x16.parley.v1.ClientFrame\x1a\x16.parley.v1.ServerFrame(\x010\x01\x12:\n" +
-	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xf7\x02\n" +
+	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xb1\x03\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
-	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x12=\n" +
+	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x128\n" +
+	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x12=\n" +
 	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReply\x127\n" +
 	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Reply\x125\n" +
 	"\x06Change\x12\x18.parley.v1.ChangeRequest\x1a\x11.parley.v1.Rosterb\x06proto3"
@@ -9130,7 +9424,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 103)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -9198,45 +9492,49 @@ var file_parley_proto_goTypes = []any{
 	(*ResetPassword)(nil),     // 63: parley.v1.ResetPassword
 	(*CleanRooms)(nil),        // 64: parley.v1.CleanRooms
 	(*LeaveRooms)(nil),        // 65: parley.v1.LeaveRooms
-	(*Where)(nil),             // 66: parley.v1.Where
-	(*ChangeRoom)(nil),        // 67: parley.v1.ChangeRoom
-	(*Edit)(nil),              // 68: parley.v1.Edit
-	(*Unsend)(nil),            // 69: parley.v1.Unsend
-	(*MarkRead)(nil),          // 70: parley.v1.MarkRead
-	(*ListConversations)(nil), // 71: parley.v1.ListConversations
-	(*ListRooms)(nil),         // 72: parley.v1.ListRooms
-	(*ListMembers)(nil),       // 73: parley.v1.ListMembers
-	(*Summary)(nil),           // 74: parley.v1.Summary
-	(*RoomMember)(nil),        // 75: parley.v1.RoomMember
-	(*Listing)(nil),           // 76: parley.v1.Listing
-	(*Attach)(nil),            // 77: parley.v1.Attach
-	(*Ack)(nil),               // 78: parley.v1.Ack
-	(*Detach)(nil),            // 79: parley.v1.Detach
-	(*ServerFrame)(nil),       // 80: parley.v1.ServerFrame
-	(*ServerHello)(nil),       // 81: parley.v1.ServerHello
-	(*Ancestor)(nil),          // 82: parley.v1.Ancestor
-	(*Member)(nil),            // 83: parley.v1.Member
-	(*Policy)(nil),            // 84: parley.v1.Policy
-	(*Reply)(nil),             // 85: parley.v1.Reply
-	(*Result)(nil),            // 86: parley.v1.Result
-	(*Page)(nil),              // 87: parley.v1.Page
-	(*Thread)(nil),            // 88: parley.v1.Thread
-	(*Identity)(nil),          // 89: parley.v1.Identity
-	(*Message)(nil),           // 90: parley.v1.Message
-	(*Event)(nil),             // 91: parley.v1.Event
-	(*Attached)(nil),          // 92: parley.v1.Attached
-	(*Push)(nil),              // 93: parley.v1.Push
-	(*Closing)(nil),           // 94: parley.v1.Closing
-	(*StatusRequest)(nil),     // 95: parley.v1.StatusRequest
-	(*StatusReply)(nil),       // 96: parley.v1.StatusReply
-	(*RollbackReport)(nil),    // 97: parley.v1.RollbackReport
-	(*MemberStatus)(nil),      // 98: parley.v1.MemberStatus
-	(*BackupStatus)(nil),      // 99: parley.v1.BackupStatus
-	(*BackupRequest)(nil),     // 100: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 101: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 102: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 103: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 104: parley.v1.BackupHead
+	(*RevokeInvite)(nil),      // 66: parley.v1.RevokeInvite
+	(*ListInvites)(nil),       // 67: parley.v1.ListInvites
+	(*InviteList)(nil),        // 68: parley.v1.InviteList
+	(*OpenInvite)(nil),        // 69: parley.v1.OpenInvite
+	(*Where)(nil),             // 70: parley.v1.Where
+	(*ChangeRoom)(nil),        // 71: parley.v1.ChangeRoom
+	(*Edit)(nil),              // 72: parley.v1.Edit
+	(*Unsend)(nil),            // 73: parley.v1.Unsend
+	(*MarkRead)(nil),          // 74: parley.v1.MarkRead
+	(*ListConversations)(nil), // 75: parley.v1.ListConversations
+	(*ListRooms)(nil),         // 76: parley.v1.ListRooms
+	(*ListMembers)(nil),       // 77: parley.v1.ListMembers
+	(*Summary)(nil),           // 78: parley.v1.Summary
+	(*RoomMember)(nil),        // 79: parley.v1.RoomMember
+	(*Listing)(nil),           // 80: parley.v1.Listing
+	(*Attach)(nil),            // 81: parley.v1.Attach
+	(*Ack)(nil),               // 82: parley.v1.Ack
+	(*Detach)(nil),            // 83: parley.v1.Detach
+	(*ServerFrame)(nil),       // 84: parley.v1.ServerFrame
+	(*ServerHello)(nil),       // 85: parley.v1.ServerHello
+	(*Ancestor)(nil),          // 86: parley.v1.Ancestor
+	(*Member)(nil),            // 87: parley.v1.Member
+	(*Policy)(nil),            // 88: parley.v1.Policy
+	(*Reply)(nil),             // 89: parley.v1.Reply
+	(*Result)(nil),            // 90: parley.v1.Result
+	(*Page)(nil),              // 91: parley.v1.Page
+	(*Thread)(nil),            // 92: parley.v1.Thread
+	(*Identity)(nil),          // 93: parley.v1.Identity
+	(*Message)(nil),           // 94: parley.v1.Message
+	(*Event)(nil),             // 95: parley.v1.Event
+	(*Attached)(nil),          // 96: parley.v1.Attached
+	(*Push)(nil),              // 97: parley.v1.Push
+	(*Closing)(nil),           // 98: parley.v1.Closing
+	(*StatusRequest)(nil),     // 99: parley.v1.StatusRequest
+	(*StatusReply)(nil),       // 100: parley.v1.StatusReply
+	(*RollbackReport)(nil),    // 101: parley.v1.RollbackReport
+	(*MemberStatus)(nil),      // 102: parley.v1.MemberStatus
+	(*BackupStatus)(nil),      // 103: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 104: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 105: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 106: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 107: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 108: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	9,   // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -9272,9 +9570,9 @@ var file_parley_proto_depIdxs = []int32{
 	33,  // 30: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
 	40,  // 31: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
 	41,  // 32: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	77,  // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	78,  // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	79,  // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	81,  // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	82,  // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	83,  // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
 	42,  // 36: parley.v1.Call.signup:type_name -> parley.v1.Signup
 	43,  // 37: parley.v1.Call.login:type_name -> parley.v1.Login
 	44,  // 38: parley.v1.Call.logout:type_name -> parley.v1.Logout
@@ -9289,13 +9587,13 @@ var file_parley_proto_depIdxs = []int32{
 	61,  // 47: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
 	62,  // 48: parley.v1.Call.resume:type_name -> parley.v1.Resume
 	63,  // 49: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	67,  // 50: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	68,  // 51: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	69,  // 52: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	70,  // 53: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	71,  // 54: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	72,  // 55: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	73,  // 56: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	71,  // 50: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	72,  // 51: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	73,  // 52: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	74,  // 53: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	75,  // 54: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	76,  // 55: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	77,  // 56: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
 	64,  // 57: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
 	65,  // 58: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
 	49,  // 59: parley.v1.Call.list:type_name -> parley.v1.List
@@ -9304,73 +9602,79 @@ var file_parley_proto_depIdxs = []int32{
 	58,  // 62: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
 	52,  // 63: parley.v1.Call.set:type_name -> parley.v1.Set
 	53,  // 64: parley.v1.Call.search:type_name -> parley.v1.Search
-	55,  // 65: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	90,  // 66: parley.v1.Hit.message:type_name -> parley.v1.Message
-	1,   // 67: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	66,  // 68: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	66,  // 69: parley.v1.Edit.in:type_name -> parley.v1.Where
-	66,  // 70: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	66,  // 71: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	66,  // 72: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	66,  // 73: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	74,  // 74: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	75,  // 75: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	36,  // 76: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	81,  // 77: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	92,  // 78: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	93,  // 79: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	85,  // 80: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	94,  // 81: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	83,  // 82: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	84,  // 83: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	82,  // 84: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	2,   // 85: parley.v1.Reply.class:type_name -> parley.v1.Class
-	86,  // 86: parley.v1.Reply.result:type_name -> parley.v1.Result
-	87,  // 87: parley.v1.Reply.page:type_name -> parley.v1.Page
-	88,  // 88: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	89,  // 89: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	54,  // 90: parley.v1.Reply.found:type_name -> parley.v1.Found
-	76,  // 91: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	90,  // 92: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	3,   // 93: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	91,  // 94: parley.v1.Push.event:type_name -> parley.v1.Event
-	90,  // 95: parley.v1.Push.message:type_name -> parley.v1.Message
-	74,  // 96: parley.v1.Push.read:type_name -> parley.v1.Summary
-	4,   // 97: parley.v1.Closing.why:type_name -> parley.v1.Why
-	5,   // 98: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	98,  // 99: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	84,  // 100: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	99,  // 101: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	97,  // 102: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	104, // 103: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	33,  // 104: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	8,   // 105: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	12,  // 106: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	6,   // 107: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	39,  // 108: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	95,  // 109: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	100, // 110: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	21,  // 111: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	24,  // 112: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	101, // 113: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	20,  // 114: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	14,  // 115: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	8,   // 116: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	13,  // 117: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	7,   // 118: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	80,  // 119: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	96,  // 120: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	103, // 121: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	22,  // 122: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	25,  // 123: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	102, // 124: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	85,  // 125: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	11,  // 126: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	116, // [116:127] is the sub-list for method output_type
-	105, // [105:116] is the sub-list for method input_type
-	105, // [105:105] is the sub-list for extension type_name
-	105, // [105:105] is the sub-list for extension extendee
-	0,   // [0:105] is the sub-list for field type_name
+	66,  // 65: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	67,  // 66: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	55,  // 67: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	94,  // 68: parley.v1.Hit.message:type_name -> parley.v1.Message
+	69,  // 69: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	1,   // 70: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	70,  // 71: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	70,  // 72: parley.v1.Edit.in:type_name -> parley.v1.Where
+	70,  // 73: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	70,  // 74: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	70,  // 75: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	70,  // 76: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	78,  // 77: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	79,  // 78: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	36,  // 79: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	85,  // 80: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	96,  // 81: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	97,  // 82: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	89,  // 83: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	98,  // 84: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	87,  // 85: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	88,  // 86: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	86,  // 87: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	2,   // 88: parley.v1.Reply.class:type_name -> parley.v1.Class
+	90,  // 89: parley.v1.Reply.result:type_name -> parley.v1.Result
+	91,  // 90: parley.v1.Reply.page:type_name -> parley.v1.Page
+	92,  // 91: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	93,  // 92: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	54,  // 93: parley.v1.Reply.found:type_name -> parley.v1.Found
+	80,  // 94: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	68,  // 95: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	94,  // 96: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	3,   // 97: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	95,  // 98: parley.v1.Push.event:type_name -> parley.v1.Event
+	94,  // 99: parley.v1.Push.message:type_name -> parley.v1.Message
+	78,  // 100: parley.v1.Push.read:type_name -> parley.v1.Summary
+	4,   // 101: parley.v1.Closing.why:type_name -> parley.v1.Why
+	5,   // 102: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	102, // 103: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	88,  // 104: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	103, // 105: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	101, // 106: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	108, // 107: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	33,  // 108: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	8,   // 109: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	12,  // 110: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	6,   // 111: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	39,  // 112: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	99,  // 113: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	104, // 114: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	21,  // 115: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	24,  // 116: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	67,  // 117: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	105, // 118: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	20,  // 119: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	14,  // 120: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	8,   // 121: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	13,  // 122: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	7,   // 123: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	84,  // 124: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	100, // 125: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	107, // 126: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	22,  // 127: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	25,  // 128: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	68,  // 129: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	106, // 130: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	89,  // 131: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	11,  // 132: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	121, // [121:133] is the sub-list for method output_type
+	109, // [109:121] is the sub-list for method input_type
+	109, // [109:109] is the sub-list for extension type_name
+	109, // [109:109] is the sub-list for extension extendee
+	0,   // [0:109] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -9421,6 +9725,8 @@ func file_parley_proto_init() {
 		(*Call_ListBlocked)(nil),
 		(*Call_Set)(nil),
 		(*Call_Search)(nil),
+		(*Call_RevokeInvite)(nil),
+		(*Call_ListInvites)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -9428,7 +9734,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   99,
+			NumMessages:   103,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -434,6 +434,7 @@ const (
 	Admin_Backup_FullMethodName   = "/parley.v1.Admin/Backup"
 	Admin_Settings_FullMethodName = "/parley.v1.Admin/Settings"
 	Admin_Accounts_FullMethodName = "/parley.v1.Admin/Accounts"
+	Admin_Invites_FullMethodName  = "/parley.v1.Admin/Invites"
 	Admin_Upgrade_FullMethodName  = "/parley.v1.Admin/Upgrade"
 	Admin_Operate_FullMethodName  = "/parley.v1.Admin/Operate"
 	Admin_Change_FullMethodName   = "/parley.v1.Admin/Change"
@@ -448,9 +449,10 @@ type AdminClient interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
-	// Settings and Accounts read at or after everything acknowledged before the call.
+	// Settings, Accounts and Invites read at or after everything acknowledged before the call.
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error)
 	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error)
+	Invites(ctx context.Context, in *ListInvites, opts ...grpc.CallOption) (*InviteList, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
@@ -506,6 +508,16 @@ func (c *adminClient) Accounts(ctx context.Context, in *AccountsRequest, opts ..
 	return out, nil
 }
 
+func (c *adminClient) Invites(ctx context.Context, in *ListInvites, opts ...grpc.CallOption) (*InviteList, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InviteList)
+	err := c.cc.Invoke(ctx, Admin_Invites_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpgradeReply)
@@ -545,9 +557,10 @@ type AdminServer interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error
-	// Settings and Accounts read at or after everything acknowledged before the call.
+	// Settings, Accounts and Invites read at or after everything acknowledged before the call.
 	Settings(context.Context, *SettingsRequest) (*SettingsReply, error)
 	Accounts(context.Context, *AccountsRequest) (*AccountsReply, error)
+	Invites(context.Context, *ListInvites) (*InviteList, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
@@ -572,6 +585,9 @@ func (UnimplementedAdminServer) Settings(context.Context, *SettingsRequest) (*Se
 }
 func (UnimplementedAdminServer) Accounts(context.Context, *AccountsRequest) (*AccountsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Accounts not implemented")
+}
+func (UnimplementedAdminServer) Invites(context.Context, *ListInvites) (*InviteList, error) {
+	return nil, status.Error(codes.Unimplemented, "method Invites not implemented")
 }
 func (UnimplementedAdminServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -650,6 +666,24 @@ func _Admin_Accounts_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Invites_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListInvites)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Invites(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Invites_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Invites(ctx, req.(*ListInvites))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
 	if err := dec(in); err != nil {
@@ -718,6 +752,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Accounts",
 			Handler:    _Admin_Accounts_Handler,
+		},
+		{
+			MethodName: "Invites",
+			Handler:    _Admin_Invites_Handler,
 		},
 		{
 			MethodName: "Upgrade",

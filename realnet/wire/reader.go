@@ -116,6 +116,8 @@ func (r *reader) reply() *Reply {
 			m.Check = in.uint()
 		case 60<<3 | block:
 			m.Found = once(&in, m.Found, &Found{})
+		case 70<<3 | block:
+			m.Invites = once(&in, m.Invites, &InviteList{})
 		default:
 			in.odd = true
 		}

@@ -30,6 +30,9 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	if r.Listing != nil {
 		w.Listing = encodeListing(r.Listing)
 	}
+	if r.Invites != nil {
+		w.Invites = EncodeInvites(r.Invites.Open)
+	}
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}
@@ -70,6 +73,10 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	}
 	if err == nil && w.Listing != nil {
 		r.Listing, err = decodeListing(w.Listing)
+	}
+	if err == nil && w.Invites != nil {
+		r.Invites = &replica.InviteList{}
+		r.Invites.Open, err = DecodeInvites(w.Invites)
 	}
 	if err == nil && w.Thread != nil {
 		r.Thread, err = decodeThread(w.Thread)
@@ -141,7 +148,7 @@ func encodeThread(t *replica.Thread) *Thread {
 	w := &Thread{
 		Conversation: uint64(t.Conversation), MemberA: uint64(t.Members[0]), MemberB: uint64(t.Members[1]),
 		NameA: t.Names[0], NameB: t.Names[1], Last: t.Last, Messages: make([]*Message, len(t.Messages)),
-		Room: t.Room, First: t.First, Authors: clone(t.Authors),
+		Room: t.Room, First: t.First, Authors: clone(t.Authors), Namesake: t.Namesake,
 	}
 	if t.Room != "" && t.Names == [2]string{} {
 		w.NameA, w.NameB = upgradeName, upgradeName
@@ -156,7 +163,7 @@ func decodeThread(w *Thread) (*replica.Thread, error) {
 	t := &replica.Thread{
 		Conversation: chat.ConversationID(w.GetConversation()), Members: members(w.GetMemberA(), w.GetMemberB()),
 		Names: [2]string{w.GetNameA(), w.GetNameB()}, Last: w.GetLast(),
-		Room: w.GetRoom(), First: w.GetFirst(), Authors: clone(w.GetAuthors()),
+		Room: w.GetRoom(), First: w.GetFirst(), Authors: clone(w.GetAuthors()), Namesake: w.GetNamesake(),
 	}
 	if t.Room != "" && t.Names == [2]string{upgradeName, upgradeName} {
 		t.Names = [2]string{}

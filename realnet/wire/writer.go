@@ -98,6 +98,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Found != nil {
 		w.rare(60, m.Found)
 	}
+	if m.Invites != nil {
+		w.rare(70, m.Invites)
+	}
 	w.close(at)
 }
 
