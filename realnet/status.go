@@ -2,8 +2,11 @@ package realnet
 
 import (
 	"context"
+	"crypto/hmac"
 	"slices"
 	"time"
+
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
@@ -73,7 +76,23 @@ func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Prog
 	return w
 }
 
+// statusFor gives a caller what it may learn of this server's status.
+func (s *Server) statusFor(ctx context.Context, r *wire.StatusRequest, all *wire.StatusReply) *wire.StatusReply {
+	if _, remote := grpcpeer.FromContext(ctx); !remote {
+		return all
+	}
+	var shown trust.Key
+	if c := connOf(ctx); c != nil && c.encrypted {
+		shown = s.keys.of(s.home.ID)
+	}
+	if hmac.Equal(r.GetProof(), wire.ProveStatus(wire.StatusKey(s.home.Secret), fingerprint.Bytes(shown))) {
+		return all
+	}
+	return wire.PublicStatus(all)
+}
+
 // AskStatus asks the server at an address how it is. It takes whatever key the server shows: the question holds no secret.
+// The reply has no details: for those, use the method AskStatus of what ReadKeys gives.
 func AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
 	return trust.ClusterKeys{}.AskStatus(ctx, address)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/trust"
 )
 
 type inviteFlags struct {
@@ -34,7 +36,7 @@ func newInvite(io stdio) *cobra.Command {
 	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "whoever uses it becomes an administrator")
 	fl.BoolVar(&f.noCode, "no-code", false, "only addresses and keys: for people who have an account")
-	cmd.AddCommand(newInviteServer(io))
+	cmd.AddCommand(newInviteServer(io), newInviteList(io), newInviteRevoke(io))
 	return cmd
 }
 
@@ -84,4 +86,90 @@ func tellFirstInvite(io stdio, dir string, birth *realnet.Birth) error {
 	}
 	fmt.Fprintf(io.err, "%s:\n  %v\n", what, keys.Invitation(code))
 	return nil
+}
+
+func newInviteList(io stdio) *cobra.Command {
+	var data string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use: "list --data DIR", Short: "Show the invites with which people can still sign up", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			open, err := readInvites(cmd.Context(), data)
+			if err != nil {
+				return err
+			}
+			if len(open) == 0 && !asJSON {
+				fmt.Fprintln(io.err, "parleyd: no open invites")
+			}
+			return printInvites(io, open, asJSON, "invites", "")
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "as one JSON object")
+	return cmd
+}
+
+func newInviteRevoke(io stdio) *cobra.Command {
+	var data string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use: "revoke ID --data DIR", Short: "End an invite",
+		Long: "revoke ends an invite, whoever made it. ID is what parleyd invite list shows, or the invite itself. Accounts that were\n" +
+			"made with it stay. It needs feature level 7, and does not put that in force: parleyd upgrade does.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return usage("it is parleyd invite %s", cmd.Use)
+			}
+			revoked, err := revokeInvite(cmd.Context(), data, args[0])
+			if err != nil {
+				return err
+			}
+			return printInvites(io, revoked, asJSON, "revoked", "revoked: ")
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "as one JSON object")
+	return cmd
+}
+
+func readInvites(ctx context.Context, data string) (open []chat.OpenInvite, err error) {
+	if data == "" {
+		return nil, usage("invite needs --data DIR")
+	}
+	err = askServer(ctx, data, func(ctx context.Context) error {
+		open, err = realnet.ReadInvites(ctx, data)
+		return err
+	})
+	return open, err
+}
+
+func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, error) {
+	open, err := readInvites(ctx, data)
+	if err != nil {
+		return nil, err
+	}
+	meant, err := trust.FindInvites(open, name)
+	if err != nil {
+		return nil, &exitError{exitNo, err, "parleyd invite list --data " + data + " shows the open ones"}
+	}
+	for _, v := range meant {
+		if err := operate(ctx, data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
+			return nil, err
+		}
+	}
+	return meant, nil
+}
+
+// printInvites prints a line for each invite behind a prefix, or one JSON object that has them under a key.
+func printInvites(io stdio, invites []chat.OpenInvite, asJSON bool, key, prefix string) error {
+	list, lines := []trust.ListedInvite{}, ""
+	for _, v := range invites {
+		list = append(list, trust.ListInvite(v))
+		lines += fmt.Sprintf("%s%v\n", prefix, trust.ListInvite(v))
+	}
+	if asJSON {
+		return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, key: list})
+	}
+	_, err := fmt.Fprint(io.out, lines)
+	return err
 }

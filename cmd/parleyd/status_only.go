@@ -32,7 +32,7 @@ func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *s
 		}
 		return &serverView{Version: 1, Health: "down", Server: memberView{Address: address, State: "down"}, Wrong: []string{why}}
 	}
-	r := replies[0]
+	r := replies[0].StatusReply
 	self := &wire.MemberStatus{Id: r.GetId(), Address: address}
 	for _, m := range r.GetMembers() {
 		if m.GetId() == r.GetId() {
@@ -40,6 +40,7 @@ func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *s
 		}
 	}
 	v := &serverView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
+	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = append([]string{}, v.Server.problems(v.Server.State == "leader")...)
 	if r.GetLeader() == 0 {
 		v.Health, v.Wrong = "no leader", append(v.Wrong, v.Server.ID+" knows no leader")
@@ -60,6 +61,10 @@ func (v *serverView) print(w io.Writer, asJSON bool) error {
 	_, err := fmt.Fprintf(w, "%s at %s   cluster %s   %s, %s   %s, term %d   applied %d   free %s   version %s\n", m.ID, m.Address, v.Cluster,
 		m.Role, m.State, either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied, freeText(m), m.Build)
 	m.printBackup(w)
+	m.printClock(w)
+	if m.DetailsHidden {
+		fmt.Fprintln(w, detailsHint)
+	}
 	return err
 }
 

@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"parley/core/chat"
 	lin "parley/linearizability"
@@ -95,19 +98,20 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	return t.Flush()
 }
 
-// find gives the uid of the account with a name, 0 if there is none.
-func (f *userFlags) find(ctx context.Context, name string) (chat.UID, error) {
+// find gives the account with a name. Its uid is 0 if there is none.
+func (f *userFlags) find(ctx context.Context, name string) (chat.Account, error) {
 	for a, err := range realnet.ReadAccounts(ctx, f.data, strings.ToValidUTF8(name, "?")) {
 		if err != nil || !strings.EqualFold(a.Name, name) {
-			return 0, explainOperator(f.data, err)
+			return chat.Account{}, explainOperator(f.data, err)
 		}
-		return a.UID, nil // only the first can have the name
+		return a, nil // only the first can have the name
 	}
-	return 0, nil
+	return chat.Account{}, nil
 }
 
 func (f *userFlags) passwd(ctx context.Context, args []string) error {
-	if uid, err := f.find(ctx, args[0]); uid == 0 { // before anybody types
+	account, err := f.find(ctx, args[0])
+	if account.UID == 0 { // before anybody types
 		return cmp.Or(err, explainRefused(&realnet.RefusedError{Code: chat.NoSuchUser}))
 	}
 	password, err := newPassword(ctx, f.io, args[0])
@@ -115,25 +119,64 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 		return err
 	}
 	err = askServer(ctx, f.data, func(ctx context.Context) error { return realnet.ResetPassword(ctx, f.data, args[0], password) })
+	if err == nil && account.Admin {
+		f.warnOfInvites(ctx, account.Name)
+	}
 	return f.report(err, args[0], "has the new password, and is logged out everywhere")
+}
+
+// warnOfInvites tells of invites that have outlived their creator's password. Below feature level 7 they do.
+func (f *userFlags) warnOfInvites(ctx context.Context, name string) {
+	open, _ := readInvites(ctx, f.data) // the password is set all the same
+	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
+		fmt.Fprintf(f.io.err, "parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
+			"To end them: parleyd user role %[1]s member --data %s\n", name, f.data)
+	}
 }
 
 func (f *userFlags) role(ctx context.Context, args []string) error {
 	if args[1] != "admin" && args[1] != "member" {
 		return usage("it is parleyd user role NAME admin|member --data DIR")
 	}
+	if args[1] == "admin" {
+		if err := f.confirmNamesake(ctx, args[0]); err != nil {
+			return err
+		}
+	}
 	return f.report(operate(ctx, f.data, chat.SetRole{Name: args[0], Admin: args[1] == "admin"}), args[0], "has the role "+args[1])
 }
 
+// confirmNamesake warns if a name was another account's before, and asks a person at a terminal whether to go on.
+func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
+	meant, err := f.find(ctx, name)
+	if err != nil || meant.Recreated == 0 || meant.Admin {
+		return err
+	}
+	fmt.Fprintf(f.io.err, "parleyd: %s is a new account: an earlier one of that name was deleted on %s\n",
+		meant.Name, time.UnixMilli(meant.Recreated).Format(time.DateOnly))
+	out, isFile := f.io.out.(*os.File)
+	if _, typed := terminalOf(f.io); !typed || !isFile || !term.IsTerminal(int(out.Fd())) {
+		return nil
+	}
+	answer, err := promptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
+	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || answer != "y" && answer != "yes" {
+		return cmp.Or(err, errors.New("not confirmed: nothing was changed"))
+	}
+	if present, err := f.find(ctx, name); present.UID != meant.UID {
+		return cmp.Or(err, fmt.Errorf("%s was deleted meanwhile: nothing was changed", meant.Name))
+	}
+	return nil
+}
+
 func (f *userFlags) delete(ctx context.Context, args []string) error {
-	uid, err := f.find(ctx, args[0])
-	if uid != 0 && !f.yes {
+	account, err := f.find(ctx, args[0])
+	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])
 	}
 	if err != nil {
 		return err
 	}
-	return f.report(operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: uid}), args[0], "is deleted")
+	return f.report(operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}), args[0], "is deleted")
 }
 
 // operate gives an operator's command to the server that runs in data.
@@ -163,8 +206,10 @@ func explainOperator(data string, err error) error {
 		return explainRefused(refused)
 	case errors.Is(err, realnet.ErrBadPassword):
 		return err
+	case err != nil && strings.Contains(err.Error(), "waits for parleyd upgrade"):
+		return &exitError{exitNo, err, "once all servers run this version: parleyd upgrade --data " + data + ". Older versions cannot take part afterwards"}
 	case err != nil:
-		return &exitError{exitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
+		return &exitError{exitNo, err, "parleyd status --data " + data + " shows all servers. This command can be given again at any time"}
 	}
 	return nil
 }
@@ -179,7 +224,7 @@ func explainRefused(err *realnet.RefusedError) error {
 		return usage("an invite has 1 to %d uses, and lasts %d days at most", chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
 	case chat.TooManyInvites:
 		return &exitError{exitNo, fmt.Errorf("the cluster has %d open invites, and takes no more", chat.MaxInvites),
-			"parleyd user role NAME member ends those of one administrator"}
+			"parleyd invite list shows them, and parleyd invite revoke ID ends one"}
 	}
 	return err
 }

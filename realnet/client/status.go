@@ -47,6 +47,10 @@ type ServerStatus struct {
 	Level uint8 // the feature level in force; 0: the server is of a version that knows only the first
 
 	Page string // the URL of its page for browsers; empty: it serves none
+
+	// DetailsHidden says that Version, Feeds, Accounts and Sessions are not told. They are if Config.Keys began with the keys
+	// of a server's directory: see realnet.ReadKeys.
+	DetailsHidden bool
 }
 
 // ServerMember is what a server knows of a member of the cluster.
@@ -125,7 +129,11 @@ func (c *Client) serverStatus(ctx context.Context, address string) ServerStatus 
 		s.Err = err
 		return s
 	}
-	r, err := c.target(address).AskStatus(ctx, cc)
+	var statusKey []byte
+	if c.cfg.Keys != nil {
+		statusKey = c.cfg.Keys.Keys().StatusKey
+	}
+	r, err := c.target(address).AskDetails(ctx, cc, statusKey)
 	if err != nil {
 		s.Err = linkError(s.Address, err)
 		return s
@@ -135,7 +143,7 @@ func (c *Client) serverStatus(ctx context.Context, address string) ServerStatus 
 }
 
 func (s *ServerStatus) fill(r *wire.StatusReply) {
-	s.Page = r.GetPage()
+	s.Page, s.DetailsHidden = r.GetPage(), r.GetDetailsHidden()
 	s.Cluster, s.ClusterID = r.GetClusterName(), hex.EncodeToString(r.GetCluster())
 	s.Node, s.Listen, s.Version = r.GetId(), r.GetAddress(), r.GetVersion()
 	s.Uptime, s.LeaderFor = ms(r.GetUptimeMs()), ms(r.GetLeaderForMs())

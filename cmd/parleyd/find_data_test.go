@@ -1,0 +1,52 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// Commands find the server in ./parley-data or $PARLEYD_DATA, and status then has the details. Commands about one server's files
+// do not choose among several, and those that give data up never guess.
+func TestCommandsFindTheirDirectory(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
+	c.Leader()
+	here, elsewhere := t.TempDir(), t.TempDir()
+	link := func(name string) {
+		if err := os.MkdirAll(filepath.Join(here, "parley-data"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Symlink(c.Dir(0), filepath.Join(here, "parley-data", name)); err != nil {
+			t.Skip(err)
+		}
+	}
+	says := func(dir, data string, code int, want string, args ...string) {
+		t.Helper()
+		cmd := parleyd(args...)
+		cmd.Dir, cmd.Env = dir, append(cmd.Environ(), dataVariable+"="+data)
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+			t.Errorf("%v: %v, want %d and %q:\n%s", args, cmd.ProcessState, code, want, out)
+		}
+	}
+	link("n1")
+	details := `"version":"` + realnet.BuildVersion()
+	says(here, "", exitOK, details, "status", "--json")
+	says(elsewhere, c.Dir(0), exitOK, details, "status", "--json", "--only")
+	says(here, "", exitOK, details, "status", "--json", "--server", c.Addresses()[0])
+	says(elsewhere, "", exitOK, detailsHint, "status", "--server", c.Addresses()[0])
+	says(here, "", exitOK, "", "backup", "create", filepath.Join(elsewhere, "backup"))
+
+	c.Stop(0)
+	says(elsewhere, c.Dir(0), exitNoQuorum, "start it: parleyd serve --data "+c.Dir(0), "status")
+	says(here, "", exitNobody, "start it: parleyd serve --data "+filepath.Join("parley-data", "n1"), "user", "list")
+	says(here, "", exitOK, "", "verify")
+	says(here, "", exitOK, "", "log", "inspect")
+	says(here, c.Dir(0), exitUsage, "--data", "condemn")
+	link("n2")
+	says(here, "", exitUsage, "several servers", "verify")
+}

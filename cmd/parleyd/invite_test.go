@@ -1,0 +1,53 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+	"parley/realnet/trust"
+)
+
+// An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the invite itself.
+func TestOperatorListsAndRevokesInvites(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return false }})
+	run := func(code int, want string, args ...string) string {
+		t.Helper()
+		got, out, stderr := outcome(t, append(args, "--data", c.Dir(0))...)
+		if got != code || !strings.Contains(out+stderr, want) {
+			t.Fatalf("%v: %d, want %d and %q:\n%s%s", args, got, code, want, out, stderr)
+		}
+		return strings.TrimSpace(out)
+	}
+	run(exitOK, `"invites":[]`, "invite", "list", "--json")
+	text := run(exitOK, "", "invite", "--expires", "1h")
+	run(exitOK, "", "invite", "--admin", "--uses", "3")
+	var list struct{ Invites []trust.ListedInvite }
+	if err := json.Unmarshal([]byte(run(exitOK, "", "invite", "list", "--json")), &list); err != nil || len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	id := list.Invites[1].ID
+	run(exitNo, "parleyd upgrade --data "+c.Dir(0), "invite", "revoke", id)
+	if level := c.Status(0).GetLevel(); level != uint32(chat.Administrators) {
+		t.Fatalf("level %d is in force", level)
+	}
+	run(exitOK, "waits for parleyd upgrade", "status")
+
+	run(exitOK, "", "upgrade")
+	run(exitOK, "revoked: "+id, "invite", "revoke", strings.ToUpper(id))
+	run(exitNo, "no open invite has the id "+id, "invite", "revoke", id)
+	run(exitNo, "neither an id", "invite", "revoke", text[:len(text)-3])
+	run(exitOK, list.Invites[0].ID, "invite", "revoke", text, "--json")
+
+	in, _ := realnet.ParseInvitation(text)
+	late := realnettest.NewPerson("eve", "secret", c.Addresses())
+	t.Cleanup(late.Close)
+	late.Secrets.Invite = string(in.Code)
+	if r, err := late.Command(patient(t), chat.Signup{Name: "eve"}); err != nil || r.Code != string(chat.NoSuchInvite) {
+		t.Errorf("a signup with the revoked invite: %q, %v", r.Code, err)
+	}
+}
