@@ -2,6 +2,7 @@
 
 import { request } from './connection.js';
 import { button, checkbox, confirm, dialog, el, field, fill, form, formDialog, inputOf, reconcile, theDialog, toast } from './dom.js';
+import { grant } from './namesake.js';
 import { Refusal } from './refusals.js';
 import { run } from './sender.js';
 import { sleep, state } from './state.js';
@@ -93,7 +94,8 @@ export function manageAccount(name) {
   return [el('h3', 'As an administrator'), el('div.buttons',
     action('Suspend', `${name} is signed out, and cannot sign in.`, { suspend: { name } }),
     action('Resume', `${name} can sign in again.`, { resume: { name } }),
-    action('Make administrator', `${name} can invite, suspend, and reset any password.`, { setRole: { name, admin: true } }),
+    button('Make administrator', () => confirm('Make administrator?', `${name} can invite, suspend, and reset any password.`, 'Make administrator',
+      () => grant(name, 'Make administrator', () => run({ setRole: { name, admin: true } }).then(done)))),
     action('Make member', `${name} is no administrator any more.`, { setRole: { name } }),
     !state.hello.policy.openAuth && button('Reset password', reset))];
 }

@@ -7,6 +7,7 @@ import { cleanRooms, leaveRooms } from './cleanup.js';
 import { ask } from './connection.js';
 import { alertsOf, linkTo, loadConversations, setAlerts } from './conversations.js';
 import { avatar, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf } from './dom.js';
+import { grant } from './namesake.js';
 import { NAME_RULE } from './refusals.js';
 import { run } from './sender.js';
 import { isRoom, state } from './state.js';
@@ -88,7 +89,8 @@ async function roomDetails({ id }) {
   const manages = !c.archived && (c.owner || (state.me.admin && !members.some((m) => m.owner)));
   /** @param {Op} op @param {Sent.ChangeRoom} fields */
   const change = (op, fields) => () => changeRoom(op, c, fields).then(() => roomDetails(c));
-  const add = () => choosePerson(`Add to ${c.name}`, (user) => button([avatar(user), el('span.name', user)], change('INVITE', { user }), '.quiet'));
+  const add = () => choosePerson(`Add to ${c.name}`, (user) => button([avatar(user), el('span.name', user)],
+    () => grant(user, `Add to ${c.name}`, change('INVITE', { user })), '.quiet'));
   const setTopic = () => formDialog(`Topic of ${c.name}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
   const archive = () => confirm(`Archive ${c.name}?`, 'Members can still read it, but nobody can write. This cannot be undone.', 'Archive',
     () => changeRoom('ARCHIVE', c));
@@ -101,7 +103,8 @@ async function roomDetails({ id }) {
       c.member && button('Leave', leave)),
     el('h3', count(members.length, 'member')),
     el('ul.rows', members.map((m) => el('li', personLink(m.name), m.owner && el('small', 'owner'), manages && [
-      button(m.owner ? 'Make member' : 'Make owner', change('ROLE', { user: m.name, owner: !m.owner }), '.quiet'),
+      m.owner ? button('Make member', change('ROLE', { user: m.name, owner: false }), '.quiet')
+        : button('Make owner', () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })), '.quiet'),
       m.uid !== state.me.uid && button('Remove', change('REMOVE', { user: m.name }), '.quiet'),
     ]))));
 }

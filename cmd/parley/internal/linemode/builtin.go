@@ -61,7 +61,7 @@ func (d *Dialogue) Send(c Call) []Action {
 		d.mode = atText
 		return nil
 	}
-	return d.write(d.draftTo, text)
+	return d.writeOnce(d.draftTo, text)
 }
 
 // History is \history [NAME] [N].

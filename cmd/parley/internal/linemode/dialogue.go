@@ -38,6 +38,9 @@ type Dialogue struct {
 	old, new string        // \passwd
 	draft    string        // what is to be sent, while something is asked about it
 	draftTo  string
+	once     bool           // the draft is from \send: the prompt stays as it is
+	draftFor cluster.Person // who was found under that name for \send
+	question *question      // atNamesake
 
 	// terminal: somebody reads along, and gets times, counts and hints. Without it all texts are those
 	// of the released version, which scripts may compare.
@@ -69,6 +72,7 @@ const (
 	atConfirm              // \delete: y
 	atSecret               // \delete: password
 	atPaste                // several lines: y
+	atNamesake             // a new account with an old name: y
 	atPresent              // \passwd: the present password
 	atNew                  // \passwd: the new one
 	atNewAgain             // \passwd: again
@@ -119,11 +123,12 @@ type (
 	missed struct{ events []event.Event }
 	// met answers meet. like: names that may have been meant, if there is none like that.
 	met struct {
-		name string
-		uid  chat.UID
-		past []event.Event // the last few messages
-		like []string
-		err  error
+		name     string
+		uid      chat.UID
+		namesake int64         // see cluster.Person
+		past     []event.Event // the last few messages
+		like     []string
+		err      error
 	}
 	// feedOver: this device is not logged in any more.
 	feedOver struct {
@@ -231,6 +236,8 @@ func (d *Dialogue) prompt() (text string, secret bool) {
 		return askQuery, false
 	case atConfirm:
 		return render.AskDelete, false
+	case atNamesake:
+		return d.question.text + " [y]: ", false
 	case atPaste:
 		return d.pasted() + fmt.Sprintf("Send these %d lines as one message? [y]: ", 1+strings.Count(d.draft, "\n")), false
 	}
@@ -335,6 +342,8 @@ func (d *Dialogue) interrupt() []Action {
 		return []Action{quit{exit.Interrupted}}
 	case atPaste:
 		return d.keepPaste()
+	case atNamesake:
+		return d.answerQuestion("")
 	case atPresent, atNew, atNewAgain:
 		return d.unchanged("interrupted")
 	}
@@ -352,7 +361,9 @@ func (d *Dialogue) typed(line string) []Action {
 		d.mode, d.draftTo = atText, strings.TrimPrefix(strings.TrimSpace(line), "@")
 	case atText:
 		d.mode = atWork
-		return d.write(d.draftTo, line)
+		return d.writeOnce(d.draftTo, line)
+	case atNamesake:
+		return d.answerQuestion(line)
 	case atQuery:
 		return d.work(showNames{strings.TrimSpace(line)})
 	case atConfirm:

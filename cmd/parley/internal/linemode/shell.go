@@ -459,11 +459,8 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 		out.past = m.PageEvents(reply)
 		m.AddQuotes(ctx, out.past)
 	}
-	t, me := reply.Thread, 0
-	if t.Members[0] != m.Profile.Device.UID {
-		me = 1
-	}
-	out.uid, out.name = t.Members[1-me], t.Names[1-me]
+	p := m.Partner(reply.Thread)
+	out.uid, out.name, out.namesake = p.UID, p.Name, p.Namesake
 	return out
 }
 

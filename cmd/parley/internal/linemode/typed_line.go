@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
@@ -73,11 +74,11 @@ func (d *Dialogue) at(line string) []Action {
 	return d.plain(text)
 }
 
-// met goes on with @NAME, when it is known who that is. If no server can say so now, the message waits
+// met goes on with @NAME or \send, when it is known who that is. If no server can say so now, the message waits
 // for one.
 func (d *Dialogue) met(in met) []Action {
-	text := d.draft
-	d.draft = ""
+	text, once := d.draft, d.once
+	d.draft, d.once = "", false
 	var p *problem.Error
 	switch errors.As(in.err, &p); {
 	case d.me == "": // logged out meanwhile
@@ -87,11 +88,18 @@ func (d *Dialogue) met(in met) []Action {
 		hint := problem.DidYouMean("@", in.like, `\list shows who is here`)
 		return slices.Concat(d.failure(in.err, noRecipient), d.unsaid(in.name, text), d.hint("there is no %s: %s", in.name, hint))
 	}
-	d.mode, d.to, d.toUID = atWork, in.name, in.uid
-	if text == "" {
-		return d.recall(in.past)
-	}
-	return d.write(d.to, text)
+	d.mode = atWork
+	meant := cluster.Person{Name: in.name, UID: in.uid, Namesake: in.namesake}
+	return d.confirmPerson(meant, question{"Write to the new account?", func(d *Dialogue) []Action {
+		if once {
+			d.draftFor = meant
+			return d.write(in.name, text)
+		}
+		if d.to, d.toUID = in.name, in.uid; text == "" {
+			return d.recall(in.past)
+		}
+		return d.write(d.to, text)
+	}, d.unsaid(in.name, text)})
 }
 
 // unsaid repeats a text that was taken off the screen and goes nowhere.
@@ -128,7 +136,8 @@ func (d *Dialogue) write(to, text string) []Action {
 }
 
 func (d *Dialogue) post(to, text string) []Action {
-	d.draft = ""
+	meant := d.draftFor
+	d.draft, d.draftFor = "", cluster.Person{}
 	switch p := textinput.CheckBody(text); {
 	case p != nil:
 		return d.failure(p, "")
@@ -136,6 +145,8 @@ func (d *Dialogue) post(to, text string) []Action {
 		return d.failure(problem.Refusal(0, "E_NO_SUCH_USER", problem.Details{Name: to}).Local(), noRecipient)
 	case format.SameName(to, d.to):
 		return []Action{send{d.sent.beginFor(d.toUID, to, text)}}
+	case format.SameName(to, meant.Name):
+		return []Action{send{d.sent.beginFor(meant.UID, to, text)}}
 	}
 	return []Action{send{d.sent.begin(to, text)}}
 }

@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/trust"
 )
@@ -51,7 +52,8 @@ where anybody may sign up.`,
 			}
 			in.Code = code
 			s.Note("uses: %d, within %v. Pass it on in private; parley join asks for it", uses, life)
-			return s.Show(render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses, ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}, safe.Text(in.Text(page)))
+			made := render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses, ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}
+			return s.Show(newInviteJSON{made, create.Hash.ID()}, safe.Text(in.Text(page)))
 		},
 	}
 	cmd.Flags().IntVar(&uses, "uses", 1, "`N` people can sign up with it")
@@ -62,6 +64,93 @@ where anybody may sign up.`,
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
 	}
 	return cmd
+}
+
+// newInviteJSON is an invite with the id by which it can be revoked.
+type newInviteJSON struct {
+	render.InviteJSON
+	ID string `json:"id"`
+}
+
+// openInviteJSON is an invite that is open, or that was revoked just now.
+type openInviteJSON struct {
+	V     int    `json:"v"`
+	T     string `json:"t"`
+	State string `json:"state"`
+	trust.ListedInvite
+}
+
+func listInvitesCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: "Print all open invites, without their secret codes. Only administrators may.",
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listInvites) },
+	}
+}
+
+func revokeInviteCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `End an invite, whoever made it. ID is what parley invite list shows, or the invite itself. Accounts that
+were made with it stay. Only administrators may.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, revokeInvite(list[0]))
+		},
+	}
+}
+
+func openInvites(ctx context.Context, s *cluster.Session) ([]chat.OpenInvite, error) {
+	reply, err := s.Query(ctx, replica.ListInvites{}, problem.Details{})
+	if err != nil {
+		return nil, err
+	}
+	if reply.Invites == nil {
+		return nil, &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list of invites"}
+	}
+	return reply.Invites.Open, nil
+}
+
+func listInvites(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+	open, err := openInvites(ctx, s)
+	for _, v := range open {
+		listed := trust.ListInvite(v)
+		r.Add(openInviteJSON{1, "invite", "open", listed}, safe.Text(listed.String()))
+	}
+	if len(open) == 0 {
+		r.Notes = []string{"no open invites"}
+	}
+	return r, err
+}
+
+func revokeInvite(name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		open, err := openInvites(ctx, s)
+		if err != nil {
+			return r, err
+		}
+		meant, err := trust.FindInvites(open, name)
+		if err != nil {
+			return r, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchInvite), Text: err.Error(), Hint: "parley invite list shows the open ones"}
+		}
+		for _, v := range meant {
+			reply, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{})
+			if err != nil {
+				return r, err
+			}
+			listed := trust.ListInvite(v)
+			r.Pos = uint64(reply.Pos.Index)
+			r.Add(openInviteJSON{1, "invite", "revoked", listed}, "revoked: "+safe.Text(listed.String()))
+		}
+		return r, nil
+	}
+}
+
+// warnOfInvites tells of invites that have outlived their creator's password. Below feature level 7 they do.
+func warnOfInvites(ctx context.Context, s *cluster.Session, name string) {
+	open, _ := openInvites(ctx, s) // the password is set all the same
+	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return format.SameName(v.By, name) }) {
+		s.Note("the invites of %s stay open, because feature level 7 waits for parleyd upgrade. To end them: parley user role %[1]s member", name)
+	}
 }
 
 // invitation says where the cluster and its page are, as a server tells it.

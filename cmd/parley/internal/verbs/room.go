@@ -75,7 +75,16 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a, do)
+			name, question := v.grantsTo(list[1:])
+			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
+				var meant cluster.Person
+				if name != "" {
+					if meant, err = confirmPerson(ctx, s, name, question); err != nil {
+						return cluster.JobResult{}, err
+					}
+				}
+				return do(meant)(ctx, s)
+			})
 		},
 	}
 	if v.op == chat.CreateRoom {
@@ -116,33 +125,50 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 		words[0] = ""
 	}
 	do, err := v.job(room, words, private)
-	switch {
-	case err != nil:
+	if err != nil {
 		return d.Refuse(err)
-	case enters:
-		return d.RunAndEnter(do, room)
-	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
-		return d.RunAndLeave(do, room)
 	}
-	return d.Run(do)
+	switch name, question := v.grantsTo(words); {
+	case name != "":
+		return d.RunFor(name, question, do)
+	case enters:
+		return d.RunAndEnter(do(cluster.Person{}), room)
+	case v.op == chat.LeaveRoom, v.op == chat.ArchiveRoom:
+		return d.RunAndLeave(do(cluster.Person{}), room)
+	}
+	return d.Run(do(cluster.Person{}))
 }
 
-// job checks the words behind the room, of which the caller has counted least to most.
-func (v roomVerb) job(room string, words []string, private bool) (cluster.Job, error) {
+// grantsTo says to whom the words behind the room give access or rights, and what to ask if that is a namesake. The name is
+// empty if they give nothing.
+func (v roomVerb) grantsTo(words []string) (name, question string) {
+	switch {
+	case v.op == chat.InviteMember:
+		return strings.TrimPrefix(words[0], "@"), "Invite the new account?"
+	case v.op == chat.SetMemberRole && words[1] == "owner":
+		return strings.TrimPrefix(words[0], "@"), "Make the new account an owner?"
+	}
+	return "", ""
+}
+
+// job checks the words behind the room, of which the caller has counted least to most. The job still needs to know whom
+// a person means by the name of grantsTo.
+func (v roomVerb) job(room string, words []string, private bool) (func(meant cluster.Person) cluster.Job, error) {
 	if err := cluster.CheckConversation(room); err != nil {
 		return nil, err
 	}
 	c := chat.ChangeRoom{Op: v.op, Room: chat.ParseWhere(room), Private: private}
+	change := func(meant cluster.Person) cluster.Job { return v.change(c, meant) }
 	switch {
 	case v.op == 0:
-		return listMembers(room), nil
+		return func(cluster.Person) cluster.Job { return listMembers(room) }, nil
 	case v.op == chat.SetTopic && len(words) == 0:
-		return showTopic(room), nil
+		return func(cluster.Person) cluster.Job { return showTopic(room) }, nil
 	case v.op == chat.CreateRoom && c.Room.ID != 0:
 		return nil, problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: room}).Local()
 	case v.least == 0:
 		c.Topic = strings.Join(words, " ")
-		return v.change(c), checkTopic(c.Topic)
+		return change, checkTopic(c.Topic)
 	}
 	if c.User = strings.TrimPrefix(words[0], "@"); !format.ValidName(c.User) {
 		return nil, problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.User}).Local()
@@ -152,7 +178,7 @@ func (v roomVerb) job(room string, words []string, private bool) (cluster.Job, e
 			return nil, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a role", words[1]), Hint: "the roles in a room are owner and member"}
 		}
 	}
-	return v.change(c), nil
+	return change, nil
 }
 
 func checkTopic(topic string) error {
@@ -166,10 +192,10 @@ func checkTopic(topic string) error {
 	return nil
 }
 
-func (v roomVerb) change(c chat.ChangeRoom) cluster.Job {
+func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		d := problem.Details{Room: c.Room.Name, Name: c.User}
-		reply, err := s.Decide(ctx, c, d)
+		reply, namesake, err := decideChange(ctx, s, c, meant, d)
 		if err != nil {
 			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
 		}
@@ -187,8 +213,29 @@ func (v roomVerb) change(c chat.ChangeRoom) cluster.Job {
 		case c.Op == chat.CreateRoom:
 			text += " Everybody can read it."
 		}
-		return cluster.Decided(reply, out, text), nil
+		warning, notes := warnOfNamesake(s, c.User, namesake)
+		result := cluster.Decided(reply, roomChangeJSON{out, warning}, text)
+		result.Notes = notes
+		return result, nil
 	}
+}
+
+type roomChangeJSON struct {
+	render.RoomJSON
+	namesakeJSON
+}
+
+// decideChange has a change decided, as a grant if it is one.
+func decideChange(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, meant cluster.Person, d problem.Details) (_ replica.Reply, namesake int64, _ error) {
+	decide := func() (replica.Reply, error) { return s.Decide(ctx, c, d) }
+	switch {
+	case c.Op == chat.InviteMember:
+		return grant{c.User, meant, fmt.Sprintf("parley room remove '%s' %s", c.Room.Name, c.User)}.decide(ctx, s, decide)
+	case c.Op == chat.SetMemberRole && c.Owner:
+		return grant{c.User, meant, fmt.Sprintf("parley room role '%s' %s member", c.Room.Name, c.User)}.decide(ctx, s, decide)
+	}
+	reply, err := decide()
+	return reply, 0, err
 }
 
 // explainRoomRefusal finds better words for the codes that have two meanings.

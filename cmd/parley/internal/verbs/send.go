@@ -54,6 +54,13 @@ does not know the later ones.`,
 				return err
 			}
 			defer s.Close()
+			meant, err := confirmRecipient(cmd.Context(), s, o.to)
+			if err != nil {
+				return err
+			}
+			if o.id == "" { // a later run with the same key must give the same command, with or without a terminal
+				o.uid = meant.UID
+			}
 			if o.lines {
 				return sendLines(cmd.Context(), s, o)
 			}
@@ -85,6 +92,7 @@ type sending struct {
 	reply uint64
 	wait  string
 	id    string
+	uid   chat.UID // whom a person means by to; 0: whoever has the name
 }
 
 func (o *sending) check(rest []string) error {
@@ -120,7 +128,7 @@ func messageText(a *app.App, rest []string) (string, error) {
 }
 
 func (o sending) command(body string) chat.Send {
-	return chat.Send{To: o.to, Body: body, ReplyTo: o.reply}
+	return chat.Send{To: o.to, ToUID: o.uid, Body: body, ReplyTo: o.reply}
 }
 
 func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) error {

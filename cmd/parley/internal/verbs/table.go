@@ -99,6 +99,8 @@ var table = []verb{
 	{use: "whoami", short: "Who this device is logged in as", group: groupAccount, command: whoamiCommand},
 
 	{use: "invite", short: "Print a string with which somebody can join", group: groupAdministration, command: inviteCommand},
+	{use: "invite list", short: "Print the invites with which people can still sign up", command: listInvitesCommand},
+	{use: "invite revoke ID", short: "End an invite", command: revokeInviteCommand},
 	{use: "user", short: "For administrators: suspend and resume people, reset passwords, give roles", group: groupAdministration, command: userCommand},
 	{use: "user suspend NAME", short: "Log NAME out everywhere, and refuse new logins", command: suspendCommand},
 	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},

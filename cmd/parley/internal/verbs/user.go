@@ -53,8 +53,8 @@ func resetPasswordCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
-		Long: `Give NAME a new password, and log NAME out everywhere. It is asked for, or read with --password-stdin or
---password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.`,
+		Long: `Give NAME a new password, log NAME out everywhere, and end NAME's invites. The password is asked for, or read
+with --password-stdin or --password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error { return resetPassword(cmd.Context(), s, name, pw) })
 		},
@@ -75,8 +75,12 @@ func resetPassword(ctx context.Context, s *cluster.Session, name string, pw *pas
 	if err != nil {
 		return err
 	}
-	return changeUser(ctx, s, chat.ResetPassword{Name: name}, render.AccountJSON{Name: name, State: "password reset"},
+	err = changeUser(ctx, s, chat.ResetPassword{Name: name}, render.AccountJSON{Name: name, State: "password reset"},
 		"has the new password, and is logged out everywhere.", "", password)
+	if err == nil {
+		warnOfInvites(ctx, s, name)
+	}
+	return err
 }
 
 func roleCommand(a *app.App) *cobra.Command {
@@ -87,11 +91,36 @@ func roleCommand(a *app.App) *cobra.Command {
 				return &problem.Error{Exit: exit.Usage, Text: "it is parley user " + cmd.Use, Hint: cmd.CommandPath() + " --help"}
 			}
 			return withUser(a, list[0], func(s *cluster.Session, name string) error {
-				return changeUser(cmd.Context(), s, chat.SetRole{Name: name, Admin: list[1] == "admin"},
-					render.AccountJSON{Name: name, State: "role set", Role: list[1]}, "has the role "+list[1]+".")
+				if list[1] == "admin" {
+					return promote(cmd.Context(), s, name)
+				}
+				return changeUser(cmd.Context(), s, chat.SetRole{Name: name},
+					render.AccountJSON{Name: name, State: "role set", Role: "member"}, "has the role member.")
 			})
 		},
 	}
+}
+
+func promote(ctx context.Context, s *cluster.Session, name string) error {
+	meant, err := confirmPerson(ctx, s, name, "Make the new account an administrator?")
+	if err != nil {
+		return err
+	}
+	reply, namesake, err := grant{name, meant, "parley user role " + name + " member"}.decide(ctx, s, func() (replica.Reply, error) {
+		return administer(ctx, s, chat.SetRole{Name: name, Admin: true}, problem.Details{Name: name})
+	})
+	if err != nil {
+		return err
+	}
+	warning, notes := warnOfNamesake(s, name, namesake)
+	s.ShowDone(struct {
+		render.AccountJSON
+		namesakeJSON
+	}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set", Role: "admin"}, warning}, name+" has the role admin.")
+	for _, text := range notes {
+		s.Note("%s", text)
+	}
+	return nil
 }
 
 // withUser connects for a command about somebody else's account.

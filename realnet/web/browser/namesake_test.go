@@ -1,0 +1,39 @@
+package browser
+
+import (
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The page warns of a namesake before anything is written to it, and asks before it is added to a room.
+func TestPageWarnsOfANamesake(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	c.person(chat.Signup{Name: "kim"}).do(chat.DeleteAccount{}, password)
+	stranger := c.person(chat.Signup{Name: "kim"})
+
+	ada.click("Find or create a room")
+	ada.click("Create a room")
+	ada.click("Private")
+	ada.submit("name", "#board")
+	ada.sees("#title", "#board")
+	for _, label := range []string{"Details", "Add people", "kim"} {
+		ada.click(label)
+	}
+	ada.sees("dialog", "kim is a new account")
+	if r, err := stranger.Ask(t.Context(), replica.ListMembers{Room: chat.Where{Name: "#board"}}, false); r.Code != string(chat.NoSuchRoom) {
+		t.Fatalf("before the answer the stranger gets %+v, %v", r, err)
+	}
+	ada.click("Add to #board")
+	ada.sees("h3", "2 members")
+	ada.click("Close")
+
+	ada.click("Write to somebody")
+	ada.openConversation("kim")
+	ada.sees(".composer", "kim is a new account")
+	ada.openConversation("#board")
+	ada.seesNo(".composer [role=alert]")
+}

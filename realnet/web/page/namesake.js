@@ -1,0 +1,45 @@
+// A deleted account's name can be taken by a stranger. The page says so before such a namesake gets anything.
+
+/** @import { Conversation } from './conversations.js' */
+import { ask } from './connection.js';
+import { confirm, el, fill } from './dom.js';
+import { Refusal } from './refusals.js';
+import { isRoom, state } from './state.js';
+import { day } from './text.js';
+
+/**
+ * lookUp asks who has a name. warning is empty unless the user may mistake that account for a deleted one.
+ * @param {string} name
+ */
+async function lookUp(name) {
+  const { thread: t } = await ask({ history: { with: name, after: Number.MAX_SAFE_INTEGER, limit: 1 } });
+  return {
+    uid: t.memberA === state.me.uid ? t.memberB : t.memberA,
+    warning: t.namesake ? `${name} is a new account. An earlier one of that name was deleted on ${day(t.namesake)}.` : '',
+  };
+}
+
+/**
+ * grant gives the account with a name access or rights. If it is a namesake, the user is asked first.
+ * @param {string} name @param {string} label of the button that agrees @param {() => Promise<unknown>} action
+ */
+export async function grant(name, label, action) {
+  const meant = await lookUp(name);
+  if (!meant.warning) return action();
+  return confirm(`Do you mean this ${name}?`, meant.warning, label, async () => {
+    if ((await lookUp(name)).uid !== meant.uid) throw new Refusal('E_RECREATED'); // the question may have stood for long
+    await action();
+  });
+}
+
+/**
+ * showNamesake puts a warning into a place if c is with a namesake. A message names its recipient's uid, so that cannot change meanwhile.
+ * @param {HTMLElement} place @param {Conversation} c
+ */
+export async function showNamesake(place, c) {
+  const shown = place.dataset.partner = String(c.partner);
+  fill(place);
+  if (isRoom(c) || !c.partner) return;
+  const found = await lookUp(c.name).catch(() => undefined); // the account is deleted
+  if (found?.warning && found.uid === c.partner && place.dataset.partner === shown) fill(place, el('p', { role: 'alert' }, found.warning));
+}
