@@ -10,8 +10,8 @@ import (
 
 // What people do in the worlds that have administration. Registration begins open, so that the other workloads need no invites.
 const (
-	DoOperate    OpKind = "operate"    // as an operator, on any server: give a role or make an invite
-	DoAdminister OpKind = "administer" // invite, give a role, suspend, resume or reset a password; members mostly ask for the role
+	DoOperate    OpKind = "operate"    // as an operator, on any server: give a role, or make or revoke an invite
+	DoAdminister OpKind = "administer" // invite, revoke, give a role, suspend, resume or reset a password; members mostly ask for the role
 	DoJoin       OpKind = "join"       // sign up as a guest with a recent invite, for a while
 )
 
@@ -50,11 +50,14 @@ func (p *Plan) addAdministration(r *roll) {
 	}
 }
 
-// operate gives one command, or two at once.
+// operate gives one command, or two at once. Sometimes it asks for the newest feature level first.
 func (c *client) operate(r *roll, op Op) {
+	if r.upTo(2) == 0 { // parleyd upgrade: no command brings the levels above Rooms
+		c.w.servers[r.upTo(len(c.w.servers))].askAside(replica.Call{ID: r.next(), Query: replica.Require{Level: chat.NewestLevel}})
+	}
 	for range 1 + r.upTo(2) {
 		if r.upTo(2) == 0 {
-			c.w.askServer(r, drawInvite(r))
+			c.w.askServer(r, c.w.inviteOrRevoke(r))
 		} else {
 			c.w.askServer(r, chat.SetRole{Name: name(op.To), Admin: r.upTo(3) > 0})
 		}
@@ -83,17 +86,29 @@ func drawInvite(r *roll) chat.CreateInvite {
 	return cmd
 }
 
+// inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try.
+func (w *world) inviteOrRevoke(r *roll) chat.Command {
+	if made := w.checks.ledger.rights.invites; len(made) > 0 && r.upTo(3) == 0 {
+		return chat.RevokeInvite{Hash: made[len(made)-1-r.upTo(min(2, len(made)))].Hash}
+	}
+	return drawInvite(r)
+}
+
 func (c *client) administer(r *roll, op Op) {
 	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
 	if !c.w.checks.ledger.chat.Whoami(chat.DeviceID(c.dev.id)).Admin && r.upTo(10) > 0 {
 		c.w.askServer(r, chat.SetRole{Name: name(c.account), Admin: true})
 		return
 	}
-	if op.To == c.account && r.upTo(10) > 0 {
-		c.submit(drawInvite(r), false, c.answeredOp)
+	if op.To == c.account && r.upTo(10) > 0 || r.upTo(3) == 0 {
+		c.submit(c.w.inviteOrRevoke(r), false, c.answeredOp)
 		return
 	}
-	switch other := name(op.To); r.upTo(4) {
+	other := name(op.To)
+	if open := c.w.checks.ledger.chat.Invites(0); len(open) > 0 && open[0].By != "" && open[0].By != name(c.account) {
+		other = open[0].By // so that invites end with their creators' rights and passwords
+	}
+	switch r.upTo(4) {
 	case 0:
 		c.submit(chat.SetRole{Name: other, Admin: r.upTo(2) == 0}, false, c.answeredOp)
 	case 1:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"parley/core/chat"
@@ -10,7 +11,8 @@ import (
 )
 
 // More of the checker "accounts", for what the judge cannot see. Exactly the administrators administer. An invite is taken
-// exactly while it has uses, time and its administrator. An operator's command takes effect at most once each time it is given,
+// exactly while it has uses, time and its administrator, and is not revoked; from level Teams on it ends with its administrator's
+// password. The list of invites shows just those. An operator's command takes effect at most once each time it is given,
 // and its answer is that of an entry made for it.
 
 // rights is who may do what by the committed log. It follows docs/chat.md, and takes only results from core.
@@ -19,6 +21,7 @@ type rights struct {
 	invites  []inviteRecord // all that were made
 	operated []operatedRecord
 	settings map[string]string // those that were set
+	upgrade  bool              // an operator has asked for the newest feature level
 }
 
 type inviteRecord struct {
@@ -56,6 +59,38 @@ func (g *rights) change(e *raft.Entry, by chat.UID, cmd chat.Command, named chat
 		}
 	case chat.DeleteAccount:
 		withdraw(by)
+	case chat.RevokeInvite:
+		for i := range g.invites {
+			if g.invites[i].Hash == c.Hash {
+				g.invites[i].Uses = 0
+			}
+		}
+	case chat.ResetPassword, chat.SetPassword, chat.Passwd:
+		if level := e.Data[0]; level >= chat.Teams {
+			withdraw(cmp.Or(named, by))
+		}
+	}
+}
+
+func (v *inviteRecord) openAt(now raft.ClusterTime) bool {
+	return v.Uses > 0 && int64(now-v.made) < v.LifeNs
+}
+
+// invitesAgree looks at the list of invites after a command that has succeeded.
+func (k *checks) invitesAgree(e *raft.Entry, cmd chat.Command) {
+	made := k.ledger.rights.invites
+	if len(made) == 0 {
+		return
+	}
+	k.looked(ofAccounts)
+	listed := k.ledger.chat.Invites(int64(e.Time))
+	for i := range made {
+		v := &made[i]
+		shown := slices.ContainsFunc(listed, func(o chat.OpenInvite) bool { return o.Hash == v.Hash })
+		open := slices.ContainsFunc(made, func(o inviteRecord) bool { return o.Hash == v.Hash && o.openAt(e.Time) })
+		if shown != open {
+			k.fail(ofAccounts, "after entry %d, %s, invite %x is listed: %t; it is good: %t", e.Index, commandText(cmd), v.Hash[:2], shown, open)
+		}
 	}
 }
 
@@ -64,7 +99,7 @@ func (k *checks) permitted(e *raft.Entry, d *deviceRecord, req *replica.Request,
 	g, result := &k.ledger.rights, &k.ledger.outcome.Result
 	k.w.markIf(result.Code == chat.Suspended, LoginSuspended, k.w.servers[0].name)
 	switch req.Command.(type) {
-	case chat.CreateInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms:
+	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms:
 		k.looked(ofAccounts)
 		if result.Code != chat.Fenced && g.admins[d.uid] == (result.Code == chat.NotAdmin) {
 			k.fail(ofAccounts, "entry %d, %s, comes to %q; its caller is an administrator: %t", e.Index, commandText(req.Command), result.Code, g.admins[d.uid])
@@ -76,6 +111,7 @@ func (k *checks) permitted(e *raft.Entry, d *deviceRecord, req *replica.Request,
 	}
 	if result.Code == chat.OK {
 		g.change(e, d.uid, req.Command, result.UID)
+		k.invitesAgree(e, req.Command)
 	}
 }
 
@@ -83,7 +119,7 @@ func (k *checks) permitted(e *raft.Entry, d *deviceRecord, req *replica.Request,
 func (k *checks) invited(e *raft.Entry, req *replica.Request, invite chat.InviteHash) {
 	k.looked(ofAccounts)
 	g, result := &k.ledger.rights, &k.ledger.outcome.Result
-	i := slices.IndexFunc(g.invites, func(v inviteRecord) bool { return v.Hash == invite && v.Uses > 0 && int64(e.Time-v.made) < v.LifeNs })
+	i := slices.IndexFunc(g.invites, func(v inviteRecord) bool { return v.Hash == invite && v.openAt(e.Time) })
 	switch {
 	case req.Level < chat.Administrators:
 		k.fail(ofLevels, "entry %d has an invite, which a version of its feature level %d cannot read", e.Index, req.Level)
@@ -110,6 +146,7 @@ func (k *checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 		k.operatorGave(c.Command, 0)
 		if result.Code == chat.OK {
 			g.change(e, 0, c.Command, result.UID)
+			k.invitesAgree(e, c.Command)
 			k.managed(e, c)
 		}
 	}
@@ -132,6 +169,9 @@ func (k *checks) operatorGave(cmd chat.Command, more int) {
 
 // operatorAnswered looks at what a server tells an operator.
 func (k *checks) operatorAnswered(s *server, c *openCall, r *replica.Reply) {
+	if _, upgrade := c.Query.(replica.Require); upgrade {
+		k.ledger.rights.upgrade = true
+	}
 	switch q, ok := c.Query.(replica.Operate); {
 	case !ok:
 	case r.Class == session.NotApplied:

@@ -16,7 +16,7 @@ import (
 // version does not know.
 //
 // The checker "levels": the level in force is the one that the committed log says, on every replica and at every index;
-// it is refused only where a member is behind, and is there at the end.
+// it is refused only where a member is behind, and is there at the end. A level above Rooms comes only when an operator asks for it.
 
 // LevelRaised is the moment at which a replica has a newer level in force.
 const LevelRaised Mark = "a newer feature level is in force"
@@ -156,6 +156,9 @@ func (k *checks) leveled(e *raft.Entry) {
 	}
 	req, err := replica.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
+		if up.Level > chat.Rooms && !k.ledger.rights.upgrade {
+			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that", e.Index, up.Level)
+		}
 		k.levels = append(k.levels, raised{e.Index, up.Level})
 		return
 	}

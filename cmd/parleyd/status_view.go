@@ -347,8 +347,8 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	if v.Leader != "" {
 		fmt.Fprintln(w, v.margin())
 	}
+	v.printBackups(w)
 	for _, m := range v.Members {
-		m.printBackup(w)
 		m.printClock(w)
 	}
 	v.printKeys(w)
