@@ -49,4 +49,5 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says(here, c.Dir(0), exitUsage, "--data", "condemn")
 	link("n2")
 	says(here, "", exitUsage, "several servers", "verify")
+	says(here, "", exitUsage, "--only asks one server", "status", "--only")
 }

@@ -55,7 +55,11 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 	if addresses, err = realnet.ServerAddresses(strings.Split(f.servers, ",")); err != nil {
 		return nil, keys, "", usage("--server: %v", err)
 	}
-	dir, notFound := findCluster()
+	find := findCluster
+	if f.only && !f.serversGiven { // any server that runs would hide one that does not
+		find = findServer
+	}
+	dir, notFound := find()
 	if f.serversGiven {
 		own, _ := realnet.ReadKeys(dir) // without them the details are missing, and status says so
 		if dir != "" && slices.ContainsFunc(addresses, func(a string) bool { _, member := own.Servers[a]; return member }) {
