@@ -3,7 +3,6 @@ package chat
 import (
 	"bytes"
 	"cmp"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +12,7 @@ import (
 type InviteHash [32]byte
 
 // ID is how people name an invite. Nobody can sign up with it, or with the whole hash.
-func (h InviteHash) ID() string { return hex.EncodeToString(h[:4]) }
+func (h InviteHash) ID() string { return fmt.Sprintf("%x", h[:4]) }
 
 // CreateInvite lets Uses people sign up with the code that has this hash, for LifeNs of cluster time. With Admin they become
 // administrators. If the caller has an invite with this hash already, that one stays as it is.

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/core/replica"
 )
 
 // The page warns of a namesake before anything is written to it, and asks before it is added to a room.
@@ -23,8 +22,8 @@ func TestPageWarnsOfANamesake(t *testing.T) {
 	for _, label := range []string{"Details", "Add people", "kim"} {
 		ada.click(label)
 	}
-	ada.sees("dialog", "kim is a new account")
-	if r, err := stranger.Ask(t.Context(), replica.ListMembers{Room: chat.Where{Name: "#board"}}, false); r.Code != string(chat.NoSuchRoom) {
+	ada.sees("p", "kim is a new account")
+	if r, err := stranger.Do(t.Context(), chat.Send{To: "#board", Body: "am I in?"}); r.Code != string(chat.NoSuchRoom) {
 		t.Fatalf("before the answer the stranger gets %+v, %v", r, err)
 	}
 	ada.click("Add to #board")
