@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"fmt"
 	"time"
 
 	"parley/core/chat"
@@ -52,8 +53,8 @@ func (p *Plan) addAdministration(r *roll) {
 
 // operate gives one command, or two at once. Sometimes it asks for the newest feature level first.
 func (c *client) operate(r *roll, op Op) {
-	if r.upTo(2) == 0 { // parleyd upgrade: no command brings the levels above Rooms
-		c.w.servers[r.upTo(len(c.w.servers))].askAside(replica.Call{ID: r.next(), Query: replica.Require{Level: chat.NewestLevel}})
+	if r.upTo(2) == 0 {
+		c.w.askUpgrade(r)
 	}
 	for range 1 + r.upTo(2) {
 		if r.upTo(2) == 0 {
@@ -62,6 +63,11 @@ func (c *client) operate(r *roll, op Op) {
 			c.w.askServer(r, chat.SetRole{Name: name(op.To), Admin: r.upTo(3) > 0})
 		}
 	}
+}
+
+// askUpgrade is parleyd upgrade on some server: no command brings the levels above Rooms.
+func (w *world) askUpgrade(r *roll) {
+	w.servers[r.upTo(len(w.servers))].askAside(replica.Call{ID: r.next(), Query: replica.Require{Level: chat.NewestLevel}})
 }
 
 // askServer gives an operator's command to some server. Only the checker waits for the answer.
@@ -86,18 +92,25 @@ func drawInvite(r *roll) chat.CreateInvite {
 	return cmd
 }
 
-// inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try.
+// inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try, or one that never was.
 func (w *world) inviteOrRevoke(r *roll) chat.Command {
-	if made := w.checks.ledger.rights.invites; len(made) > 0 && r.upTo(3) == 0 {
+	switch made := w.checks.ledger.rights.invites; {
+	case r.upTo(3) > 0:
+		return drawInvite(r)
+	case len(made) > 0:
 		return chat.RevokeInvite{Hash: made[len(made)-1-r.upTo(min(2, len(made)))].Hash}
 	}
-	return drawInvite(r)
+	return chat.RevokeInvite{Hash: drawInvite(r).Hash}
 }
 
 func (c *client) administer(r *roll, op Op) {
 	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
 	if !c.w.checks.ledger.chat.Whoami(chat.DeviceID(c.dev.id)).Admin && r.upTo(10) > 0 {
 		c.w.askServer(r, chat.SetRole{Name: name(c.account), Admin: true})
+		return
+	}
+	if r.upTo(4) == 0 {
+		c.inviteAsThief(r, op)
 		return
 	}
 	if op.To == c.account && r.upTo(10) > 0 || r.upTo(3) == 0 {
@@ -118,6 +131,21 @@ func (c *client) administer(r *roll, op Op) {
 	default:
 		c.submit(chat.Resume{Name: other}, false, c.answeredOp)
 	}
+}
+
+// inviteAsThief makes an invite that lasts, while an operator makes one that ends earlier. Then the operator revokes the thief's, or
+// resets the password.
+func (c *client) inviteAsThief(r *roll, op Op) {
+	stolen := drawInvite(r)
+	stolen.LifeNs = int64(time.Minute)
+	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash}, chat.SetPassword{Name: name(c.account), Hash: fmt.Sprint(operatorSalt, op.ID)}}
+	c.w.askUpgrade(r)
+	c.w.askServer(r, drawInvite(r))
+	c.submit(stolen, false, func(reply *replica.Reply, code string) {
+		later := c.roll("thief", uint64(op.ID))
+		c.w.askServer(later, remedies[later.upTo(len(remedies))])
+		c.answeredOp(reply, code)
+	})
 }
 
 // join begins a visit as a guest. While nobody has made an invite, it sometimes tries a code all the same.

@@ -21,7 +21,6 @@ type rights struct {
 	invites  []inviteRecord // all that were made
 	operated []operatedRecord
 	settings map[string]string // those that were set
-	upgrade  bool              // an operator has asked for the newest feature level
 }
 
 type inviteRecord struct {
@@ -170,7 +169,7 @@ func (k *checks) operatorGave(cmd chat.Command, more int) {
 // operatorAnswered looks at what a server tells an operator.
 func (k *checks) operatorAnswered(s *server, c *openCall, r *replica.Reply) {
 	if _, upgrade := c.Query.(replica.Require); upgrade {
-		k.ledger.rights.upgrade = true
+		k.attempts[upgradeAsked()] = attempts{}
 	}
 	switch q, ok := c.Query.(replica.Operate); {
 	case !ok:

@@ -145,6 +145,11 @@ func (l levelCheck) at(i raft.Index) uint8 {
 	return level
 }
 
+// upgradeAsked is among checks.attempts once an operator has asked for a level. Those outlast a restore, as the level does.
+func upgradeAsked() commandID {
+	return commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(chat.Raise{Level: chat.NewestLevel}))}
+}
+
 // leveled looks at an entry that was just committed.
 func (k *checks) leveled(e *raft.Entry) {
 	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
@@ -156,7 +161,7 @@ func (k *checks) leveled(e *raft.Entry) {
 	}
 	req, err := replica.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
-		if up.Level > chat.Rooms && !k.ledger.rights.upgrade {
+		if _, asked := k.attempts[upgradeAsked()]; up.Level > chat.Rooms && !asked {
 			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that", e.Index, up.Level)
 		}
 		k.levels = append(k.levels, raised{e.Index, up.Level})
