@@ -30,6 +30,8 @@ var everyCall = map[string]struct {
 	"block":          {command: chat.Block{Name: "victim"}},
 	"unblock":        {command: chat.Unblock{Name: "victim"}},
 	"create_invite":  {command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: 1}, admin: true},
+	"revoke_invite":  {command: chat.RevokeInvite{Hash: chat.InviteHash{1}}, admin: true},
+	"list_invites":   {query: replica.ListInvites{}},
 	"set":            {command: chat.Set{Name: "max-devices", Value: "9"}, admin: true},
 	"search":         {query: replica.Search{Words: "hi"}},
 	"set_role":       {command: chat.SetRole{Name: "victim", Admin: true}, admin: true},
@@ -50,7 +52,7 @@ var everyCall = map[string]struct {
 	"list_members":       {query: replica.ListMembers{Room: chat.Where{Name: chat.General}}},
 }
 
-// A new kind of call, part of a frame or method of the service needs a place in these tests. Hello and Status are public.
+// A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is Status without its details.
 func TestAccessTestsKnowEveryCall(t *testing.T) {
 	kinds := new(wire.Call).ProtoReflect().Descriptor().Oneofs().ByName("what")
 	for i := range kinds.Fields().Len() {
@@ -151,7 +153,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 		default:
 			for _, stale := range []bool{false, true} {
 				r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: c.query, Stale: stale}, p.Secrets)
-				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil {
+				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil || r.Invites != nil {
 					g.t.Fatalf("%s: %s: %+v, %v; want %s", p.Name, kind, r, err, code)
 				}
 			}

@@ -53,9 +53,9 @@ func (s *Server) runGateway(ctx context.Context) {
 // Hello describes the server and its cluster as they are now.
 func (g *Gateway) Hello() *wire.ServerHello { return g.server.hello() }
 
-// Keys are the addresses and keys of the members as they are now.
+// Keys are the addresses and keys of the members as they are now. With them a status has all details.
 func (g *Gateway) Keys() trust.ClusterKeys {
-	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}}
+	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}, StatusKey: wire.StatusKey(g.server.home.Secret)}
 	for _, m := range g.Hello().GetMembers() {
 		keys.Servers[m.GetAddress()] = fingerprint.From(m.GetKey())
 	}

@@ -24,6 +24,7 @@ import (
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
+	"parley/realnet/wire"
 )
 
 const (
@@ -169,7 +170,7 @@ func MakeKey(dir string) error {
 	return errors.Join(err, datadir.GiveToOwner(dir, dir))
 }
 
-// ReadKeys gives the keys that the server in dir knows.
+// ReadKeys gives the keys that the server in dir knows. With them a status has all details.
 func ReadKeys(dir string) (trust.ClusterKeys, error) {
 	h, err := LoadHome(dir)
 	if err != nil {
@@ -180,6 +181,7 @@ func ReadKeys(dir string) (trust.ClusterKeys, error) {
 		return trust.ClusterKeys{}, err
 	}
 	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{}, Required: k.complete(), Chosen: true}
+	keys.StatusKey = wire.StatusKey(h.Secret)
 	for _, m := range h.Servers() {
 		keys.Servers[m.Address] = k.of(m.ID)
 	}

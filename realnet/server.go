@@ -413,15 +413,15 @@ func (s *Server) tell(to chan<- happening, h happening) bool {
 	}
 }
 
-// Status answers for operators.
-func (s *Server) Status(ctx context.Context, _ *wire.StatusRequest) (*wire.StatusReply, error) {
+// Status describes this server. A call from the same process gets all details, a call over the network only with a proof.
+func (s *Server) Status(ctx context.Context, r *wire.StatusRequest) (*wire.StatusReply, error) {
 	connOf(ctx).account(func(b *buffered) { b.unread -= messageHead })
 	connOf(ctx).keepPace(ctx, 1)
 	answer := make(chan *wire.StatusReply, 1)
 	s.post(happening{ask: answer})
 	select {
 	case reply := <-answer:
-		return reply, nil
+		return s.statusFor(ctx, r, reply), nil
 	case <-s.over:
 		return nil, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
 	case <-ctx.Done():

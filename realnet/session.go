@@ -274,7 +274,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 
 func (s *Server) hello() *wire.ServerHello {
 	h := &wire.ServerHello{
-		Protocol: wire.Protocol, Version: BuildVersion(), Cluster: s.home.Cluster[:], ClusterName: s.home.Name,
+		Protocol: wire.Protocol, Version: wire.Hidden, Cluster: s.home.Cluster[:], ClusterName: s.home.Name,
 		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(), Level: uint32(chat.NewestLevel),
 	}
 	h.Members, h.MembersIndex = s.roster.forClients()

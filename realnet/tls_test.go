@@ -220,7 +220,7 @@ func TestClearTextFromAnotherMachine(t *testing.T) {
 				t.Errorf("insecure %t: %v", insecure, err)
 			}
 		}
-		if named := must(AskStatus(t.Context(), testport.Far(p.n1.Addr()))).GetClearClients(); insecure != slices.Equal(named, []string{"192.0.2.7"}) {
+		if named := must(p.n1.Status(t.Context(), nil)).GetClearClients(); insecure != slices.Equal(named, []string{"192.0.2.7"}) {
 			t.Errorf("insecure %t: the status names %v", insecure, named)
 		}
 	}

@@ -254,6 +254,8 @@ func commandText(c chat.Command) string {
 		return fmt.Sprintf("%d devices are forgotten", len(c.Devices))
 	case chat.CreateInvite:
 		return fmt.Sprintf("make invite %x for %d", c.Hash[:2], c.Uses)
+	case chat.RevokeInvite:
+		return fmt.Sprintf("revoke invite %x", c.Hash[:2])
 	case chat.SetRole:
 		if c.Admin {
 			return fmt.Sprintf("make %q an administrator", c.Name)

@@ -115,7 +115,11 @@ func (s *servers) visitor(t *testing.T) *client.Client {
 	for _, n := range s.nodes {
 		list = append(list, n.listen)
 	}
-	c, err := client.New(client.Config{Servers: list})
+	keys, err := realnet.ReadKeys(s.nodes[0].home)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := client.New(client.Config{Servers: list, Keys: realnet.NewKeyring(realnet.ClusterKeys{StatusKey: keys.StatusKey}, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -67,6 +67,21 @@ func startCluster(o *options) (_ *cluster, err error) {
 	return c, nil
 }
 
+// accounts is how many there are. Only who can read a server's directory is told that, so it is 0 for a cluster that is not ours.
+func (c *cluster) accounts(ctx context.Context) (n int) {
+	if c == nil {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for _, p := range c.replicas {
+		keys, _ := realnet.ReadKeys(p.dir)
+		status, _ := keys.AskStatus(ctx, p.address) // a server that is down adds nothing
+		n = max(n, int(status.GetAccounts()))
+	}
+	return n
+}
+
 // close ends all. Data that are kept get a proper end.
 func (c *cluster) close() error {
 	if c == nil {

@@ -67,6 +67,7 @@ func (l *load) timed(ctx context.Context, own *cluster) (r *report, err error) {
 	r.Seconds = time.Duration(l.window.to.Load() - l.window.from.Load()).Seconds()
 	r.ClientCPU = gauge.CPU(os.Getpid()) - cpu
 	after := costs(own, status(ctx))
+	r.Accounts = own.accounts(ctx)
 	for _, a := range after {
 		r.cost(before, a)
 	}

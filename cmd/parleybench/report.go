@@ -91,7 +91,11 @@ func (r *report) text() string {
 	if r.Rate > 0 {
 		loop = fmt.Sprintf("%d due a second", r.Rate)
 	}
-	line("cluster", "%s; %d accounts, %d messages before", strings.Join(r.Servers, ", "), r.Accounts, r.Messages)
+	accounts := "" // servers tell their number only to their operators
+	if r.Accounts > 0 {
+		accounts = fmt.Sprintf("%d accounts, ", r.Accounts)
+	}
+	line("cluster", "%s; %s%d messages before", strings.Join(r.Servers, ", "), accounts, r.Messages)
 	line("load", "%s, %d bytes, %d connections (%d TCP), %s, %.1f s", r.What, r.Size, r.Connections, r.TCP, loop, r.Seconds)
 	line("answered", "%d, %.0f/s", r.Answers, r.PerSecond)
 	line("latency", "%s; longest pause %.1f ms", latencyText(r.Summary), r.LongestGap)

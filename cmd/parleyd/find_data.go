@@ -23,8 +23,8 @@ const (
 // (init, join, serve, restore, recover, condemn) never guess. status has rules of its own: see statusFlags.whom.
 func findsData(root *cobra.Command) {
 	for path, find := range map[string]func() (string, error){
-		"invite": findCluster, "members": findCluster, "lead": findCluster, "set": findCluster, "user": findCluster, "upgrade": findCluster,
-		"backup create": findSource, "verify": findServer, "log inspect": findServer,
+		"invite": findCluster, "members": findCluster, "lead": findCluster, "set": findCluster, "user": findCluster, "room": findCluster,
+		"upgrade": findCluster, "backup create": findSource, "verify": findServer, "log inspect": findServer,
 	} {
 		c, _, _ := root.Find(strings.Fields(path)) // a test runs each
 		c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {

@@ -132,7 +132,7 @@ func newRoot(io stdio) *cobra.Command {
 	}
 	root.AddCommand(newBackup(io), newRecover(io), newLog(io), newUser(io), newRoom(io), newSet(io))
 	root.AddCommand(newJoin(io), newMembers(io), newLead(io))
-	findsData(root, "invite", "members", "lead", "set", "user", "room", "upgrade")
+	findsData(root)
 	return root
 }
 

@@ -42,7 +42,8 @@ func TestSystemdReadiness(t *testing.T) {
 	}
 	serve(s.dirs[0])
 	expect("READY=1")
-	if r, err := realnet.AskStatus(patient(t), s.addresses[0]); err != nil || r.GetVersion() != realnet.BuildVersion() {
+	keys, _ := realnet.ReadKeys(s.dirs[0])
+	if r, err := keys.AskStatus(patient(t), s.addresses[0]); err != nil || r.GetVersion() != realnet.BuildVersion() {
 		t.Fatalf("status: %v, %v", r, err)
 	}
 	expect("STATUS=n1 listens on " + s.addresses[0])

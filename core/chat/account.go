@@ -252,6 +252,7 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 	if c.CloseOthers {
 		s.closeAll(a, d, DeviceClosed, out)
 	}
+	s.endInvitesWithPassword(at, a)
 }
 
 // maxLabel is how many bytes of a device's label are kept: it is decoration, not worth a refusal.

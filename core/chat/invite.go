@@ -66,9 +66,6 @@ func (c RevokeInvite) audit(*Outcome) string { return "revoked the invite " + c.
 // TooManyOwnInvites refuses a CreateInvite of an administrator who has as many open invites as one account may.
 const TooManyOwnInvites Code = "E_TOO_MANY_OWN_INVITES"
 
-// maxInvitesEach is how many open invites one administrator may have, from level Teams on.
-const maxInvitesEach = 200
-
 // The limits of invites, and the terms of the one that a cluster is founded with.
 const (
 	MaxInvites      = 1000 // at a time, in the whole cluster
@@ -134,7 +131,7 @@ func (s *State) hasAllInvites(by UID) bool {
 			open++
 		}
 	}
-	return by != 0 && s.settings.SendPerSec != 0 && open >= maxInvitesEach
+	return by != 0 && s.reached(limitInvites, open)
 }
 
 // useInvite counts the signup that has made a.

@@ -195,6 +195,7 @@ func TestInvitesOfOneAccountAreBounded(t *testing.T) {
 		invite := func(i int) CreateInvite {
 			return CreateInvite{Hash: InviteHash{3, byte(i), byte(i >> 8)}, Uses: 1, LifeNs: FirstInviteLifeNs}
 		}
+		const maxInvitesEach = 200 // the default
 		for i := range maxInvitesEach {
 			w.must(dev("ada"), invite(i))
 		}

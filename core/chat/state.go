@@ -42,8 +42,8 @@ type State struct {
 	rooms  rooms
 	unsent []unsent // by index, and so by time
 
-	stretches []stretch // by their first entries
-	days map[UID]writingDay // of living accounts; looked up only
+	stretches []stretch          // by their first entries
+	days      map[UID]writingDay // of living accounts; looked up only
 
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator

@@ -74,6 +74,7 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 	}
 	id, last, _ := m.chat.Conversation(members[0], members[1])
 	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
+	t.Namesake = m.chat.Namesake(uid, members[1]) // a namesake is younger than the viewer, so it is the second member
 	m.page(f, c, q, t, out)
 }
 

@@ -225,7 +225,8 @@ type Reply struct {
 	Listing *Listing // ListConversations, ListRooms, ListMembers
 	Found   *Found   // Search
 
-	Check uint64 // of the log up to Pos: see session.Anchor. 0: none
+	Check   uint64      // of the log up to Pos: see session.Anchor. 0: none
+	Invites *InviteList // ListInvites
 }
 
 // Page is a page of names in key order.
@@ -246,6 +247,8 @@ type Thread struct {
 	Room    string
 	First   uint64   // the first number that the account may read
 	Authors []string // of each message, as they are shown
+
+	Namesake int64 // of the partner in a direct conversation: see chat.State.Namesake
 }
 
 // Push is one event of a feed, made whole: it goes to a subscription in order.

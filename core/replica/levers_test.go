@@ -210,6 +210,7 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 		}},
 	}
 	met := []string{"E_ROOM_FULL", "E_TOO_MANY_ROOMS", "E_TOO_LATE"} // in core/chat: they need a thousand members or rooms, or a day
+	met = append(met, "E_TOO_MANY_OWN_INVITES")                      // and 200 invites
 	for _, c := range cases {
 		a := start(t, c.set)
 		r := c.do(a)

@@ -103,7 +103,6 @@ func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 	return true
 }
 
-
 // confirmAttach finds out whether a feed that waits is ahead of the whole cluster.
 func (m *Machine) confirmAttach(now time.Duration, in Attach) {
 	if m.ahead(in.Anchor, in.Pos) && len(m.reads.pending) < maxWaiting {

@@ -28,13 +28,16 @@ func (t *trunk) refuseUnknownCalls() {
 		if l == nil || uint32(wire.LevelOf(w)) <= knows {
 			return false
 		}
-		lacks := ""
+		lacks, then := "", ""
+		if wire.LevelOf(w) > chat.Rooms {
+			then = "; new features then wait for parleyd upgrade"
+		}
 		if wire.NeedsRooms(w) {
 			lacks = ", without rooms, edits, read marks, search and settings"
 		}
 		t.owner.post(l.client, refusedHere{l, &wire.Reply{
 			Id: w.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer),
-			Why: fmt.Sprintf("n%d runs an older version%s: upgrade it first", t.hello.GetId(), lacks),
+			Why: fmt.Sprintf("n%d runs an older version%s: upgrade it first%s", t.hello.GetId(), lacks, then),
 		}})
 		return true
 	})

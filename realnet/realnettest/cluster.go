@@ -206,7 +206,7 @@ func (c *Cluster) Close() {
 func (c *Cluster) Status(i int) *wire.StatusReply {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
-	r, _ := realnet.AskStatus(ctx, c.Birth.Members[i].Address) // no answer is an answer here
+	r, _ := realnet.ClusterKeys{StatusKey: wire.StatusKey(c.Birth.Secret)}.AskStatus(ctx, c.Birth.Members[i].Address) // no answer is an answer here
 	return r
 }
 

@@ -262,6 +262,17 @@ func (s *servers) status(version binaries) (v status) {
 	return v
 }
 
+// accounts is how many the first server has. It tells that only to who can read a directory.
+func (s *servers) accounts() uint64 {
+	s.t.Helper()
+	var v status
+	r := finish(s.t, today.parleyd("status", "--json", "--data", s.dirs[0]))
+	if err := json.Unmarshal([]byte(r.out), &v); err != nil || len(v.Members) == 0 {
+		s.t.Fatalf("parleyd status --json: %v\n%s%s", err, r.out, r.errors)
+	}
+	return v.Members[0].Accounts
+}
+
 // level waits until n servers are up, follow one leader and hold the same, and fails the test if they hold different data.
 func (s *servers) level(version binaries, n int) (v status) {
 	s.t.Helper()

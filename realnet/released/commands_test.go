@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,7 +23,7 @@ type answer struct {
 
 // varying are the fields that two runs need not agree on: texts for people, times, positions, and what is drawn at random.
 var varying = strings.Fields(`msg hint at chain device pos applied term server version uid meaning allowed indexed invite
-	address key cluster_id digest index durable commit behind sessions feeds leader_for_ms uptime_ms fsync_p99_us free_bytes`)
+	address key cluster_id digest index durable commit behind sessions feeds leader_for_ms uptime_ms fsync_p99_us free_bytes feature_level`)
 
 // Scripts get the same answers from today's commands and today's servers, in every pairing with the released ones: the same exit
 // codes, and JSON objects with at least the same fields.
@@ -45,6 +46,11 @@ func TestReleasedScripts(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				answers := run(t, pair[0], pair[1])
 				for i, got := range answers[:min(len(answers), len(want))] {
+					// Only who proves a directory is told the number of accounts, and released commands cannot.
+					if got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today {
+						got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
+						continue
+					}
 					got.compare(t, want[i], varying)
 				}
 			})

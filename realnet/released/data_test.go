@@ -62,8 +62,8 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		s := r.storedServers(t, dir)
 		r.promised(t, dataOpens)
 		s.startAll(today)
-		if v := s.level(today, 3); v.Health != "ok" || v.Members[0].Accounts != 4 {
-			t.Errorf("the servers are %s with %d accounts, want ok with 4", v.Health, v.Members[0].Accounts)
+		if v := s.level(today, 3); v.Health != "ok" || s.accounts() != 4 {
+			t.Errorf("the servers are %s with %d accounts, want ok with 4", v.Health, s.accounts())
 		}
 		who := func(home string) person {
 			return person{t: t, version: today, home: filepath.Join(dir, home), servers: s.addresses}
@@ -217,8 +217,8 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		s := found(t, today, 3, "backup restore "+backup)
 		s.startAll(today)
-		if v := s.level(today, 3); v.Members[0].Accounts != 4 { // the fifth of 0.1 is deleted, and its row stays
-			t.Errorf("the new cluster has %d accounts, want 4", v.Members[0].Accounts)
+		if s.level(today, 3); s.accounts() != 4 { // the fifth of 0.1 is deleted, and its row stays
+			t.Errorf("the new cluster has %d accounts, want 4", s.accounts())
 		}
 		for i := range s.dirs {
 			s.end(i, syscall.SIGTERM)

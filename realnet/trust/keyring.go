@@ -30,6 +30,8 @@ type ClusterKeys struct {
 	// Epoch and Index say how new the list of servers is; 0: not known.
 	Epoch uint64 `json:"epoch,omitempty"`
 	Index uint64 `json:"index,omitempty"`
+	// StatusKey, which only a server's directory gives, has servers tell the details of their status. It is never kept as JSON.
+	StatusKey []byte `json:"-"`
 }
 
 func (k ClusterKeys) clone() ClusterKeys {
@@ -227,5 +229,5 @@ func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.Statu
 		return nil, err
 	}
 	defer cc.Close()
-	return target.AskStatus(ctx, cc)
+	return target.AskDetails(ctx, cc, k.StatusKey)
 }

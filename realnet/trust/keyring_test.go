@@ -35,7 +35,7 @@ func TestClientChecksKeys(t *testing.T) {
 	right, changed := testport.Answer(t, testport.Listen(t), cert), testport.Answer(t, testport.Listen(t), certificate(t, "ours"))
 	foreign, old := testport.Answer(t, testport.Listen(t), certificate(t, "another")), testport.Answer(t, testport.Listen(t))
 	knows := func(address string, chosen bool) ClusterKeys {
-		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: fingerprint.Of(cert.Leaf)}, true, chosen, 0, 0}
+		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: fingerprint.Of(cert.Leaf)}, true, chosen, 0, 0, nil}
 	}
 	for _, c := range []struct {
 		address  string

@@ -38,7 +38,8 @@ func TestReloadAndSecondTab(t *testing.T) {
 	second := ada.another(c.url)
 	second.sees("#title", "#general")
 	realnettest.Until(t, "ada's account on n3", func() bool {
-		status, _ := realnet.AskStatus(t.Context(), c.addresses[2])
+		keys, _ := realnet.ReadKeys(c.dir(3))
+		status, _ := keys.AskStatus(t.Context(), c.addresses[2])
 		return status.GetAccounts() == 1
 	})
 	c.kill(1)

@@ -5,6 +5,7 @@
 import { ask } from './connection.js';
 import { NO_CONVERSATION, isNewsOf, isWritable } from './conversations.js';
 import { button, el, fill, reconcile, toast } from './dom.js';
+import { showNamesake } from './namesake.js';
 import { changeRoom } from './rooms.js';
 import { aboutMessage, post } from './sender.js';
 import { isRoom, on, state, store, stored } from './state.js';
@@ -16,10 +17,11 @@ const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
 export class Composer {
   #quote = el('div.context');
   #readOnly = el('div.readonly');
+  #namesake = el('div.readonly');
   #input = el('textarea', { rows: 1, dir: 'auto', ariaLabel: 'Message' });
   #send = el('button.primary', 'Send');
   #form = el('form', { hidden: true }, this.#input, this.#send);
-  element = el('div.composer', this.#quote, this.#readOnly, this.#form);
+  element = el('div.composer', this.#quote, this.#namesake, this.#readOnly, this.#form);
 
   #timeline;
   #conversation = NO_CONVERSATION;
@@ -49,6 +51,7 @@ export class Composer {
   show(c, draftName = '') {
     this.#draftName = draftName;
     this.#changed(c);
+    showNamesake(this.#namesake, c);
     this.compose();
   }
 

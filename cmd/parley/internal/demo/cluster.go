@@ -90,7 +90,12 @@ func NewCluster(dir string) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
-	c.visitor, err = client.New(client.Config{Servers: c.Servers(), Agent: "parley demo"})
+	keys, err := realnet.ReadKeys(c.nodes[0].dir) // for the number of feeds
+	if err != nil {
+		return nil, err
+	}
+	ring := realnet.NewKeyring(realnet.ClusterKeys{StatusKey: keys.StatusKey}, nil)
+	c.visitor, err = client.New(client.Config{Servers: c.Servers(), Keys: ring, Agent: "parley demo"})
 	return c, err
 }
 

@@ -87,9 +87,12 @@ var sentences = map[string]sentence{
 	"E_INVITE_NEEDED":    {exit.Refused, "this cluster takes new accounts only by invite", "ask an administrator for one, then run parley join"},
 	"E_NO_SUCH_INVITE":   {exit.Refused, "this invite has expired, is used up or was withdrawn", "ask an administrator for a new one"},
 	"E_BAD_INVITE":       {exit.Data, "such an invite cannot be made", "an invite has 1 to 10000 uses, and lasts 365 days at most"},
-	"E_TOO_MANY_INVITES": {exit.Refused, "the cluster has too many open invites", "wait until some are used up or expire"},
+	"E_TOO_MANY_INVITES": {exit.Refused, "the cluster has too many open invites", "parley invite list shows them, and parley invite revoke ID ends one"},
 	"E_NOT_ADMIN":        {exit.Refused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
 	"E_SUSPENDED":        {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
+
+	"E_TOO_MANY_OWN_INVITES": {exit.Refused, "you have as many open invites as one account may (max-invites)",
+		"parley invite list shows them, and parley invite revoke ID ends one"},
 
 	"E_NO_SUCH_ROOM":   {exit.NoSuch, "no such room {room}", "parley room list shows the rooms; a private one needs an invitation from a member"},
 	"E_NOT_ALLOWED":    {exit.Refused, "only an owner of {room} may do this", "parley room members {conv} shows the owners; if there is none, ask an administrator"},

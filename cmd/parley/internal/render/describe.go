@@ -41,6 +41,8 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "unblock " + c.Name, problem.Details{}
 	case chat.CreateInvite:
 		return "invite", problem.Details{}
+	case chat.RevokeInvite:
+		return "invite revoke " + c.Hash.ID(), problem.Details{}
 	case chat.SetRole:
 		return "user role " + c.Name, problem.Details{}
 	case chat.Suspend:

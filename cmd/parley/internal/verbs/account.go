@@ -212,6 +212,7 @@ func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, clos
 		return err
 	}
 	s.ShowDone(s.AccountObject("password changed", 0), "Password changed.")
+	warnOfInvites(ctx, s, s.Profile.Device.Account)
 	return nil
 }
 
