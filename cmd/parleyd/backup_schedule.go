@@ -166,9 +166,8 @@ func newBackupSchedule(io stdio) *cobra.Command {
 		Long: "schedule shows what the server in DIR remembers of serve's --backups, --backup-every and --backup-keep, and\n" +
 			"checks each of its backups. It exits with 1 if there is a schedule but no good backup.\n" +
 			"parleyd serve --backups off ends the schedule.",
-		Args:    noArgs,
-		PreRunE: findData,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
 	}
 	cmd.Flags().StringVar(&data, "data", "", "the server's directory")
 	return cmd

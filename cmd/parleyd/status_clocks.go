@@ -41,7 +41,7 @@ func (c clockOffset) aheadOf(other clockOffset) (ms int64) {
 // ownClock is that of the machine on which status runs.
 var ownClock = clockOffset{known: true}
 
-func absolute(n int64) int64 { return max(n, -n) }
+func magnitude(n int64) int64 { return max(n, -n) }
 
 // clockProblems names the servers whose clocks differ from that of the server which agrees with most others. This machine's clock
 // only breaks ties: it may be a laptop's.
@@ -51,10 +51,10 @@ func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
 		return nil
 	}
 	differing := func(from uint64) []uint64 {
-		return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return absolute(clocks[id].aheadOf(clocks[from])) < clockWrongMs })
+		return slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return magnitude(clocks[id].aheadOf(clocks[from])) < clockWrongMs })
 	}
 	best := slices.MinFunc(ids, func(a, b uint64) int {
-		return cmp.Or(len(differing(a))-len(differing(b)), cmp.Compare(absolute(clocks[a].aheadOf(ownClock)), absolute(clocks[b].aheadOf(ownClock))))
+		return cmp.Or(len(differing(a))-len(differing(b)), cmp.Compare(magnitude(clocks[a].aheadOf(ownClock)), magnitude(clocks[b].aheadOf(ownClock))))
 	})
 	for _, id := range differing(best) {
 		problems = append(problems, fmt.Sprintf("the clock of %s is %s that of %s, so messages can get wrong dates: synchronize the clocks, for example with NTP",
@@ -71,7 +71,7 @@ func (v *view) noteClocks(clocks map[uint64]clockOffset) {
 }
 
 func (m *memberView) printClock(w io.Writer) {
-	if absolute(m.ClockAheadMs) >= clockShownMs {
+	if magnitude(m.ClockAheadMs) >= clockShownMs {
 		fmt.Fprintf(w, "the clock of %s is %s this machine's\n", m.ID, clockText(m.ClockAheadMs))
 	}
 }
@@ -79,7 +79,7 @@ func (m *memberView) printClock(w io.Writer) {
 // clockText is "2m5s behind" or "365 days ahead of".
 func clockText(aheadMs int64) string {
 	const dayMs = 24 * 3600 * 1000
-	ms, direction := absolute(aheadMs), either(aheadMs > 0, "ahead of", "behind")
+	ms, direction := magnitude(aheadMs), either(aheadMs > 0, "ahead of", "behind")
 	if ms >= 2*dayMs {
 		return fmt.Sprintf("%d days %s", (ms+dayMs/2)/dayMs, direction)
 	}

@@ -36,6 +36,7 @@ type twinSaid struct {
 type twinMember struct {
 	joined, fed, read int // fed: the last message that the feed has
 	announced, owner  bool
+	counted           bool   // the mark was put back at level 7, so own messages from before the join count as own
 	maker             string // who joined or invited at level 7
 }
 
@@ -129,7 +130,7 @@ func (tw *roomTwin) apply(at Stamp, who string, cmd Command) Code {
 		return tw.revise(at, r, who, int(c.Seq), true)
 	case MarkRead:
 		if c.Back {
-			m.read = min(m.read, max(int(c.Seq), r.first(who)-1))
+			m.read, m.counted = min(m.read, max(int(c.Seq), r.first(who)-1)), tw.teams
 		} else {
 			m.read = max(m.read, min(int(c.Seq), len(r.said)))
 		}
@@ -150,7 +151,9 @@ func (tw *roomTwin) revise(at Stamp, r *twinRoom, who string, seq int, unsend bo
 	case r.said[seq-1].unsent:
 		return Unsent
 	}
-	r.said[seq-1].unsent = unsend
+	if r.said[seq-1].unsent = unsend; tw.teams {
+		r.said[seq-1].body = "edited" // without its mention
+	}
 	for _, other := range slices.Sorted(maps.Keys(r.members)) {
 		if seq >= r.first(other) && tw.current(r, other) {
 			tw.tell(other, EditEvent, r, seq, seq)
@@ -249,7 +252,7 @@ func (r *twinRoom) summary(who string) Summary {
 	sum.Member, sum.Owner, sum.Read = true, m.owner, uint64(m.read)
 	for i := m.read; i < len(r.said); i++ {
 		said := r.said[i]
-		sum.Unread += bit(said.author != who || i < m.joined)
+		sum.Unread += bit(said.author != who || i < m.joined && !m.counted)
 		sum.Mentions += bit(said.author != who && i >= m.joined && said.body == "@"+who && !said.unsent)
 	}
 	return sum
@@ -293,6 +296,20 @@ func TestRoomsAgreeWithTwin(t *testing.T) {
 	}
 }
 
+// evidence is what the leader reads for a command.
+func (tw *roomTwin) evidence(w *world, who string, cmd Command) Evidence {
+	c, marks := cmd.(MarkRead)
+	r := tw.find(c.In)
+	if !marks || r == nil || !tw.teams {
+		return w.evidence(dev(who), cmd)
+	}
+	var mine []bool
+	for _, said := range r.said {
+		mine = append(mine, said.author == who)
+	}
+	return w.counted(who, c, mine)
+}
+
 func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool, limited bool) {
 	tw := &roomTwin{queued: map[string]int{}, open: []int{1, 4, 200}[draw(3)]}
 	w := withRooms(t, queue(2*tw.open))
@@ -319,7 +336,7 @@ func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool, limited boo
 			if tw.teams && draw(3) == 0 {
 				cmd = randomLimitedCommand(w.s, w.uid(who), draw)
 			}
-			got := w.do(dev(who), cmd)
+			got := w.try(dev(who), cmd, tw.evidence(w, who, cmd))
 			equal(t, fmt.Sprintf("%s: %+v", who, cmd), got.Code, tw.applyLimited(w.at, who, cmd))
 			equal(t, "limit", got.Label, tw.reached)
 			limit, _, _ := strings.Cut(got.Label, "=")
