@@ -17,7 +17,7 @@ func canaries() []family {
 // that nothing else can be what is found.
 func Canary(seed uint64) Plan {
 	p := Generate(seed, Lite)
-	p.Note, p.Beyond, p.Older, p.Failovers = "a canary: it must fail", false, nil, false
+	p.Note, p.Beyond, p.Older, p.Failovers, p.Newest = "a canary: it must fail", false, nil, false, false
 	p.Voters, p.Knobs.DriftPpm, p.Knobs.SnapshotChunk, p.Liveness = 3, 0, 0, Liveness{}
 	p.Knobs.MaxInflight, p.Knobs.MaxUncommitted, p.Knobs.DigestEvery, p.Prefer = 0, 0, 0, false // a comparison writes rows
 	p.Knobs.Effects = Span(3 * time.Second)                                                     // rows stay in memory, where nobody misses what the disk has not

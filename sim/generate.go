@@ -27,6 +27,7 @@ func Generate(seed uint64, profile Profile) Plan {
 	p.Beyond = d.roll(dicePlan, hashText("beyond")).ppm(30_000)
 	p.Failovers = profile != Lite || d.roll(dicePlan, hashText("failovers")).ppm(250_000)
 	p.Spares, p.Prefer = drawSpares(d.roll(dicePlan, hashText("spares"))), true
+	p.Newest = len(p.Older) == 0 && d.roll(dicePlan, hashText("newest")).ppm(700_000)
 	p.Knobs.CutWithRows = d.roll(dicePlan, hashText("cut with rows")).ppm(500_000)
 	if d.roll(dicePlan, hashText("keep away")).ppm(250_000) {
 		p.Knobs.KeepAway = Span(time.Second)

@@ -31,6 +31,7 @@ func (s *shrinker) resetKnobs() {
 	}
 	s.reset(func(p *Plan) { p.Failovers = false })
 	s.reset(func(p *Plan) { p.Prefer = false })
+	s.reset(func(p *Plan) { p.Newest = false })
 	for n := 0; n < s.plan().Spares; n++ {
 		s.reset(func(p *Plan) { p.Spares = n })
 	}

@@ -43,6 +43,7 @@ type Plan struct {
 
 	Spares int  `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
 	Prefer bool `json:"prefer,omitempty"` // the winner of an election hands over to a lower voter, as in production
+	Newest bool `json:"newest,omitempty"` // the cluster is founded with the newest feature level, as in production
 }
 
 // planFormat is raised when an older plan would mean something else.
@@ -179,7 +180,7 @@ func (p *Plan) number() {
 func (p *Plan) Encode() []byte {
 	head := *p
 	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
-	head.Failovers, head.Spares, head.Prefer = false, 0, false
+	head.Failovers, head.Spares, head.Prefer, head.Newest = false, 0, false, false
 	text, err := json.MarshalIndent(head, "", " ")
 	if err != nil {
 		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
@@ -193,6 +194,9 @@ func (p *Plan) Encode() []byte {
 	}
 	if p.Prefer {
 		out.WriteString("\"prefer\": true,\n ")
+	}
+	if p.Newest {
+		out.WriteString("\"newest\": true,\n ")
 	}
 	list(out, "faults", p.Faults)
 	out.WriteString(",\n ")

@@ -149,6 +149,8 @@ func (w *world) birth() {
 	}
 	if w.upgrades() {
 		w.demand(0)
+	} else if w.plan.Newest {
+		w.raiseAtBirth(0)
 	}
 	for _, c := range w.clients {
 		r := w.dice.roll(diceOp, uint64(c.n)<<32)

@@ -66,7 +66,7 @@ func (k *checks) followTexts(at raft.Index, by chat.UID, cmd chat.Command, v *co
 			if v.isDirect() && m.blocks[by] {
 				k.feed.blockedEdits[uint64(at)] = m.uid
 			}
-			if !v.isDirect() && k.isOfTeams(at) {
+			if !v.isDirect() && k.atTeams(at) {
 				m.mentionEdited(by, &c)
 				v.count(at, m)
 			}
@@ -85,13 +85,8 @@ func (k *checks) unblocked(uid chat.UID, v *conversationRecord) {
 	}
 }
 
-func (k *checks) isOfTeams(at raft.Index) bool {
-	req, _ := k.request(at)
-	return req.Level >= chat.Teams
-}
-
 func (k *checks) mentionsKept(at raft.Index) int {
-	if k.isOfTeams(at) {
+	if k.atTeams(at) {
 		return keptMentions
 	}
 	return keptNumbers
@@ -110,7 +105,7 @@ func (m *memberRecord) mentionEdited(by chat.UID, c *chat.Edit) {
 
 // moveMark follows a MarkRead that puts the mark to seq. From level chat.Teams on no own message counts as unread.
 func (k *checks) moveMark(at raft.Index, v *conversationRecord, m *memberRecord, seq uint64) {
-	if k.isOfTeams(at) && (seq < m.mark || m.older > 0) {
+	if k.atTeams(at) && (seq < m.mark || m.older > 0) {
 		m.older = 0
 		for i, said := range v.messages[seq:] {
 			m.older += bit(said.author == m.uid && !slices.Contains(m.own, seq+uint64(i)+1))

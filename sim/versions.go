@@ -104,6 +104,18 @@ func (w *world) demand(nth uint64) {
 	})
 }
 
+// raiseAtBirth asks for the newest level until it is in force, as the shells of a new cluster do.
+func (w *world) raiseAtBirth(nth uint64) {
+	w.after(200*time.Millisecond, "raise", 0, func() {
+		if w.healed || w.checks.ledger.chat.Level() == chat.NewestLevel {
+			return
+		}
+		r := w.dice.roll(diceLife, 1<<45|nth)
+		w.servers[r.upTo(w.plan.Voters)].askAside(replica.Call{ID: r.next(), Query: replica.Require{Level: chat.NewestLevel}})
+		w.raiseAtBirth(nth + 1)
+	})
+}
+
 // outdated says what keeps the newest level from being in force everywhere.
 func (w *world) outdated() string {
 	if !w.upgrades() || w.atlas.excused() {
