@@ -35,7 +35,7 @@ func (b size) about() string {
 
 func (b *size) Set(text string) error {
 	for _, u := range units {
-		number, ok := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), strings.ToLower(u.name))
+		number, ok := strings.CutSuffix(text, u.name)
 		if !ok {
 			continue
 		}

@@ -13,31 +13,37 @@ import (
 //
 // Servers that are put back to an older copy elect a leader, so a stretch begins with each term. Servers that are put back with their
 // memory may keep their leader, but their date jumps while cluster time goes on. So a stretch begins there, too.
+//
+// Only commands of clients and entries with events count. So an election alone changes no row.
 type stretch struct {
-	first  uint64 // index of its first entry
-	term   uint64
-	offset int64  // date less cluster time, in milliseconds; 0: its first entry has no date
-	sum    uint64 // of the log up to first
+	first, last uint64 // indexes of entries that count
+	term        uint64
+	offset      int64  // date less cluster time, in milliseconds; 0: its first entry has no date
+	sum         uint64 // of the log up to first
 }
 
 const (
-	maxStretches = 1024   // an election makes two
+	maxStretches = 1024   // an election makes one or two
 	dateJumpMs   = 30_000 // a call may wait some seconds between its date and its entry
 )
 
-// Pass is told of every entry of the log, before anybody hears of it. at.Date is 0 unless a client brought it. sum is a checksum of the
+// Pass is told of each entry that counts, before anybody hears of it. at.Date is 0 unless a client brought it. sum is a checksum of the
 // log up to the entry.
 func (s *State) Pass(at Stamp, term, sum uint64) {
 	if s.Level() < Teams {
 		return
 	}
-	next := stretch{first: at.Index, term: term, sum: sum}
+	next := stretch{first: at.Index, last: at.Index, term: term, sum: sum}
 	if at.Date != 0 {
 		next.offset = at.Date - at.Time/1e6
 	}
-	// A stretch that begins later than this entry comes from a damaged store.
-	if n := len(s.stretches); n > 0 && (s.stretches[n-1].goesOnWith(next) || s.stretches[n-1].first >= at.Index) {
-		return
+	if n := len(s.stretches); n > 0 {
+		// A stretch that ends after this entry comes from a damaged store.
+		if newest := &s.stretches[n-1]; newest.goesOnWith(next) || newest.last >= at.Index {
+			newest.last = max(newest.last, at.Index)
+			s.touchRow(stretchTable, rowKey{newest.first})
+			return
+		}
 	}
 	if len(s.stretches) == maxStretches {
 		s.touchRow(stretchTable, rowKey{s.stretches[0].first})
@@ -51,21 +57,21 @@ func (a stretch) goesOnWith(b stretch) bool {
 	return a.term == b.term && (b.offset == 0 || a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs)
 }
 
-// StretchSum gives the checksum of the stretch that an applied entry belongs to, or 0 if that is not known.
-func (s *State) StretchSum(index uint64) uint64 {
+// StretchAt gives the last entry up to index that lies in a stretch, and the checksum of that stretch. Both are 0 if none is known.
+func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
-	switch {
-	case found:
-		return s.stretches[i].sum
-	case i > 0:
-		return s.stretches[i-1].sum
+	if !found {
+		i--
 	}
-	return 0
+	if i < 0 {
+		return 0, 0
+	}
+	return min(index, s.stretches[i].last), s.stretches[i].sum
 }
 
 func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
 
-var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true, Columns: numberColumns("entry", "term", "ahead_ms", "chain")}
+var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true, Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}
 
 var stretchState = &table{
 	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere, // their order, when they are loaded
@@ -81,8 +87,8 @@ var stretchState = &table{
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
-		a := stretch{uint64(v[0].Int), uint64(v[1].Int), v[2].Int, uint64(v[3].Int)}
-		if n := len(s.stretches); n == maxStretches || n > 0 && s.stretches[n-1].first >= a.first {
+		a := stretch{uint64(v[0].Int), uint64(v[1].Int), uint64(v[2].Int), v[3].Int, uint64(v[4].Int)}
+		if n := len(s.stretches); n == maxStretches || n > 0 && s.stretches[n-1].last >= a.first || a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
 		}
 		s.stretches = append(s.stretches, a)
@@ -91,5 +97,5 @@ var stretchState = &table{
 }
 
 func (a stretch) row() row.Row {
-	return numberRow(stretchTable, a.first, a.term, uint64(a.offset), a.sum)
+	return numberRow(stretchTable, a.first, a.last, a.term, uint64(a.offset), a.sum)
 }

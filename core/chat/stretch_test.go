@@ -12,7 +12,8 @@ func TestStretches(t *testing.T) {
 		}
 		w.s.Pass(at, term, at.Index)
 		w.settled()
-		return w.s.StretchSum(at.Index)
+		_, sum := w.s.StretchAt(at.Index)
+		return sum
 	}
 	equal(t, "below the level", pass(1, true), 0)
 	w.internal(Raise{Level: Teams})
@@ -24,11 +25,16 @@ func TestStretches(t *testing.T) {
 	equal(t, "its first date", pass(2, true), w.at.Index)
 	w.at.Date += 3600_000
 	equal(t, "a date that jumps", pass(2, true), w.at.Index)
-	equal(t, "an old entry of a clone", w.s.Clone().StretchSum(first+1), first)
+	at := func(s *State, index uint64) [2]uint64 {
+		entry, sum := s.StretchAt(index)
+		return [2]uint64{entry, sum}
+	}
+	equal(t, "an old entry of a clone", at(w.s.Clone(), first+1), [2]uint64{first + 1, first})
+	equal(t, "an entry that does not count", at(w.s, w.at.Index+5), [2]uint64{w.at.Index, w.at.Index})
 	for term := range uint64(maxStretches) {
 		w.s.Pass(w.next(), 3+term, 1)
 	}
 	w.settled()
-	equal(t, "an entry before all that are kept", w.s.StretchSum(first), 0)
+	equal(t, "an entry before all that are kept", at(w.s, first), [2]uint64{})
 	equal(t, "stretches", len(w.s.stretches), maxStretches)
 }

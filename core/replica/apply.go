@@ -24,10 +24,7 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.sessions.Purge(int64(e.Time))
 	if e.Kind == raft.Command {
 		m.applyCommand(e, out)
-	} else {
-		m.passed(e, 0)
-	}
-	if e.Kind == raft.Configuration {
+	} else if e.Kind == raft.Configuration {
 		m.applyMembers(e)
 	}
 	m.door.passed(m, e.Term, out)
@@ -57,7 +54,9 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 	at := chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: ent.date, Level: ent.level}
 	if !ent.numbered {
 		m.chat.ApplyInternal(at, cmd, &m.outcome)
-		m.passed(e, 0)
+		if len(m.outcome.Events) > 0 {
+			m.passed(e, 0)
+		}
 		m.closeDevices(at)
 		if c, ok := cmd.(chat.ByOperator); ok {
 			m.operated(c, out)

@@ -16,26 +16,45 @@ import (
 //
 // A device may lie. So a refusal changes nothing here, except that the operator is told.
 
-// A check has two halves. The low one is from the entry's chain. The high one is from the entry's stretch (core/chat/stretch.go),
-// and serves when the entry is compacted. A half is 0 if it is not known. Both together stay exact as a number in JavaScript.
+// A check has three parts, which together stay exact as a number in JavaScript. The last two serve when the entry is compacted.
+type check struct {
+	entry   uint64 // from the entry's chain; 0: not known
+	stretch uint64 // the checksum of a stretch (core/chat/stretch.go); 0: not known
+	back    uint64 // so many entries earlier the last one of that stretch stands
+}
+
 const (
-	checkHalf = 26
-	halfMask  = 1<<checkHalf - 1
+	sumBits = 20
+	sumMask = 1<<sumBits - 1
+	maxBack = 1<<12 - 1
 )
 
-// chainSum is half a check. It is never 0.
-func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&halfMask) }
+func (c check) pack() uint64 { return c.back<<(2*sumBits) | c.stretch<<sumBits | c.entry }
 
-// checkAt gives the check of the log up to an applied entry.
+func unpackCheck(n uint64) check {
+	return check{n & sumMask, n >> sumBits & sumMask, n >> (2 * sumBits)}
+}
+
+// chainSum is never 0.
+func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&sumMask) }
+
+// checkAt gives the check of the log up to an applied entry, or 0. After a long time without messages it is 0, so that devices keep
+// the anchors that they have.
 func (m *Machine) checkAt(i raft.Index) uint64 {
 	if i == 0 || i > m.applied || m.unfit() {
 		return 0
 	}
-	check := m.chat.StretchSum(uint64(i)) << checkHalf
-	if mark, ok := m.raft.Mark(i); ok {
-		check |= chainSum(mark.Chain)
+	var c check
+	if entry, sum := m.chat.StretchAt(uint64(i)); entry != 0 {
+		c.stretch, c.back = sum, uint64(i)-entry
 	}
-	return check
+	if mark, ok := m.raft.Mark(i); ok {
+		c.entry = chainSum(mark.Chain)
+	}
+	if c.back > maxBack {
+		return 0
+	}
+	return c.pack()
 }
 
 // passed tells the state of the entry that is being applied. date is that of a client's call, or 0.
@@ -53,20 +72,20 @@ const (
 )
 
 func (m *Machine) judge(a session.Anchor) anchorVerdict {
-	index, entry, stretch := raft.Index(a.Index), a.Check&halfMask, a.Check>>checkHalf
+	index, c := raft.Index(a.Index), unpackCheck(a.Check)
 	if index == 0 || m.unfit() {
 		return anchorHolds
 	}
 	mark, inLog := m.raft.Mark(index)
 	switch {
-	case inLog && entry == chainSum(mark.Chain):
+	case inLog && c.entry == chainSum(mark.Chain):
 		return anchorHolds
 	case index > m.applied:
 		return anchorAhead
-	case inLog && entry != 0:
+	case inLog && c.entry != 0:
 		return anchorLost
 	}
-	if here := m.chat.StretchSum(a.Index); stretch != 0 && here != 0 && here != stretch {
+	if entry, sum := m.chat.StretchAt(a.Index - c.back); c.stretch != 0 && entry != 0 && (entry != a.Index-c.back || sum != c.stretch) {
 		return anchorLost
 	}
 	return anchorHolds
