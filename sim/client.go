@@ -47,9 +47,10 @@ type client struct {
 	streams []*stream       // by place of the server
 	replies []replica.Reply // what the machine carries as bytes: places in here
 	queries map[uint64]replica.Query
-	numbers map[uint64]uint64  // of attempts
-	voids   map[uint64]bool    // attempts that carry a Void
-	open    map[uint64]*errand // by ID of the Submit, Ask, …; looked up only
+	numbers map[uint64]uint64       // of attempts
+	shown   map[uint64]shownHistory // likewise
+	voids   map[uint64]bool         // attempts that carry a Void
+	open    map[uint64]*errand      // by ID of the Submit, Ask, …; looked up only
 	lastID  uint64
 	retried []uint64 // numbers taken up again after a crash
 
@@ -133,7 +134,7 @@ func (c *client) begin() {
 	c.streams = make([]*stream, len(w.servers))
 	c.open, c.queries, c.saving, c.replies = map[uint64]*errand{}, map[uint64]replica.Query{}, nil, nil
 	c.second, c.places = secondFeed{}, map[uint64]int{}
-	c.numbers, c.voids = map[uint64]uint64{}, map[uint64]bool{}
+	c.numbers, c.shown, c.voids = map[uint64]uint64{}, map[uint64]shownHistory{}, map[uint64]bool{}
 	c.lastID, c.retried = 0, nil
 	c.feed = subscription{reader: feed.Reader{Cursor: c.cursor}, over: c.feed.over}
 	r := w.dice.roll(diceClock, 1<<62|uint64(c.n)<<32|uint64(c.life))
@@ -350,7 +351,7 @@ func (c *client) send(s *session.ClientSend) {
 		}
 		c.places[s.DSeq] = s.Server
 	}
-	c.numbers[s.ID] = s.DSeq
+	c.numbers[s.ID], c.shown[s.ID] = s.DSeq, shownHistory{s.MinPos.Epoch, s.Anchor}
 	if _, void := in.Command.(chat.Void); void {
 		c.voids[s.ID] = true
 		c.sentVoid(s)

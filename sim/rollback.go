@@ -119,11 +119,17 @@ func (c *client) toldOfRollback(s *server, shown session.Anchor) {
 	c.w.markIf(s.status.Raft.Compact.Index > raft.Index(shown.Index), rollbackWasCompact, c.name)
 }
 
+// shownHistory is what an attempt has shown.
+type shownHistory struct {
+	epoch  uint64
+	anchor session.Anchor
+}
+
 // judgeReply looks at an answer before the client's machine does.
 func (c *client) judgeReply(s *server, r *replica.Reply) {
-	pos, anchor := c.machine.Shown()
-	switch {
-	case r.Code == string(replica.WrongEpoch) && r.Pos.Epoch == pos.Epoch:
+	sent := c.shown[r.ID]
+	switch anchor := sent.anchor; {
+	case r.Code == string(replica.WrongEpoch) && r.Pos.Epoch == sent.epoch:
 		c.toldOfRollback(s, anchor)
 	case c.ofLostHistory.outbox && anchor == c.box.History.Anchor && r.Check != 0 && !r.Replayed:
 		c.w.checks.fail(ofRestore, "n%d serves c%d, which has seen the lost entry %d, and does not tell it", s.id, c.n, anchor.Index)
