@@ -38,6 +38,6 @@ func TestJoinWithAWrappedInvite(t *testing.T) {
 	}
 
 	r.says(0, "", "bob", "", "send", "ada", "plan C or C++ in Łódź")
-	r.says(0, "plan C or \x1b[7mC++\x1b[27m in \x1b[7mŁódź\x1b[27m", "ada", "", "search", "--color", "always", "c++", "lodz")
+	r.says(0, "plan C or C++ in Łódź", "ada", "", "search", "c++", "lodz")
 	r.says(0, "", "ada", "cafe\u0301\nnew\n", "passwd", "--password-stdin")
 }

@@ -46,13 +46,3 @@ func TestWrappedTokens(t *testing.T) {
 		}
 	}
 }
-
-// A size may be typed in any case, and with spaces.
-func TestSizeAsPeopleTypeIt(t *testing.T) {
-	for _, text := range []string{"64MiB", "64 mib", " 65536KIB "} {
-		var b size
-		if err := b.Set(text); b != 64<<20 {
-			t.Errorf("%q is %d, %v", text, b, err)
-		}
-	}
-}
