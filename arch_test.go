@@ -120,6 +120,7 @@ var rooms = []room{
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
+	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/format", ours: "core/chat"},
@@ -141,11 +142,11 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/client", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode problem profile render safe textinput") +
-		"core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13", tests: "golang.org/x/text"},
+		"cmd/internal/invites core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13", tests: "golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
-	{name: "cmd/parleyd", ours: machines + " cmd/internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
+	{name: "cmd/parleyd", ours: machines + " cmd/internal/invites cmd/internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},

@@ -49,6 +49,8 @@ var everyCall = map[string]struct {
 	"mark_read":          {command: chat.MarkRead{In: chat.Where{Name: chat.General}}},
 	"list_conversations": {query: replica.ListConversations{}},
 	"list_rooms":         {query: replica.ListRooms{}},
+	"leave_rooms":        {command: chat.LeaveRooms{}},
+	"clean_rooms":        {command: chat.CleanRooms{Name: "victim"}, admin: true},
 	"list_members":       {query: replica.ListMembers{Room: chat.Where{Name: chat.General}}},
 }
 

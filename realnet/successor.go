@@ -74,12 +74,18 @@ func (b *Birth) ancestor(cluster string) *Ancestor {
 // BackupClaim is the Ancestor.Claim of clusters that are restored from a backup of this server.
 func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{}) }
 
-// RecoveryClaim is the Ancestor.Claim of the cluster that takes the place of this server. answering are the members that run: if
+// InPlace tells whether a recover at this address takes the place of the server itself, and is no drill with a copy of it. At
+// another address that needs proof: a wrong yes would stop a healthy cluster for good.
+func (h *Home) InPlace(address string) bool {
+	last, _ := contact.Read(h.dir) // without it, nothing is known
+	return last.Original(h.dir) || !last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID))
+}
+
+// RecoveryClaim is the Ancestor.Claim of the cluster that is recovered at an address. answering are the members that run: if
 // they are a majority, or this server is among them, the claim stops nobody, and stops is false.
-func (w *Whole) RecoveryClaim(answering []raft.ID) (claim string, stops bool) {
+func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
 	h, runs := w.Home, func(id raft.ID) bool { return slices.Contains(answering, id) }
-	last, _ := contact.Read(h.dir) // without it, nothing says that this is a copy
-	inPlace := !last.Copied(h.dir) && !runs(h.ID)
+	inPlace := h.InPlace(address) && !runs(h.ID)
 	switch {
 	case runs(h.ID) || h.Configuration().Quorum(runs):
 		return h.claim(inPlace, nil), false

@@ -98,7 +98,7 @@ func (p profiles) watch(name string) (watched func(want string)) {
 func TestDevicesNoticeARollback(t *testing.T) {
 	p := startProfiles(t)
 	run, s := p.run, p.servers
-	for _, name := range []string{"ada", "bob", "cat", "eve", "fay"} {
+	for _, name := range []string{"ada", "bob", "cat", "eve", "fay", "gus"} {
 		run(name+" signup "+name, 0)
 	}
 	s.stop()
@@ -113,8 +113,11 @@ func TestDevicesNoticeARollback(t *testing.T) {
 	watched("lost")
 	run("bob read", 0, "lost")
 	run("fay read --peek", 0, "lost")
+	run("bob send gus lost", 0)
+	run("gus read", 0, "lost")
 	s.stop()
 	ok(t, errors.Join(os.RemoveAll(home), os.Rename(image, home), s.start()))
+	run("eve send gus first", 0)
 	var news string
 	for i := range 10 {
 		run(fmt.Sprint("eve send bob new", i), 0)
@@ -131,11 +134,20 @@ func TestDevicesNoticeARollback(t *testing.T) {
 	run("fay read", 0, notice, "parley audit", "R[ada] lost\nR[ada] new\n")
 	run("ada audit --resend", 0, "S[cat] lost")
 	run("ada audit", 0, "5 there, 0 missing")
+	run("eve room create den --private", 0)
+	run("eve send #den hello", 0)
+	run("eve room leave den", 0)
+	run("eve audit", 0, "1 cannot be checked")
 	run("dan send ada hello", exit.Refused, notice, "not logged in")
 	if out := run("eve read", 0); strings.Contains(out, notice) {
 		t.Errorf("eve has seen nothing that is lost: %s", out)
 	}
 	watched("lost")
+
+	restore := backUp(t, s) // gus has not been here since the rollback
+	s.stop()
+	restore()
+	run("gus read", 0, "R[eve] first")
 }
 
 // After a restore devices go on without a login. Each message is read once; what was lost is shown and can be sent again.

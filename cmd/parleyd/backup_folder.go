@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -27,7 +28,7 @@ type backupFolder struct {
 	own    map[string]string // cluster ids by prefix: this server's, and those that its directory had before a recover
 
 	files     []*backupFile // those with a prefix in own, newest first
-	inherited []string      // the names of other backups of the clusters that this one was made from
+	inherited []string      // the names of other backups of the clusters that this one was made from, and of a lost future
 }
 
 // backupFile is a file that is named like a backup of this server.
@@ -50,9 +51,15 @@ func backupPrefix(h *realnet.Home) string {
 	return fmt.Sprintf("parley-%.4x-%s-", h.Cluster, realnet.NodeName(h.ID))
 }
 
+// spareEarlier is remembered by a server that must not delete backups from before a recover.
+const spareEarlier = "spare-earlier-backups"
+
 func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
 	f := &backupFolder{dir: dir, home: home, prefix: backupPrefix(home)}
 	f.own = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
+	if r, err := recall(data); err != nil || r[spareEarlier] != "" {
+		return f
+	}
 	entries, _ := os.ReadDir(data) // without them, earlier backups are only named and never deleted
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), "before-recover-") {
@@ -89,6 +96,9 @@ func (f *backupFolder) list() error {
 	f.files, f.inherited = nil, nil
 	entries, err := os.ReadDir(f.dir)
 	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), f.prefix) && strings.HasSuffix(e.Name(), lostFuture) {
+			f.inherited = append(f.inherited, e.Name())
+		}
 		parts := backupName.FindStringSubmatch(e.Name())
 		if parts == nil {
 			continue
@@ -188,8 +198,31 @@ func (f *backupFolder) spared() map[string]bool {
 	return spared
 }
 
+// lostFuture ends the name of a backup that holds what the cluster has lost by going back in time. It is never deleted.
+const lostFuture = ".before-rollback.backup"
+
+// setAsideLostFuture renames the backups that are further in the log than a later one. The log will pass them again, so only
+// their names can keep them.
+func (f *backupFolder) setAsideLostFuture(now time.Time) (err error) {
+	lowest := uint64(math.MaxUint64)
+	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
+		if b.prefix != f.prefix || !b.good(now) {
+			return false
+		}
+		if lowest = min(lowest, b.head.Index); b.head.Index == lowest {
+			return false
+		}
+		err = errors.Join(err, os.Rename(f.path(b.name), f.path(strings.TrimSuffix(b.name, ".backup")+lostFuture)))
+		return true
+	})
+	return err
+}
+
 // prune deletes the files that are older than the newest keep good backups.
 func (f *backupFolder) prune(keep int, now time.Time) (err error) {
+	if err := f.setAsideLostFuture(now); err != nil {
+		return err
+	}
 	spared := f.spared()
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
 		switch {
@@ -221,7 +254,7 @@ func (f *backupFolder) notes(now time.Time) (notes []string) {
 		notes = append(notes, bad[0]+andMore(len(bad)-1))
 	}
 	if len(stay) > 0 {
-		notes = append(notes, "--backup-keep does not delete these from before a restore or recover: "+f.path(stay[0])+andMore(len(stay)-1))
+		notes = append(notes, "--backup-keep does not delete these from before a restore, recover or rollback: "+f.path(stay[0])+andMore(len(stay)-1))
 	}
 	return notes
 }

@@ -291,3 +291,14 @@ func TestHungBackupShowsInStatus(t *testing.T) {
 	n.pass(day)
 	n.shows(time.Minute, "", "")
 }
+
+// After a rollback, a backup that holds more than a later one stays for good, and status names it.
+func TestBackupOfALostFutureStays(t *testing.T) {
+	t.Parallel()
+	n := newNights(t)
+	ahead := n.put(n.home, n.clock.Add(time.Hour), 300)
+	n.pass(day, day, day, day, day, 0)
+	kept := strings.TrimSuffix(ahead, ".backup") + lostFuture
+	n.has(kept)
+	n.shows(0, "", kept)
+}

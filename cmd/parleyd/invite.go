@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/invites"
 	"parley/core/chat"
 	"parley/realnet"
-	"parley/realnet/trust"
 )
 
 type inviteFlags struct {
@@ -148,7 +148,7 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 	if err != nil {
 		return nil, err
 	}
-	meant, err := trust.FindInvites(open, name)
+	meant, err := invites.Find(open, name)
 	if err != nil {
 		return nil, &exitError{exitNo, err, "parleyd invite list --data " + data + " shows the open ones"}
 	}
@@ -161,11 +161,11 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 }
 
 // printInvites prints a line for each invite behind a prefix, or one JSON object that has them under a key.
-func printInvites(io stdio, invites []chat.OpenInvite, asJSON bool, key, prefix string) error {
-	list, lines := []trust.ListedInvite{}, ""
-	for _, v := range invites {
-		list = append(list, trust.ListInvite(v))
-		lines += fmt.Sprintf("%s%v\n", prefix, trust.ListInvite(v))
+func printInvites(io stdio, open []chat.OpenInvite, asJSON bool, key, prefix string) error {
+	list, lines := []invites.Listed{}, ""
+	for _, v := range open {
+		list = append(list, invites.Describe(v))
+		lines += fmt.Sprintf("%s%v\n", prefix, invites.Describe(v))
 	}
 	if asJSON {
 		return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, key: list})

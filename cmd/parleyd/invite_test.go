@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/internal/invites"
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/realnettest"
-	"parley/realnet/trust"
 )
 
 // An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the invite itself.
@@ -26,7 +26,7 @@ func TestOperatorListsAndRevokesInvites(t *testing.T) {
 	run(exitOK, `"invites":[]`, "invite", "list", "--json")
 	text := run(exitOK, "", "invite", "--expires", "1h")
 	run(exitOK, "", "invite", "--admin", "--uses", "3")
-	var list struct{ Invites []trust.ListedInvite }
+	var list struct{ Invites []invites.Listed }
 	if err := json.Unmarshal([]byte(run(exitOK, "", "invite", "list", "--json")), &list); err != nil || len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
 		t.Fatalf("%+v, %v", list, err)
 	}

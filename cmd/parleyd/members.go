@@ -124,11 +124,14 @@ func showMembers(ctx context.Context, io stdio, data string, asJSON bool) error 
 	if err != nil {
 		return refuse(data, err)
 	}
+	if err := realnet.MayServe(data); errors.Is(err, realnet.ErrSuperseded) {
+		return refuse(data, err)
+	}
 	v := lookWith(ctx, addressesOf(home), keys)
 	switch {
 	case v.Size == 0 && realnet.Runs(data):
 		return &exitError{exitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s", home.Address(home.ID)),
-			"check the firewall and --advertise. Behind NAT, parleyd status --server HOST:PORT asks it where it listens"}
+			"check the firewall and --advertise. Behind NAT, parleyd status --data " + data + " --server HOST:PORT asks it where it listens"}
 	case v.Size == 0:
 		return &exitError{exitNobody, fmt.Errorf("no server answers at %s", strings.Join(addressesOf(home), ", ")), "start it: parleyd serve --data " + data + ". " + movedRemedy}
 	case asJSON:

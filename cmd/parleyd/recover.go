@@ -91,6 +91,10 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if old.Configuration().Removed(old.ID) && (!r.force || r.advertise == "") {
 		return config(realnet.ErrRemoved, "it lacks all that came after that. If no other directory is left, add --force and --advertise HOST:PORT")
 	}
+	address := cmp.Or(r.advertise, old.Address(old.ID))
+	if r.trial && slices.ContainsFunc(old.Servers(), func(m realnet.Member) bool { return replica.SameAddress(m.Address, address) }) {
+		return usage("--trial needs an address that no member has: add --advertise HOST:PORT")
+	}
 	file := filepath.Join(scratch, "backup")
 	var claim string
 	err = r.read(ctx, scratch, func(w *realnet.Whole) error {
@@ -99,7 +103,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 			return err
 		}
 		r.describe(w)
-		claim = r.claim(w, answering)
+		claim = r.claim(w, address, answering)
 		defer showExport(ctx, r.data, scratch)()
 		return w.Export(func(s replica.Snapshot, from io.Reader) error {
 			f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -117,7 +121,6 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 		return err
 	}
 	defer done()
-	address := cmp.Or(r.advertise, old.Address(old.ID))
 	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
 	if err != nil {
 		return err
@@ -130,6 +133,9 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
 		return err
 	}
+	if err := r.protectBackups(old, address); err != nil {
+		return err
+	}
 	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
 	f, err := os.OpenFile(filepath.Join(next, reportName), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -139,14 +145,31 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
+// protectBackups keeps the new cluster from deleting backups that it cannot replace. Those of a damaged store may hold more than it
+// does. Those of a copy belong to the original, and so does the folder unless the copy takes its address.
+func (r *recovery) protectBackups(old *realnet.Home, address string) error {
+	isCopy := r.trial || !old.InPlace(address)
+	if !isCopy && !r.damaged {
+		return nil
+	}
+	changes := remembered{spareEarlier: "yes"}
+	if plan, _ := recallPlan(r.data, nil); isCopy && plan.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
+		changes["backups"] = ""
+		fmt.Fprintf(&r.report, "the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.dir)
+	}
+	return remember(r.data, changes)
+}
+
 // claim is what stops the old servers.
-func (r *recovery) claim(w *realnet.Whole, answering []raft.ID) string {
+func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) string {
 	if r.trial {
 		return ""
 	}
-	claim, stops := w.RecoveryClaim(answering)
+	claim, stops := w.RecoveryClaim(address, answering)
 	if !stops {
 		r.report.WriteString("the old cluster still runs, so its servers will not stop when they meet this one\n")
+	} else if !w.Home.InPlace(address) {
+		r.report.WriteString("this directory may be a copy, so old servers stop only if they meet this one at a member's address\n")
 	}
 	return claim
 }
@@ -158,6 +181,7 @@ func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.
 		if refused := new(sqlite.Refused); !errors.As(err, &refused) || refused.Reason != sqlite.Damaged {
 			return err
 		}
+		r.damaged = true
 		fmt.Fprintf(&r.report, "the store is damaged: %v\n", err)
 	}
 	return realnet.ReadDamaged(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
@@ -181,6 +205,9 @@ func (r *recovery) describe(w *realnet.Whole) {
 
 // askOthers says which members answer. Without --force it refuses to recover if a server that answers shows a better way.
 func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) (answering []raft.ID, err error) {
+	if r.trial { // the cluster may well run
+		return nil, nil
+	}
 	keys, err := realnet.ReadKeys(r.data)
 	if err != nil && r.force {
 		return nil, nil

@@ -49,11 +49,15 @@ func newStatus(io stdio) *cobra.Command {
 
 // whom gives the addresses to ask, and the keys for them. hint says what to do if none of them answers; it may be empty.
 func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
-	if f.data != "" {
+	if f.data != "" && (!f.serversGiven || f.only) {
 		return f.serversOf(f.data)
 	}
 	if addresses, err = realnet.ServerAddresses(strings.Split(f.servers, ",")); err != nil {
 		return nil, keys, "", usage("--server: %v", err)
+	}
+	if f.data != "" { // behind NAT, this machine may reach its server only at an address that is no member's
+		members, keys, hint, err := f.serversOf(f.data)
+		return append(members, addresses...), keys, hint, err
 	}
 	find := findCluster
 	if f.only && !f.serversGiven { // any server that runs would hide one that does not
@@ -87,6 +91,9 @@ func (f *statusFlags) serversOf(dir string) (addresses []string, keys realnet.Cl
 		keys, err = realnet.ReadKeys(dir)
 	}
 	if err != nil {
+		return nil, keys, "", refuse(dir, err)
+	}
+	if err := realnet.MayServe(dir); errors.Is(err, realnet.ErrSuperseded) { // its addresses may be the successor's by now
 		return nil, keys, "", refuse(dir, err)
 	}
 	if addresses = addressesOf(home); f.only {

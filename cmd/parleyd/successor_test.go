@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,7 +58,8 @@ func (s *servers) returns(old ...int) {
 func (s *servers) warns(i int, text string, want bool) {
 	s.t.Helper()
 	realnettest.Until(s.t, "the warning on "+text, func() bool {
-		r, err := realnet.AskStatus(patient(s.t), s.addresses[i])
+		keys, _ := realnet.ReadKeys(s.dirs[i])
+		r, err := keys.AskStatus(patient(s.t), s.addresses[i])
 		return err == nil && want == slices.ContainsFunc(r.GetWarnings(), func(w string) bool { return strings.Contains(w, text) })
 	})
 }
@@ -73,6 +75,8 @@ func TestOldServersStopForGood(t *testing.T) {
 	s.startAndWait(2)
 	s.returns(0)
 	s.warns(2, "n1 of the cluster before this one was started", true)
+
+	says(t, exitConfig, "stopped for good", "status", "--data", s.dirs[0])
 
 	s.kill(2)
 	since := s.running[1].log.size()
@@ -110,7 +114,13 @@ func TestDrillsStopNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	copyTree(t, s.dirs[2], s.dirs[copied])
+	if err := errors.Join(os.Remove(filepath.Join(s.dirs[copied], "contact.json")), remember(s.dirs[copied], remembered{"backups": t.TempDir()})); err != nil {
+		t.Fatal(err) // version 0.2 leaves no such file, so nothing shows that this is a copy
+	}
 	s.on(copied, "recover", "--advertise", s.addresses[copied])
+	if r, err := recall(s.dirs[copied]); r["backups"] != "" || r[spareEarlier] == "" {
+		t.Errorf("the copy remembers %v, %v: it would delete the original's backups", r, err)
+	}
 	s.startAndWait(copied)
 	s.start(0)
 	s.start(1)

@@ -41,7 +41,7 @@ func (c CreateInvite) apply(s *State, x execution) {
 }
 
 func (c CreateInvite) audit(*Outcome) string {
-	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v, id %s", roleName(c.Admin), c.Uses, time.Duration(c.LifeNs), c.Hash.ID())
+	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v", roleName(c.Admin), c.Uses, time.Duration(c.LifeNs))
 }
 
 // RevokeInvite ends an invite, whoever made it. It does nothing if there is none with this hash, so it can be repeated.

@@ -48,7 +48,7 @@ var limitRules = [limitCount]struct {
 	limitClusterRooms:       {"cluster-rooms", MaxRooms, 10_000_000, false, "active rooms in all"},
 	limitClusterMemberships: {"cluster-memberships", MaxMemberships, 100_000_000, false, "memberships in all"},
 	limitInvites:            {"max-invites", 200, MaxInvites, true, "open invites that one administrator has made"},
-	limitBlocked:            {"max-blocked", maxBlocked, 100_000, false, "accounts that one account blocks"},
+	limitBlocked:            {"max-blocked", maxBlocked, 10_000, false, "accounts that one account blocks"},
 	limitLogins:             {"max-logins", 1000, 1_000_000, true, "logins of new devices per day and account"},
 	limitDailyBytes:         {"daily-bytes", 64 << 20, 1 << 40, true, "bytes that one account writes per day"},
 }

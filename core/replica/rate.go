@@ -87,7 +87,7 @@ func (m *Machine) loginBucket() (cell time.Duration, burst int) {
 // tooManyLogins refuses the first contact of a device whose account has had too many new ones.
 func (m *Machine) tooManyLogins(now time.Duration, c *Call, out *Output) bool {
 	login, ok := c.Command.(chat.Login)
-	if !ok || m.chat.Settings().SendPerSec == 0 {
+	if !ok || m.chat.Settings().SendPerSec == 0 || m.chat.Level() < chat.Teams { // below, the limit could not be changed
 		return false
 	}
 	uid, _ := m.chat.Lookup(login.Name)

@@ -88,7 +88,8 @@ func (c *Client) inFuture(epoch uint64) bool {
 }
 
 // Supersedes tells whether the cluster of epoch a has taken the place of that of epoch b. An epoch is the date of a restore, so the
-// higher one wins. But a server's clock may be wrong, and an epoch that lay in the future loses against any other restore.
+// higher one wins. But a server's clock may be wrong, so a device leaves an epoch that lay in its future for any other restore, and
+// does not return.
 func (c *Client) Supersedes(a, b uint64) bool {
 	h := &c.history
 	isFalse := func(e uint64) bool {
@@ -110,6 +111,9 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	wentBack := !late && r.Pos.Epoch == shown.Epoch && shown.Epoch != 0
 	if wentBack && c.stopped != otherHistory && c.crossing != probing {
 		out.Notes = append(out.Notes, ClientNote{Kind: WentBack})
+	}
+	if wentBack && !c.cfg.FollowRestore && r.DSeq == 0 { // a command stops the client when it is turned away
+		c.halt(otherHistory, out)
 	}
 	if !late && !c.cfg.FollowRestore {
 		return false

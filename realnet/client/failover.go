@@ -152,7 +152,7 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	for _, t := range others {
 		p := &t.probing
 		p.wantedUntil = now + probeEvery
-		if epoch := t.hello.GetEpoch(); p.replaces(now, &l.trunk.probing.prober) && (epoch == 0 || epoch >= c.pos.Epoch) {
+		if p.replaces(now, &l.trunk.probing.prober) && !c.outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
 		if p.wakeAt == 0 || p.sentAt == 0 && p.nextAt <= now {

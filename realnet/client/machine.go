@@ -403,6 +403,9 @@ func (c *Client) pending() (list []PendingLine) {
 
 func (c *Client) saw(p replica.Pos) {
 	if p.Epoch > c.pos.Epoch && (c.pos.Epoch == 0 || !c.cfg.FollowRestore) || p.Epoch == c.pos.Epoch && p.Index > c.pos.Index {
+		if p.Epoch != c.pos.Epoch {
+			c.lastFed = session.Anchor{}
+		}
 		c.pos = p
 	}
 }

@@ -30,7 +30,7 @@ var lostAnchor = session.Anchor{Index: 1 << 62}
 // shownAnchor is what the feed shows when it attaches. A reader that brings a cursor without an anchor gets that of the last feed.
 func (f *Feed) shownAnchor() session.Anchor {
 	c := f.client
-	_, ofClient := c.machine.Shown()
+	pos, ofClient := c.machine.Shown()
 	switch {
 	case f.anchor.Index != 0:
 		return f.anchor
@@ -38,6 +38,8 @@ func (f *Feed) shownAnchor() session.Anchor {
 		return session.Anchor{}
 	case f.reader.Cursor > 0 && c.lastFed.Index != 0:
 		return c.lastFed
+	case pos.Epoch != f.pos.Epoch:
+		return session.Anchor{}
 	}
 	return ofClient
 }
@@ -64,9 +66,7 @@ func (f *Feed) wentBack(cl replica.Closing) {
 	c := f.client
 	pos, _ := c.machine.Shown()
 	c.pos.Index = min(c.pos.Index, replicaPos(pos).Index) // the rest came from feeds
-	if c.cfg.FollowRestore {
-		c.Start(Request{Query: replica.Whoami{}}) // so the outbox follows, if it has to
-	}
+	c.Start(Request{Query: replica.Whoami{}})             // so the outbox follows or the client stops, if it has to
 	if c.cfg.FollowRestore && f.from.Cursor && !f.everAt {
 		f.pos = c.pos
 		f.elsewhere("went back")

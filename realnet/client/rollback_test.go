@@ -135,11 +135,13 @@ func TestDevicesNoticeARollback(t *testing.T) {
 				t.Errorf("read %q", got)
 			}
 
-			if _, err := strict.Do(ctx, chat.Send{To: "strict", Body: "refused"}); err == nil || strict.Stopped() != string(replica.WrongEpoch) {
-				t.Errorf("without FollowRestore: %v, stopped %q", err, strict.Stopped())
+			if _, err := strict.Watch(ctx, client.WatchFrom{Cursor: true}); !wentBack(err) {
+				t.Errorf("without FollowRestore: %v", err)
 			}
+			strict.awaitNote(client.Halted)
 			strict.Resume()
 			strict.say("strict", "resumed")
+			strict.read(must(strict.Watch(ctx, client.WatchFrom{Cursor: true})), "resumed")
 
 			var reporters []string
 			for _, r := range c.Status(0).GetRollbackReports() {

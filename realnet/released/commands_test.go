@@ -47,7 +47,7 @@ func TestReleasedScripts(t *testing.T) {
 				answers := run(t, pair[0], pair[1])
 				for i, got := range answers[:min(len(answers), len(want))] {
 					// Only who proves a directory is told the number of accounts, and released commands cannot.
-					if got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today {
+					if pair[1] == today && (got.command == "parleyd status" || got.command == "parleyd members --json" && pair[0] != today) {
 						got.compare(t, want[i], append(slices.Clone(varying), "accounts"))
 						continue
 					}

@@ -11,3 +11,8 @@ func inode(path string) uint64 {
 	}
 	return uint64(st.Ino)
 }
+
+func isMountPoint(dir string) bool {
+	var here, above syscall.Stat_t
+	return syscall.Stat(dir, &here) != nil || syscall.Stat(dir+"/..", &above) != nil || here.Dev != above.Dev
+}

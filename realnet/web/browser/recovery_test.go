@@ -58,6 +58,9 @@ func TestPageGoesOnAfterARestore(t *testing.T) {
 	ada.sees(".failed", "restored from a backup")
 	ada.click("Send again")
 	ada.shows("kept", "pending", "lost")
+	if status := c.operate("status"); strings.Contains(status, "back in time") {
+		t.Errorf("a restore is no rollback:\n%s", status)
+	}
 }
 
 // After the server was put back to an older copy, open pages say so, show what is there, and offer what is lost.

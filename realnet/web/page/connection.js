@@ -127,9 +127,9 @@ export function check() {
 }
 
 async function attach() {
-  const who = await call({ whoami: {}, anchor: state.index, check: state.check });
+  const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
   if (!socket) return;
-  if (who.code === 'E_OTHER_HISTORY') return emit('wentBack');
+  if (who.code === 'E_OTHER_HISTORY' && who.epoch === state.hello.epoch) return emit('wentBack');
   if (who.code || !who.identity) return drop(who.why || explain(who.code));
   state.me = who.identity;
   send({ attaches: [{ sub: 1, fromCursor: true, epoch: who.epoch, index: who.index, rooms: true, reads: true, level: LEVEL }] });

@@ -77,6 +77,7 @@ const TEXTS = {
   E_TOO_MANY_DEVICES: `This account has too many devices. Sign out on one of them. ${setting('max-devices')}`,
   E_TOO_MANY_GUESSES: (reply) => `Too many wrong passwords. ${again(reply)}`,
   E_TOO_MANY_INVITES: 'There are too many open invites.',
+  E_TOO_MANY_ROOMS: limited('There are too many rooms. Leave or archive one.'),
   E_TOO_MANY_OWN_INVITES: `You have as many open invites as one account may. ${setting('max-invites')}`,
   E_UNAVAILABLE: (reply) => reply.why || 'Too few servers answer.',
   E_UNKNOWN: 'It may have gone through. Look before you repeat it.',

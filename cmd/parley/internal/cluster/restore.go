@@ -57,7 +57,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 		switch {
 		case slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain }):
 			f.standing++
-		case r.InRoom() && (t.Conversation == 0 || r.Seq < t.First) && (r.Epoch == f.Epoch || r.Pos <= link.Kept(r.Epoch)):
+		case r.InRoom() && (t.Room == "" || r.Seq < t.First) && (r.Epoch == f.Epoch || r.Pos <= link.Kept(r.Epoch)):
 			f.unchecked++
 		default:
 			if i := slices.Index(t.Members[:], me.Identity.UID); i >= 0 {

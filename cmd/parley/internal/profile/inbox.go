@@ -61,7 +61,9 @@ func OpenInbox(path string) (*Inbox, error) {
 func (in *Inbox) base() *inboxBase { return &inboxBase{in.uid, in.Cursor, in.inboxEpoch} }
 
 func (in *Inbox) setBase(b *inboxBase) {
+	newest := max(in.Newest, b.Newest) // a base may have been made before the events in front of it
 	in.uid, in.Cursor, in.inboxEpoch = b.UID, b.Cursor, b.inboxEpoch
+	in.Newest = newest
 }
 
 // Begin makes it the inbox of an account, whose device continues after cursor. What another account
@@ -177,7 +179,7 @@ func (in *Inbox) advance(l inboxLine) {
 	case l.Base != nil:
 		in.setBase(l.Base)
 	case l.Event != nil && !l.Event.More && !l.Event.Former && max(l.Event.Epoch, 1) == in.CurrentEpoch():
-		in.Cursor = max(in.Cursor, l.Event.N)
+		in.Cursor, in.Newest = max(in.Cursor, l.Event.N), max(in.Newest, l.Event.Date)
 	}
 }
 

@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/client"
@@ -16,15 +17,20 @@ type inboxEpoch struct {
 	Had   uint64 `json:"had,omitempty"`   // the cursor in the epoch before
 	Kept  uint64 `json:"kept,omitempty"`  // the last log entry that the two epochs share
 
+	Newest   int64 `json:"newest,omitempty"`    // the latest date of a message that was stored; 0: not known
+	HadUntil int64 `json:"had_until,omitempty"` // Newest in the epoch before
+
 	Anchor session.Anchor `json:"anchor,omitzero"` // shows the cluster which history the cursor is of
 }
 
 // CurrentEpoch is the epoch of the cursor, counted from 1.
 func (e inboxEpoch) CurrentEpoch() uint64 { return max(e.Epoch, 1) }
 
-// StoredBefore tells whether an event was stored before the restore.
+// StoredBefore tells whether an event was stored before the restore. The cluster may have gone back in time before that, unseen by
+// this device, and given its numbers to later events. So only a message that is old enough counts.
 func (e inboxEpoch) StoredBefore(p *replica.Push) bool {
-	return p.Event.N <= e.Had && p.Event.Index <= e.Kept
+	old := e.HadUntil == 0 || p.Event.Kind == chat.MessageEvent && p.Message != nil && p.Message.Date <= e.HadUntil
+	return p.Event.N <= e.Had && p.Event.Index <= e.Kept && old
 }
 
 // Start is where the feed of device d goes on, in a cluster that is in this epoch.
@@ -44,13 +50,14 @@ func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint
 	next := inboxEpoch{Epoch: epoch}
 	if in.uid == uint64(d.UID) {
 		next.Had, next.Kept = in.Cursor, kept(in.CurrentEpoch())
+		next.Newest, next.HadUntil = in.Newest, in.Newest
 	}
 	return in.enter(next, after)
 }
 
 // GoBack has the inbox go on behind an event of a cluster that went back in time.
 func (in *Inbox) GoBack(after uint64, anchor session.Anchor) error {
-	return in.enter(inboxEpoch{Epoch: in.Epoch, Anchor: anchor}, after)
+	return in.enter(inboxEpoch{Epoch: in.Epoch, Newest: in.Newest, Anchor: anchor}, after)
 }
 
 func (in *Inbox) enter(next inboxEpoch, after uint64) error {

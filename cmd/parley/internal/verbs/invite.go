@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/invites"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -77,7 +78,7 @@ type openInviteJSON struct {
 	V     int    `json:"v"`
 	T     string `json:"t"`
 	State string `json:"state"`
-	trust.ListedInvite
+	invites.Listed
 }
 
 func listInvitesCommand(a *app.App) *cobra.Command {
@@ -113,7 +114,7 @@ func openInvites(ctx context.Context, s *cluster.Session) ([]chat.OpenInvite, er
 func listInvites(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	open, err := openInvites(ctx, s)
 	for _, v := range open {
-		listed := trust.ListInvite(v)
+		listed := invites.Describe(v)
 		r.Add(openInviteJSON{1, "invite", "open", listed}, safe.Text(listed.String()))
 	}
 	if len(open) == 0 {
@@ -128,7 +129,7 @@ func revokeInvite(name string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		meant, err := trust.FindInvites(open, name)
+		meant, err := invites.Find(open, name)
 		if err != nil {
 			return r, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchInvite), Text: err.Error(), Hint: "parley invite list shows the open ones"}
 		}
@@ -137,7 +138,7 @@ func revokeInvite(name string) cluster.Job {
 			if err != nil {
 				return r, err
 			}
-			listed := trust.ListInvite(v)
+			listed := invites.Describe(v)
 			r.Pos = uint64(reply.Pos.Index)
 			r.Add(openInviteJSON{1, "invite", "revoked", listed}, "revoked: "+safe.Text(listed.String()))
 		}

@@ -1,4 +1,5 @@
-package trust
+// Package invites lists open invites, and finds the one that a person names, for parley and parleyd.
+package invites
 
 import (
 	"cmp"
@@ -10,11 +11,14 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
-// ListedInvite is an open invite as parley and parleyd print it.
-type ListedInvite struct {
+const day = 24 * time.Hour
+
+// Listed is an open invite as parley and parleyd print it.
+type Listed struct {
 	ID        string `json:"id"`
 	By        string `json:"by"` // empty: an operator
 	Uses      uint64 `json:"uses"`
@@ -22,13 +26,13 @@ type ListedInvite struct {
 	ExpiresMs int64  `json:"expires_in_ms"`
 }
 
-// ListInvite describes an open invite.
-func ListInvite(v chat.OpenInvite) ListedInvite {
-	return ListedInvite{v.Hash.ID(), v.By, v.Uses, v.Admins, time.Duration(v.LeftNs).Milliseconds()}
+// Describe describes an open invite.
+func Describe(v chat.OpenInvite) Listed {
+	return Listed{v.Hash.ID(), v.By, v.Uses, v.Admins, time.Duration(v.LeftNs).Milliseconds()}
 }
 
 // String is a line for people. Its columns line up with those of other invites.
-func (v ListedInvite) String() string {
+func (v Listed) String() string {
 	role := "member"
 	if v.AdminUses == v.Uses {
 		role = "admin"
@@ -39,12 +43,12 @@ func (v ListedInvite) String() string {
 	if left > 2*day {
 		left = left.Round(day)
 	}
-	return fmt.Sprintf("%s  uses left %-5d  ends in %-9v  %-12s  by %s", v.ID, v.Uses, Lifetime(left), role, cmp.Or(v.By, "an operator"))
+	return fmt.Sprintf("%s  uses left %-5d  ends in %-9v  %-12s  by %s", v.ID, v.Uses, trust.Lifetime(left), role, cmp.Or(v.By, "an operator"))
 }
 
-// FindInvites gives the open invites that a person means by a name: an id, or the invite itself as a string or a link. Creators
+// Find gives the open invites that a person means by a name: an id, or the invite itself as a string or a link. Creators
 // choose the hashes, so several invites may have one id. It asks no server, and its error never repeats a secret code.
-func FindInvites(open []chat.OpenInvite, name string) (found []chat.OpenInvite, err error) {
+func Find(open []chat.OpenInvite, name string) (found []chat.OpenInvite, err error) {
 	id, err := inviteID(strings.TrimSpace(name))
 	if err != nil {
 		return nil, err
@@ -64,6 +68,7 @@ func inviteID(name string) (string, error) {
 	if _, err := hex.DecodeString(name); err == nil && len(name) == len(chat.InviteHash{}.ID()) {
 		return strings.ToLower(name), nil
 	}
+	name, _ = trust.FindToken(name)
 	// In a string and in a link the code comes last, behind a . or a #.
 	code, err := base64.RawURLEncoding.DecodeString(name[strings.LastIndexAny(name, ".#")+1:])
 	if err != nil || len(code) != wire.InviteLen {
