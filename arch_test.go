@@ -119,20 +119,22 @@ var rooms = []room{
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/diary realnet/realnettest " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
+	{name: "cmd/internal/shell"},
+	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/format", ours: "core/chat"},
-	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "core/chat core/session realnet/client realnet/trust",
+	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
 	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "core/chat core/replica linearizability realnet/client",
 		tests: "core/session"},
-	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "core/chat core/replica core/session realnet/client"},
+	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
-	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") +
+	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
@@ -142,12 +144,13 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/client", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode problem profile render safe textinput") +
-		"cmd/internal/invites core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13", tests: "golang.org/x/text"},
+		"cmd/internal/invites cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13",
+		tests: "cmd/internal/hinttest golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
-		"core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+		"cmd/internal/hinttest core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
-	{name: "cmd/parleyd", ours: machines + " cmd/internal/invites cmd/internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
-		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/parleybench/gauge realnet/realnettest realnet/recording"},
+	{name: "cmd/parleyd", ours: machines + " cmd/internal/invites cmd/internal/shell cmd/internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
+		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/internal/hinttest cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge " + machines + " linearizability realnet realnet/loopback realnet/recording"},
@@ -167,7 +170,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing core/replica/storagetest realnet/internal/testport realnet/realnettest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/realnettest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {
@@ -307,7 +310,7 @@ func TestImportBansBite(t *testing.T) {
 func TestBinariesAreFreeOfTests(t *testing.T) {
 	module, packages := ours(t)
 	for name := range packages {
-		if !strings.HasPrefix(name, "cmd/") {
+		if !strings.HasPrefix(name, "cmd/") || slices.Contains(testOnly, name) {
 			continue
 		}
 		for _, p := range goList(t, "-deps", "./"+name) {

@@ -184,7 +184,7 @@ func (s *Server) welcome(h *wire.PeerHello) *wire.PeerFrame {
 	return &wire.PeerFrame{Welcome: w}
 }
 
-var errWasRemoved = errors.New("is no member any more: parleyd join makes a new one, in an empty directory")
+var errWasRemoved = errors.New("is no member any more: parleyd join --data NEW_DIR makes a new one, in an empty directory")
 
 func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key) (*peer, error) {
 	self := NodeName(s.home.ID)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -121,9 +122,12 @@ func (s *Server) barrier(ctx context.Context) (raft.Index, error) {
 // ErrNotRunning says that no server answers on the socket of a directory.
 var ErrNotRunning = errors.New("no server runs there")
 
+// ErrNotAnswering says that a server holds the socket of a directory, but does not answer. The command was not sent.
+var ErrNotAnswering = errors.New("the server runs, but does not answer; nothing was changed")
+
 // TakeBackup asks the server that runs in dir for a snapshot, and gives it to take as it arrives.
 func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
-	cc, err := dialAdmin(dir)
+	cc, err := adminClient(dir) // a backup may wait for a server that is slow to begin
 	if err != nil {
 		return err
 	}
@@ -143,8 +147,25 @@ func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
 	return take(snap, &backupReader{stream: stream})
 }
 
-// dialAdmin connects to the server that runs in dir.
-func dialAdmin(dir string) (*grpc.ClientConn, error) {
+// greetWithin is how long a server has to greet on its socket. That takes no disk and no other server.
+const greetWithin = 3 * time.Second
+
+// dialAdmin connects to the server that runs in dir, once it has shown that it answers. The system accepts connections also for a
+// frozen process, which would then look like a cluster without a majority.
+func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
+	if probe, err := dialSocket(ctx, dir); err == nil { // adminClient reports a failure
+		defer probe.Close()
+		defer context.AfterFunc(ctx, func() { _ = probe.Close() })() // the call reports that
+		_ = probe.SetReadDeadline(time.Now().Add(greetWithin))
+		if _, err := probe.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) { // an HTTP/2 server speaks first
+			return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminName), ErrNotAnswering)
+		}
+	}
+	return adminClient(dir)
+}
+
+// adminClient connects to the server that runs in dir, whether it answers or not.
+func adminClient(dir string) (*grpc.ClientConn, error) {
 	path := filepath.Join(dir, adminName)
 	probe, err := dialSocket(context.Background(), dir)
 	if err != nil {

@@ -33,7 +33,7 @@ func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Mem
 }
 
 func askChange(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
-	cc, err := dialAdmin(dir)
+	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -86,8 +86,8 @@ func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, er
 	}
 }
 
-// Runs says that a server answers on the socket in dir.
+// Runs says that a server holds the socket in dir, even a frozen one.
 func Runs(dir string) bool {
-	cc, err := dialAdmin(dir)
+	cc, err := adminClient(dir)
 	return err == nil && cc.Close() == nil
 }

@@ -238,12 +238,12 @@ func LoadHome(dir string) (*Home, error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if halfReplaced(dir) {
-			return nil, fmt.Errorf("the recovery of %s did not finish: run parleyd recover again", dir)
+			return nil, fmt.Errorf("the recovery of %s did not finish: run recover again: parleyd recover --data DIR", dir)
 		}
 		if _, err := os.Stat(filepath.Join(dir, draftName)); err == nil {
 			return nil, fmt.Errorf("%s holds no server: making it did not finish. Run the same parleyd init, join or backup restore again", dir)
 		}
-		return nil, fmt.Errorf("%s holds no server: parleyd init makes one", dir)
+		return nil, fmt.Errorf("%s holds no server: check --data. parleyd init --data DIR makes the first one of a new cluster", dir)
 	} else if errors.Is(err, syscall.ENOTDIR) {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
 	} else if err != nil {

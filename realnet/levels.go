@@ -112,7 +112,7 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 
 // UpgradeCluster asks the server that runs in dir to put its newest feature level in force, and gives the level that is.
 func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
-	cc, err := dialAdmin(dir)
+	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return 0, err
 	}

@@ -42,7 +42,7 @@ func ResetPassword(ctx context.Context, dir, name, password string) error {
 }
 
 func operate(ctx context.Context, dir string, cmd chat.Command, password string) (chat.Result, error) {
-	cc, err := dialAdmin(dir)
+	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return chat.Result{}, err
 	}

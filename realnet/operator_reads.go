@@ -21,7 +21,7 @@ const (
 
 // ReadSettings asks the server that runs in dir for the settings in force.
 func ReadSettings(ctx context.Context, dir string) (list []chat.Setting, err error) {
-	cc, err := dialAdmin(dir)
+	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account,
 }
 
 func askAccounts(ctx context.Context, dir, from string) (*wire.AccountsReply, error) {
-	cc, err := dialAdmin(dir)
+	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.Ac
 
 // ReadInvites asks the server that runs in dir for the open invites, in the order in which they expire.
 func ReadInvites(ctx context.Context, dir string) ([]chat.OpenInvite, error) {
-	cc, err := dialAdmin(dir)
+	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
 	}

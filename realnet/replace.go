@@ -94,7 +94,8 @@ func prepareHome(dir, work string, create func(next string) error) error {
 		return err
 	}
 	if storeIsElsewhere(dir) {
-		return fmt.Errorf("%s is a link or a mount point, and cannot be moved: use parleyd backup create, then backup restore", datadir.StorePath(dir))
+		return fmt.Errorf("%s is a link or a mount point, and cannot be moved: use parleyd backup create FILE --data DIR, "+
+			"then parleyd backup restore FILE --name n1 --peers n1=HOST:PORT --data NEW_DIR", datadir.StorePath(dir))
 	}
 	next := filepath.Join(work, "new")
 	if err := create(next); err != nil {

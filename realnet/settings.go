@@ -23,7 +23,7 @@ func (s *Server) logIgnored() {
 		strict := json.NewDecoder(bytes.NewReader(text))
 		strict.DisallowUnknownFields()
 		if err := strict.Decode(new(homeFile)); err != nil {
-			s.log.Warn("a field of node.json is ignored: use parleyd set, or the flags of parleyd serve", "path", path, "reason", err)
+			s.log.Warn("a field of node.json is ignored: use parleyd set, or the flags that parleyd serve --help lists", "path", path, "reason", err)
 		}
 	}
 	inForce := s.settings.Load().Describe()

@@ -541,5 +541,5 @@ func (l *lineage) warningOf(ancestor string, old succession.Server, m met, prove
 		return ""
 	}
 	return fmt.Sprintf("%v of the cluster before this one was started at %s, and was told to stop. Disable its service. "+
-		"parleyd backup create saves what only it has", old.ID, old.Address)
+		"parleyd backup create FILE --data OLD_DIR saves what only it has", old.ID, old.Address)
 }

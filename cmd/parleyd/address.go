@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"parley/cmd/internal/shell"
 	"parley/realnet"
 )
 
@@ -18,7 +19,7 @@ import (
 func missingAddressRemedy(advertised string) string {
 	_, port, _ := net.SplitHostPort(advertised)
 	return fmt.Sprintf("Start it once with  --advertise %s --listen :%s  if it is behind NAT or a proxy, as in most clouds. "+
-		"Start it once with --advertise HOST:PORT if it has a new address, and add --peer HOST:PORT of a member if all have moved", advertised, port)
+		"Start it once with --advertise HOST:PORT if it has a new address, and add --peer HOST:PORT of a member if all have moved", shell.Word(advertised), port)
 }
 
 const movedRemedy = "If addresses have changed, start each server once with --advertise HOST:PORT, and with --peer HOST:PORT of another"
@@ -94,7 +95,7 @@ func noteAddress(ctx context.Context, w io.Writer, advertised, listen string) {
 		fmt.Fprintf(w, "warning: %v. The server will wait for it.\n%s\n", missing, missingAddressRemedy(advertised))
 	case loopback && listen == advertised && !realnet.MeansLoopback(listen):
 		fmt.Fprintf(w, "warning: %s is a loopback address here (see /etc/hosts), so other machines will not reach the server.\n"+
-			"Start it once with  --advertise %s --listen :%s\n", host, advertised, port)
+			"Start it once with  --advertise %s --listen :%s\n", host, shell.Word(advertised), port)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parley/cmd/internal/shell"
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -383,7 +384,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 	}
 	return withBackup(cmd.Context(), io, file, scratch, func(b *backup.Backup) error {
 		return f.found(cmd, io, founding{
-			command: "parleyd backup restore FILE",
+			command: "parleyd backup restore FILE --name NAME",
 			birth: func(members []realnet.Member) (realnet.Birth, error) {
 				birth, err := b.BirthAt(cmp.Or(f.cluster, b.Head.Name), members, time.Now())
 				if err != nil {
@@ -399,10 +400,10 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 				fmt.Fprintln(io.err, "a backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
 				if f.token == "" && !cmd.Flags().Changed("peers") {
 					fmt.Fprintf(io.err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
-						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, dir, f.name)
+						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, shell.Path(dir), f.name)
 				}
 				if f.token == "" {
-					fmt.Fprintln(io.err, "the servers have new keys: people give  parley join  what  parleyd invite --no-code  prints, and stay logged in")
+					fmt.Fprintln(io.err, "the servers have new keys: people give  parley join  what  "+dirOf(dir).command("parleyd invite --no-code")+"  prints, and stay logged in")
 				}
 				return nil
 			},

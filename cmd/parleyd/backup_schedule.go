@@ -186,7 +186,7 @@ func showSchedule(ctx context.Context, io stdio, data string) error {
 		return config(err, "")
 	}
 	if plan.dir == "" {
-		fmt.Fprintf(io.out, "%s makes no backups; start it once with --backups DIR\n", realnet.NodeName(home.ID))
+		fmt.Fprintf(io.out, "%s makes no backups; %s\n", realnet.NodeName(home.ID), dirOf(data).complete("start it once with --backups DIR"))
 		return nil
 	}
 	fmt.Fprintf(io.out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.dir, plan.keep)
@@ -203,7 +203,7 @@ func showSchedule(ctx context.Context, io stdio, data string) error {
 		return err
 	}
 	if folder.newestGood(now) == nil {
-		return &exitError{exitNo, errors.New("there is no good backup"), "parleyd status --data " + shellWord(data) + "  says why"}
+		return &exitError{exitNo, errors.New("there is no good backup"), "parleyd status says why"}
 	}
 	return nil
 }

@@ -100,8 +100,10 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 func TestStatusWithoutMajorityNamesBackups(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	v := view{Members: []memberView{{ID: "n1", Backups: &backupView{AgeMs: -1, Error: "it has failed"}}}}
-	if v.printBackups(&out); out.String() != "n1 has no good backup\nbackups of n1: it has failed\n" {
-		t.Errorf("it prints %q", out.String())
+	v := view{Size: 1, Members: []memberView{{ID: "n1", Backups: &backupView{AgeMs: -1, Error: "it has failed"}}}}
+	v.weigh()
+	v.printBackups(&out)
+	if err := v.verdict(); out.String() != "n1 has no good backup\n" || !strings.HasSuffix(err.Error(), "; backups of n1: it has failed") {
+		t.Errorf("it prints %q, and ends with %q", out.String(), err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/internal/shell"
 	"parley/realnet"
 )
 
@@ -169,7 +170,7 @@ func (s *scheduler) obstacle(listed error, mount string) error {
 		}
 	}
 	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
-		return fmt.Errorf("%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s", dir, shellWord(dir))
+		return fmt.Errorf("%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s", dir, shell.Path(dir))
 	}
 	return nil
 }

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"parley/cmd/internal/shell"
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/progress"
@@ -108,23 +107,10 @@ func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atom
 }
 
 func (c *creation) noAnswer(home *realnet.Home, why string) error {
-	alone := "parleyd backup create " + shellWord(c.file) + " --data " + shellWord(c.data)
+	alone := dirOf(c.data).command("parleyd backup create " + shell.Path(c.file))
 	if c.scratch != "" {
-		alone += " --scratch " + shellWord(c.scratch)
+		alone += " --scratch " + shell.Path(c.scratch)
 	}
 	return &exitError{exitNobody, fmt.Errorf("no backup was made: %s %s", realnet.NodeName(home.ID), why),
 		"to back up what this server alone has, while it runs:  " + alone + " --alone"}
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-// shellWord writes a path so that a shell and parleyd read it back as it is.
-func shellWord(path string) string {
-	if len(path) > 1 && path[0] == '-' {
-		path = "./" + path
-	}
-	if plainWord.MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }

@@ -87,9 +87,6 @@ func (m *memberView) backupProblems() []string {
 func (v *view) printBackups(w io.Writer) {
 	for _, m := range v.Members {
 		m.printBackup(w)
-		if problems := m.backupProblems(); v.Leader == "" && problems != nil { // then the verdict names no other problem
-			fmt.Fprintln(w, problems[0])
-		}
 	}
 	if !slices.ContainsFunc(v.Members, func(m memberView) bool { return m.Backups != nil }) {
 		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR\n", either(v.Up < v.Size, "that is up ", ""))

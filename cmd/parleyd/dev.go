@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/core/chat"
 	"parley/realnet"
 )
@@ -79,7 +80,7 @@ func chatLine(peers string, members []realnet.Member) string {
 		for _, m := range members {
 			addresses = append(addresses, m.Address)
 		}
-		line += " --server " + strings.Join(addresses, ",")
+		line += " --server " + shell.Word(strings.Join(addresses, ","))
 	}
 	return line + "   (try 1|ada)"
 }
@@ -238,7 +239,7 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 			d.stop()
 			return nil
 		case c := <-d.ended:
-			fmt.Fprintf(d.log, "%s  has ended (%v); start it again with:  parleyd serve --data %s\n", c.name, how(c.err), c.dir)
+			fmt.Fprintf(d.log, "%s  has ended (%v); start it again with:  %s\n", c.name, how(c.err), dirOf(c.dir).start())
 		}
 	}
 	d.stop()

@@ -90,7 +90,7 @@ func serverDirs() (dirs []string, err error) {
 		case why == nil:
 			dirs = append(dirs, dir)
 		case dir == serviceData && errors.Is(why, fs.ErrPermission):
-			err = &exitError{exitUsage, fmt.Errorf("this user may not read %s", dir), "run the command with sudo -u parley"}
+			err = &exitError{exitUsage, fmt.Errorf("this user may not read %s", dir), sudoRemedy}
 		}
 	}
 	return dirs, err

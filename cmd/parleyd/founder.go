@@ -59,14 +59,15 @@ func (f *founder) found(cmd *cobra.Command, io stdio, how founding) error {
 	}
 	fmt.Fprintf(io.err, "made %s for %s of cluster %s\n", dir, f.name, birth.Name)
 	if f.token == "" {
-		fmt.Fprintf(io.err, "on the other founders run  %s --name NAME --cluster -  and paste this token, which is a secret:\n", how.command)
+		sameData := either(f.data == "", "", " --data DIR")
+		fmt.Fprintf(io.err, "on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n", how.command, sameData)
 		fmt.Fprintln(io.out, birth.Token())
 		if err := tellFirstInvite(io, dir, &birth); err != nil {
 			return err
 		}
 	}
 	noteAddress(cmd.Context(), io.err, birth.Address(id), home.Listen)
-	fmt.Fprintf(io.err, "run it with:  %s\n", startCommand(dir))
+	fmt.Fprintf(io.err, "run it with:  %s\n", dirOf(dir).start())
 	return nil
 }
 

@@ -76,7 +76,7 @@ func newInit(io stdio) *cobra.Command {
 			case advertise != "":
 				return usage("--advertise is for a server that begins alone: founders have their addresses in --peers")
 			}
-			return f.found(cmd, io, founding{command: "parleyd init", settled: policyNames, create: createHome,
+			return f.found(cmd, io, founding{command: "parleyd init --name NAME", settled: policyNames, create: createHome,
 				birth: func(members []realnet.Member) (realnet.Birth, error) { return policy.birth(f.cluster, members) }})
 		},
 	}
@@ -108,8 +108,8 @@ func (f *founder) foundAlone(ctx context.Context, io stdio, advertise string, po
 		where = "this machine, twice,"
 	}
 	noteAddress(ctx, io.err, address, cmp.Or(f.listen, address))
-	fmt.Fprintf(io.err, "run it with:  %s\n", startCommand(dir))
-	tellToken(io, where, token)
+	fmt.Fprintf(io.err, "run it with:  %s\n", dirOf(dir).start())
+	tellToken(io, dirOf(dir), where, token)
 	return tellFirstInvite(io, dir, &birth)
 }
 

@@ -53,7 +53,7 @@ func (f *inviteFlags) run(ctx context.Context, io stdio) error {
 	}
 	in := keys.Invitation(nil)
 	if len(in.Keys) == 0 {
-		return config(errors.New("this server has no key yet"), "start it with this version: parleyd serve --data "+f.data)
+		return config(errors.New("this server has no key yet"), "start it with this version: "+dirOf(f.data).start())
 	}
 	if !keys.Required {
 		fmt.Fprintln(io.err, "parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
@@ -150,7 +150,7 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 	}
 	meant, err := invites.Find(open, name)
 	if err != nil {
-		return nil, &exitError{exitNo, err, "parleyd invite list --data " + data + " shows the open ones"}
+		return nil, &exitError{exitNo, err, "parleyd invite list shows the open ones"}
 	}
 	for _, v := range meant {
 		if err := operate(ctx, data, chat.RevokeInvite{Hash: v.Hash}); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/core/raft"
 	"parley/realnet"
 )
@@ -36,7 +37,7 @@ func newInviteServer(io stdio) *cobra.Command {
 			return askToChange(cmd.Context(), data, func(ctx context.Context) error {
 				token, err := realnet.InviteServer(ctx, data, old)
 				if err == nil {
-					tellToken(io, "the new machine", token)
+					tellToken(io, dirOf(data), "the new machine", token)
 				}
 				if err == nil && onlyLoopback(token) {
 					fmt.Fprintln(io.err, "only this machine can reach the addresses in it: "+loopbackRemedy)
@@ -56,8 +57,13 @@ func onlyLoopback(token realnet.JoinToken) bool {
 	return !slices.ContainsFunc(token.Servers, func(address string) bool { return !realnet.MeansLoopback(address) })
 }
 
-func tellToken(io stdio, where string, token realnet.JoinToken) {
-	fmt.Fprintf(io.err, "within an hour, run  parleyd join --data DIR  on %s and paste this token, which is a secret:\n", where)
+// tellToken expects the new server to be installed as the one in dir is.
+func tellToken(io stdio, dir serverDir, where string, token realnet.JoinToken) {
+	join := "parleyd join --data DIR"
+	if dir.service && !onlyLoopback(token) {
+		join = asService + "parleyd join --no-serve --data " + serviceData
+	}
+	fmt.Fprintf(io.err, "within an hour, run  %s  on %s and paste this token, which is a secret:\n", join, where)
 	fmt.Fprintln(io.out, token)
 }
 
@@ -119,14 +125,17 @@ func join(ctx context.Context, io stdio, token realnet.JoinToken, data, listen, 
 	case errors.As(err, new(*realnet.ChangeRefused)):
 		return err
 	case errors.Is(err, realnet.ErrNoMember):
-		return &exitError{exitNobody, err, noMemberRemedy(token, err)}
+		return &exitError{exitNobody, err, noMemberRemedy(token, err) + ". " + otherTokenRemedy}
 	case err != nil:
 		return notMade(data, err, "a new member needs an empty directory: choose another --data, or move this one away")
 	}
 	fmt.Fprintf(io.err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
-		data, realnet.NodeName(home.ID), home.Name, address, startCommand(data))
+		data, realnet.NodeName(home.ID), home.Name, address, dirOf(data).start())
 	return nil
 }
+
+// otherTokenRemedy is needed because a token names only the servers of its time: that of init names one.
+const otherTokenRemedy = "If those servers stay down or frozen, parleyd invite server on another one prints a token that names all"
 
 // noMemberRemedy tells a cluster that cannot be reached from one that cannot decide.
 func noMemberRemedy(token realnet.JoinToken, err error) string {
@@ -158,7 +167,7 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 		return "", usage("other machines cannot reach %s: this one is %s to them", address, local)
 	}
 	host, port, _ := net.SplitHostPort(address)
-	remedy := fmt.Sprintf("give  --advertise %s --listen :%s", address, port)
+	remedy := fmt.Sprintf("give  --advertise %s --listen :%s", shell.Word(address), port)
 	switch loopback, err := realnet.TryListen(ctx, cmp.Or(listen, address)); {
 	case listen == "" && errors.As(err, new(*realnet.MissingAddressError)):
 		return "", config(err, "correct --advertise. If the others do reach this machine there, as behind NAT or in most clouds, "+remedy)

@@ -68,7 +68,7 @@ func run(args []string, io stdio) int {
 	defer stop()
 	root := newRoot(io)
 	root.SetArgs(args)
-	return report(root.ExecuteContext(progress.With(ctx, progress.New(io.err))), io.err)
+	return report(completeHints(root.ExecuteContextC(progress.With(ctx, progress.New(io.err)))), io.err)
 }
 
 // report prints an error and picks the exit code.

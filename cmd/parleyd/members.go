@@ -131,9 +131,10 @@ func showMembers(ctx context.Context, io stdio, data string, asJSON bool) error 
 	switch {
 	case v.Size == 0 && realnet.Runs(data):
 		return &exitError{exitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s", home.Address(home.ID)),
-			"check the firewall and --advertise. Behind NAT, parleyd status --data " + data + " --server HOST:PORT asks it where it listens"}
+			"check that its process is not stopped, the firewall and --advertise. Behind NAT, " +
+				dirOf(data).command("parleyd status --server HOST:PORT") + " asks it where it listens"}
 	case v.Size == 0:
-		return &exitError{exitNobody, fmt.Errorf("no server answers at %s", strings.Join(addressesOf(home), ", ")), "start it: parleyd serve --data " + data + ". " + movedRemedy}
+		return &exitError{exitNobody, fmt.Errorf("no server answers at %s", strings.Join(addressesOf(home), ", ")), "start it: " + dirOf(data).start() + ". " + movedRemedy}
 	case asJSON:
 		return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, "leader": v.Leader, "members": v.Members})
 	}

@@ -70,8 +70,8 @@ func (r *recovery) run(ctx context.Context, std stdio) error {
 	}
 	report, err := os.ReadFile(filepath.Join(r.data, reportName))
 	fmt.Fprintf(std.out, "%sthe old files are kept in %s\n", report, kept)
-	fmt.Fprintf(std.err, "run it with:  parleyd serve --data %s\nthen add servers with:  parleyd invite server --data %[1]s\n"+
-		"%s", r.data, r.advice())
+	dir := dirOf(r.data)
+	fmt.Fprintf(std.err, "run it with:  %s\nthen add servers with:  %s\n%s", dir.start(), dir.command("parleyd invite server"), r.advice())
 	return err
 }
 
@@ -229,7 +229,7 @@ func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) (answering [
 		case s.Err != nil:
 		case !r.force && !ours && s.Epoch > w.Home.Epoch:
 			return nil, config(fmt.Errorf("the server at %s was recovered already", s.Address),
-				"join it: parleyd invite server there, parleyd join here. --force makes a second cluster")
+				"join it: parleyd invite server there, parleyd join --data NEW_DIR here. --force makes a second cluster")
 		case !r.force && ours && s.Commit > uint64(realnet.LogEnd(w.Found).Index):
 			return nil, config(fmt.Errorf("the server at %s has more than this one", s.Address),
 				"start this server again, or stop that one and recover there. --force gives up what it has")
@@ -239,8 +239,8 @@ func (r *recovery) askOthers(ctx context.Context, w *realnet.Whole) (answering [
 	}
 	if len(running) > 0 && !r.force {
 		return nil, config(fmt.Errorf("servers of this cluster still run, at %s", strings.Join(running, ", ")),
-			"if they are a majority with this one, start it: parleyd members remove drops the lost ones. If not, stop them, and recover "+
-				"the one whose log ends latest (parleyd log inspect). --force goes on all the same")
+			"if they are a majority with this one, start it: "+dirOf(r.data).start()+"; then parleyd members remove NAME drops a lost one. "+
+				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). --force goes on all the same")
 	}
 	for _, m := range w.Home.Servers() {
 		if slices.Contains(running, m.Address) {

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"syscall"
 
+	"parley/cmd/internal/shell"
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/sqlite"
@@ -21,6 +23,11 @@ func (r remedy) of(alone bool) string {
 	return r.several
 }
 
+const (
+	restoreCommand = "parleyd backup restore FILE --name n1 --peers n1=HOST:PORT --data NEW_DIR"
+	joinHere       = "parleyd join --data NEW_DIR here, with an empty directory"
+)
+
 var (
 	diskRemedy = remedy{
 		several: "nothing acknowledged is lost, and the others go on as long as they are a majority. Look at the disk (the system's log has " +
@@ -30,20 +37,20 @@ var (
 	}
 	missingRemedy = remedy{
 		several: "bring its store back, if it was moved. If it is lost, keep this server off: it has lost its votes and acknowledged entries",
-		alone:   "bring its store back, if it was moved. If it is lost, parleyd backup restore makes a new cluster of a backup",
+		alone:   "bring its store back, if it was moved. If it is lost, " + restoreCommand + " makes a new cluster of a backup",
 	}
 	damagedRemedy = "keep the directory as it is: there is no other server that has what is missing. All that is sound in it goes into a " +
-		"backup with  parleyd backup create FILE --data DIR --damaged,  and parleyd backup restore makes a new cluster of that"
+		"backup with  parleyd backup create FILE --data DIR --damaged,  and " + restoreCommand + " makes a new cluster of that"
 	rolledBackRemedy = "if its newest directory is still somewhere, put that back, whole. If it is lost, make a new cluster of what this " +
-		"one has: parleyd backup create, then backup restore"
+		"one has: parleyd backup create FILE, then " + restoreCommand
 )
 
-const majorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data DIR goes on with the directory that has most"
+const majorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most"
 
 // replaceRemedy follows what is said of a server that must stay off. It cannot know whether the others go on.
 func replaceRemedy(h *realnet.Home) string {
 	return fmt.Sprintf(".\nIf a majority of the servers runs, bring this machine back as a new member: parleyd invite server --instead-of %s on one of them, "+
-		"and parleyd join here, with an empty directory.\n%s", realnet.NodeName(h.ID), majorityRemedy)
+		"and %s.\n%s", realnet.NodeName(h.ID), joinHere, majorityRemedy)
 }
 
 // refuse says what to do about what ended the server in dir, or keeps a command from its data: whether a person must look
@@ -63,12 +70,12 @@ func refuse(dir string, err error) error {
 	switch {
 	case errors.Is(err, realnet.ErrRemoved):
 		return config(err, "this directory never serves again. To bring the machine back as a new member: parleyd invite server on any server, "+
-			"and parleyd join here, with an empty directory")
+			"and "+joinHere)
 	case errors.Is(err, realnet.ErrSuperseded):
-		return config(err, "nothing was deleted: parleyd backup create FILE --data "+dir+" saves what this server has. To bring the machine back: "+
-			"parleyd invite server on the new cluster, and parleyd join here, with an empty directory")
+		return config(err, "nothing was deleted: parleyd backup create FILE saves what this server has. To bring the machine back: "+
+			"parleyd invite server on the new cluster, and "+joinHere)
 	case errors.Is(err, realnet.ErrTwin):
-		return config(err, "do not start this copy again. For one more server: parleyd invite server on any server, and parleyd join here, with an empty directory")
+		return config(err, "do not start this copy again. For one more server: parleyd invite server on any server, and "+joinHere)
 	case errors.As(err, &old):
 		return config(err, "run a newer version of parleyd here: the other servers have it. The data is as it was")
 	case errors.As(err, &refused) && refused.Reason == sqlite.Damaged:
@@ -85,10 +92,22 @@ func refuse(dir string, err error) error {
 	case errors.As(err, &refused):
 		return config(err, refused.Hint)
 	case path != "" && (errors.Is(err, fs.ErrPermission) || sqlite.Failed(err)):
-		return config(fmt.Errorf("%w: %s belongs to %s, and this is %s", err, path, owner, us),
-			fmt.Sprintf("run parleyd as %s, or have root give %s all of it:  chown -R %s %s", owner, us, us, dir))
+		return config(fmt.Errorf("%w: %s belongs to %s, and this is %s", err, path, owner, us), dirOf(dir).ownerRemedy(owner, us))
 	}
 	return openError(err, alone)
+}
+
+// ownerRemedy is for a user, us, who cannot open a file of another owner. It never takes the service's files away from it.
+func (d serverDir) ownerRemedy(owner, us string) string {
+	if d.service && us != serviceUser {
+		return sudoRemedy
+	}
+	path := d.path
+	if info, err := os.Lstat(path); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		path += "/" // else chown changes only the link
+	}
+	chown := fmt.Sprintf("have root give %s all of it:  chown -R %[1]s %s", us, shell.Path(path))
+	return either(d.service, chown, "run parleyd as "+owner+", or "+chown)
 }
 
 // openError is refuse for what the system says, whatever directory it is about.

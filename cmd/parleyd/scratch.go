@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -64,7 +65,7 @@ func besideOf(file string) (string, error) {
 	dir := filepath.Dir(file)
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, os.ErrNotExist):
-		return "", config(fmt.Errorf("write %s: there is no directory %s", file, dir), "make it first:  mkdir -p "+dir)
+		return "", config(fmt.Errorf("write %s: there is no directory %s", file, dir), "make it first:  mkdir -p "+shell.Path(dir))
 	case err != nil:
 		return "", config(fmt.Errorf("write %s: %w", file, err), "")
 	case !info.IsDir():

@@ -45,7 +45,7 @@ func newServe(io stdio) *cobra.Command {
 			}
 			f.progress = progress.From(cmd.Context())
 			io := stdio{io.in, f.progress.Above(io.out), f.progress.Above(io.err)}
-			return unhurried(io, f.missing, func(io stdio) error { return f.run(cmd.Context(), io) })
+			return unhurried(io, f.missing, func(io stdio) error { return completeHints(cmd, f.run(cmd.Context(), io)) })
 		},
 	}
 	f.monitoring.add(cmd)
@@ -80,7 +80,7 @@ func newServe(io stdio) *cobra.Command {
 
 func (f *serveFlags) run(ctx context.Context, io stdio) error {
 	if f.data == "" {
-		return &exitError{exitUsage, errors.New("serve needs --data DIR"), "parleyd init makes a directory; parleyd dev runs three servers at once"}
+		return &exitError{exitUsage, errors.New("serve needs --data DIR"), noDirectoryRemedy()}
 	}
 	if f.answers < 1<<20 || f.requests < 1 || f.requests > 1<<20 {
 		return usage("--answers is %v and --requests %d: want at least 1MiB, and 1 to %d", &f.answers, f.requests, 1<<20)
@@ -142,6 +142,14 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 			return nil
 		}
 	}
+}
+
+// noDirectoryRemedy names the server that is here, if there is one: a second init would begin another cluster.
+func noDirectoryRemedy() string {
+	if dir, _ := findServer(); dir != "" {
+		return "there is a server here: " + dirOf(dir).start()
+	}
+	return "parleyd init makes a directory; parleyd dev runs three servers at once"
 }
 
 // live is one life of the server. When a disk does not answer, or something has run out, there is another.

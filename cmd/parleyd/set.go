@@ -66,7 +66,7 @@ func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
 	case "exclusive":
 		fmt.Fprintln(io.err, "people who were logged in on several devices log in again on one")
 	case "invite":
-		fmt.Fprintf(io.err, "new people need an invite: parleyd invite --data %s\n", f.data)
+		fmt.Fprintf(io.err, "new people need an invite: %s\n", dirOf(f.data).command("parleyd invite"))
 	}
 	f.tellIfOff(ctx, io, set)
 	return nil
@@ -79,12 +79,12 @@ func (f *setFlags) tellIfOff(ctx context.Context, io stdio, set chat.Set) {
 	}
 	list, _ := readSettings(ctx, f.data)
 	if slices.ContainsFunc(list, func(s chat.Setting) bool { return s.Name == "send-rate" && s.Value == "0" }) {
-		fmt.Fprintf(io.err, "this limit is off while send-rate is 0; to put it in force: parleyd set send-rate 5 --data %s\n", f.data)
+		fmt.Fprintf(io.err, "this limit is off while send-rate is 0; to put it in force: %s\n", dirOf(f.data).command("parleyd set send-rate 5"))
 	}
 }
 
 func (f *setFlags) misuse(err error) error {
-	return &exitError{exitUsage, err, "parleyd set --data " + f.data + " shows all settings"}
+	return &exitError{exitUsage, err, "parleyd set shows all settings"}
 }
 
 // show prints the setting that is named, or all.

@@ -69,7 +69,7 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 		if dir != "" && slices.ContainsFunc(addresses, func(a string) bool { _, member := own.Servers[a]; return member }) {
 			keys.StatusKey = own.StatusKey
 		}
-		return addresses, keys, "", nil
+		return addresses, keys, "start the servers, or correct --server. " + movedRemedy, nil
 	}
 	if dir != "" && (dir == os.Getenv(dataVariable) || realnet.Runs(dir)) {
 		return f.serversOf(dir)
@@ -86,6 +86,7 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys realne
 
 // serversOf is whom for a server's directory.
 func (f *statusFlags) serversOf(dir string) (addresses []string, keys realnet.ClusterKeys, hint string, err error) {
+	f.data = dir // for completeHints
 	home, err := realnet.LoadHome(dir)
 	if err == nil {
 		keys, err = realnet.ReadKeys(dir)
@@ -100,9 +101,10 @@ func (f *statusFlags) serversOf(dir string) (addresses []string, keys realnet.Cl
 		addresses = []string{home.Address(home.ID)}
 	}
 	if realnet.Runs(dir) {
-		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: check its log and the network", nil
+		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: " +
+			"check its log and the network, and that its process is not stopped", nil
 	}
-	return addresses, keys, "start it: parleyd serve --data " + dir, nil
+	return addresses, keys, "start it: " + dirOf(dir).start() + ". " + movedRemedy, nil
 }
 
 func (f *statusFlags) run(ctx context.Context, io stdio) error {
@@ -137,7 +139,9 @@ type statusView interface {
 
 func (f *statusFlags) look(ctx context.Context, addresses []string, keys realnet.ClusterKeys, hint string) statusView {
 	if f.only {
-		return lookAtOne(ctx, addresses[0], keys)
+		v := lookAtOne(ctx, addresses[0], keys)
+		v.ifDown = hint
+		return v
 	}
 	v := lookWith(ctx, addresses, keys)
 	v.ifNobody = hint

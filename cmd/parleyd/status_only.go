@@ -21,6 +21,8 @@ type serverView struct {
 	Health  string     `json:"health"` // ok, degraded, no leader, down
 	Server  memberView `json:"server"`
 	Wrong   []string   `json:"problems"`
+
+	ifDown string // what to do if it does not answer; empty: nothing is known
 }
 
 func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *serverView {
@@ -75,6 +77,10 @@ func (v *serverView) verdict() error {
 		return nil
 	case "degraded":
 		return err
+	case "down":
+		if v.ifDown != "" {
+			return &exitError{exitNoQuorum, err, v.ifDown + ". Without --only, status asks all servers"}
+		}
 	}
 	return &exitError{exitNoQuorum, err, "without --only, status asks all servers"}
 }

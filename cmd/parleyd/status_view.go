@@ -305,17 +305,32 @@ func (v *view) weigh() {
 func (v *view) verdict() error {
 	switch {
 	case v.Health == "no majority" && len(v.TLSErrors) > 0:
-		return &exitError{exitNoQuorum, errors.New(strings.Join(v.TLSErrors, "; ")), "check the addresses, and that each server runs in its own directory"}
+		return &exitError{exitNoQuorum, errors.New(strings.Join(v.Wrong, "; ")), "check the addresses, and that each server runs in its own directory"}
 	case v.Size == 0:
 		return &exitError{exitNoQuorum, errors.New("no server answers"),
 			cmp.Or(v.ifNobody, "parleyd dev starts three on this machine; --server names others")}
 	case v.Health == "no majority":
-		return &exitError{code: exitNoQuorum, err: errors.New("no leader that a majority follows: nothing is acknowledged until there is one"),
-			hint: "start the servers that are down. " + movedRemedy + ". " + majorityRemedy}
+		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"}, v.Wrong...)
+		return &exitError{exitNoQuorum, errors.New(strings.Join(problems, "; ")), v.leaderRemedy()}
 	case v.Health == "degraded":
 		return &exitError{code: exitNo, err: errors.New(strings.Join(v.Wrong, "; "))}
 	}
 	return nil
+}
+
+// leaderRemedy is for a cluster without a leader. It names recover only if too few voters answer to elect one.
+func (v *view) leaderRemedy() string {
+	up := 0
+	for _, m := range v.Members {
+		if m.Role == "voter" && m.State != "down" {
+			up++
+		}
+	}
+	if up > v.voters()/2 {
+		return "a majority runs, so ask again in a few seconds. If there is still no leader, start the servers that are down, " +
+			"and read the logs of the others. " + movedRemedy
+	}
+	return "start the servers that are down. " + movedRemedy + ". " + majorityRemedy
 }
 
 func (v *view) print(w io.Writer, asJSON bool) error {

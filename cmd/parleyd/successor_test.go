@@ -39,6 +39,9 @@ func (s *servers) superseded(i, since int) {
 	if code != exitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
 		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
 	}
+	if !strings.Contains(log, "parleyd backup create FILE --data "+s.dirs[i]+" saves") {
+		s.t.Errorf("the hint of %s lacks its directory:\n%s", name(i), log)
+	}
 }
 
 // returns starts old servers together, and wants them all to stop for good.

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"time"
 
 	"parley/realnet"
@@ -69,14 +68,4 @@ func notifySystemd(state string) error {
 	}
 	_, err = conn.Write([]byte(state))
 	return err
-}
-
-// startCommand is what an operator types to start the server in dir.
-func startCommand(dir string) string {
-	for _, units := range []string{"/usr/lib", "/usr/local/lib", "/etc"} {
-		if _, err := os.Stat(units + "/systemd/system/parleyd.service"); err == nil && filepath.Clean(dir) == serviceData {
-			return "sudo systemctl enable --now parleyd"
-		}
-	}
-	return "parleyd serve --data " + dir
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,15 +30,11 @@ func upgrade(ctx context.Context, io stdio, data string) error {
 	if _, err := realnet.LoadHome(data); err != nil {
 		return refuse(data, err)
 	}
-	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
-	defer stop()
-	level, err := realnet.UpgradeCluster(ctx, data)
-	switch {
-	case errors.Is(err, realnet.ErrNotRunning):
-		return &exitError{exitNobody, err, "start it: parleyd serve --data " + data}
-	case err != nil:
-		return &exitError{exitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
-	}
-	fmt.Fprintf(io.out, "feature level %d is in force\n", level)
-	return nil
+	return askServer(ctx, data, func(ctx context.Context) error {
+		level, err := realnet.UpgradeCluster(ctx, data)
+		if err == nil {
+			fmt.Fprintf(io.out, "feature level %d is in force\n", level)
+		}
+		return err
+	})
 }

@@ -130,7 +130,7 @@ func (f *userFlags) warnOfInvites(ctx context.Context, name string) {
 	open, _ := readInvites(ctx, f.data) // the password is set all the same
 	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
 		fmt.Fprintf(f.io.err, "parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
-			"To end them: parleyd user role %[1]s member --data %s\n", name, f.data)
+			"To end them: %s\n", name, dirOf(f.data).command("parleyd user role "+name+" member"))
 	}
 }
 
@@ -201,15 +201,17 @@ func explainOperator(data string, err error) error {
 		if _, err := realnet.LoadHome(data); err != nil {
 			return refuse(data, err)
 		}
-		return &exitError{exitNobody, err, "start it: parleyd serve --data " + data}
+		return &exitError{exitNobody, err, "start it: " + dirOf(data).start()}
+	case errors.Is(err, realnet.ErrNotAnswering):
+		return &exitError{exitNo, err, dirOf(data).frozenRemedy()}
 	case errors.As(err, &refused):
 		return explainRefused(refused)
 	case errors.Is(err, realnet.ErrBadPassword):
 		return err
 	case err != nil && strings.Contains(err.Error(), "waits for parleyd upgrade"):
-		return &exitError{exitNo, err, "once all servers run this version: parleyd upgrade --data " + data + ". Older versions cannot take part afterwards"}
+		return &exitError{exitNo, err, "once all servers run this version: parleyd upgrade. Older versions cannot take part afterwards"}
 	case err != nil:
-		return &exitError{exitNo, err, "parleyd status --data " + data + " shows all servers. This command can be given again at any time"}
+		return &exitError{exitNo, err, "parleyd status shows all servers. This command can be given again at any time"}
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func newPassword(ctx context.Context, io stdio, name string) (string, error) {
 
 func confirmDeletion(ctx context.Context, io stdio, name string) error {
 	if _, typed := terminalOf(io); !typed {
-		return &exitError{exitUsage, errors.New("deleting an account cannot be undone"), "add --yes to do it; parleyd user suspend can be undone"}
+		return &exitError{exitUsage, errors.New("deleting an account cannot be undone"), "add --yes to do it; parleyd user suspend NAME can be undone"}
 	}
 	answer, err := promptLine(ctx, io, "This cannot be undone. Type the name to delete "+name+": ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), name) {

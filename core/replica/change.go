@@ -115,7 +115,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	to := from.Clone()
 	to.Servers = slices.DeleteFunc(to.Servers, func(o raft.Server) bool { return o.ID == t.InsteadOf && !from.Votes(o.ID) })
 	if len(to.Servers) == raft.MaxServers {
-		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove takes one out", raft.MaxServers)
+		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove NAME takes one out", raft.MaxServers)
 	}
 	if s.ID, s.InsteadOf = to.Next, t.InsteadOf; !from.Votes(s.InsteadOf) { // it takes over what that learner came for
 		s.InsteadOf = from.Server(s.InsteadOf).InsteadOf
@@ -184,7 +184,7 @@ func planRemove(from *raft.Members, ids []raft.ID) (*raft.Members, string) {
 	}
 	to := without(from, ids...)
 	if len(to.Voters) == 0 {
-		return nil, "no voter would be left: parleyd invite server --instead-of replaces the last one"
+		return nil, "no voter would be left: parleyd invite server --instead-of NAME replaces the last one"
 	}
 	return to, ""
 }

@@ -36,7 +36,7 @@ func (m *Machine) TooStale(now time.Duration) string {
 		return ""
 	}
 	return fmt.Sprintf("no contact with a majority of the servers for more than %s, so stale reads are refused. "+
-		"Bring the other servers back, or raise parleyd serve --stale-for", inDays(m.cfg.StaleFor))
+		"Bring the other servers back, or start this one with a longer --stale-for", inDays(m.cfg.StaleFor))
 }
 
 func inDays(d time.Duration) string {

@@ -36,6 +36,7 @@ type App struct {
 	Settings Settings
 	Dirs     profile.Dirs
 	Keyring  *trust.Keyring                    // of the servers in Settings
+	Commands []string                          // those that work with a profile, such as "parley room join"
 	Started  bool                              // a command has begun: errors from here on are not about usage
 	Decided  atomic.Bool                       // the cluster has decided a command: no trouble here changes that
 	noFeed   atomic.Pointer[client.LimitError] // why a server refused the feed
@@ -93,6 +94,7 @@ func (a *App) end(ctx context.Context, err error) int {
 	if strings.HasPrefix(p.Hint, "parley status") {
 		p.Hint += a.whoseServers()
 	}
+	p.Hint = a.Complete(p.Hint)
 	if a.Settings.JSON && !p.Quiet {
 		render.PrintJSON(a.Stdout, render.ProblemObject(p))
 	}
@@ -118,6 +120,7 @@ func (a *App) Painter() render.Painter {
 	out, ok := a.Stdout.(*os.File)
 	terminal := ok && term.IsTerminal(int(out.Fd()))
 	p := render.NewPainter(a.Settings.color, terminal, a.Getenv)
+	p.Flags = a.Settings.givenFlags(true)
 	p.Quotes = terminal && !a.Settings.Plain && !a.Settings.JSON
 	return p
 }
@@ -128,10 +131,10 @@ func (a *App) Print(format string, args ...any) error {
 	return err
 }
 
-// Note writes what is not data to standard error, unless -q is given.
+// Note writes what is not data to standard error, unless -q is given. Commands in the format get the flags of this run.
 func (a *App) Note(format string, args ...any) {
 	if !a.Settings.Quiet {
-		fmt.Fprintf(a.Stderr, "parley: "+format+"\n", args...)
+		fmt.Fprintf(a.Stderr, "parley: "+a.complete(format, "%%")+"\n", args...)
 	}
 }
 

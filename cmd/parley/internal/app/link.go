@@ -113,7 +113,7 @@ func (a *App) AnyServerOf(ctx context.Context, link Link) (client.ServerStatus, 
 // BetweenRounds keeps a server that is known to be out of reach from being asked without a pause.
 const BetweenRounds = 100 * time.Millisecond
 
-const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise --feeds"
+const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise the limit: parleyd serve --data DIR --feeds NUMBER"
 
 // FeedRefused says, once, why no messages come.
 func (a *App) FeedRefused(n client.Note) {

@@ -33,7 +33,7 @@ func (a *App) readServers() (k knownServers, err error) {
 		err = json.Unmarshal(data, &k)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return k, problem.BadConfig("parley --server HOST:PORT finds the cluster, and writes the file anew", "%s: %v", a.serversPath(), err)
+		return k, problem.BadConfig("parley"+a.Settings.givenFlags(false)+" --server HOST:PORT finds the cluster, and writes the file anew", "%s: %v", a.serversPath(), err)
 	}
 	return k, nil
 }
@@ -84,6 +84,18 @@ func (a *App) KeepServers(login bool, members []string) error {
 		return err
 	}
 	return profile.ReplaceFile(a.serversPath(), append(data, '\n'))
+}
+
+// NoServerHint says what to do if no server answers. A new cluster helps only who has none.
+func (a *App) NoServerHint() string {
+	switch from := a.Settings.ServersFrom; from {
+	case "":
+		return "parleyd dev starts three on this machine; --server HOST:PORT names others"
+	case FromLastLogin:
+		return "check the network, or ask whoever runs them" + a.whoseServers()
+	default:
+		return "check the network and the addresses in " + from + ", or ask whoever runs the servers"
+	}
 }
 
 // whoseServers goes with the hint that no server helps: perhaps they are the wrong ones.

@@ -2,6 +2,7 @@ package app
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -31,10 +32,12 @@ type Settings struct {
 	Notify      string
 	Record      string
 	Insecure    bool
+	flags       *pflag.FlagSet // that set these
 }
 
 // Flags defines the global flags.
 func (s *Settings) Flags(f *pflag.FlagSet) {
+	s.flags = f
 	f.StringSliceVar(&s.Servers, "server", client.DefaultServers, "servers, as `H:P[,H:P…]`")
 	f.StringVar(&s.Profile, "profile", "default", "the `NAME` of the profile; each has its own login")
 	f.DurationVar(&s.Timeout, "timeout", usualTimeout, "how long to wait for an answer")
@@ -67,6 +70,7 @@ func (s *Settings) fill(f *pflag.FlagSet, getenv func(string) string, configPath
 		}
 	}
 	var failed error
+	origins := map[string]string{} // of the values that are not from the command line
 	f.VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && flag.Name == "server" {
 			s.ServersFrom = "--server"
@@ -84,29 +88,43 @@ func (s *Settings) fill(f *pflag.FlagSet, getenv func(string) string, configPath
 		if err := flag.Value.Set(value); err != nil {
 			failed = problem.BadConfig("", "%s: %s: %v", from, flag.Name, err)
 		}
-		if flag.Name == "server" {
+		if origins[flag.Name] = from; flag.Name == "server" {
 			s.ServersFrom = from
 		}
 	})
-	return errors.Join(failed, s.check())
+	if failed != nil {
+		return failed
+	}
+	return s.check(origins)
 }
 
-func (s *Settings) check() error {
+// check blames a bad value on its origin: a variable or the config file, and else the flag.
+func (s *Settings) check(origins map[string]string) error {
+	bad := func(name, want, format string, args ...any) error {
+		switch from, text := origins[name], fmt.Sprintf(format, args...); from {
+		case "":
+			return problem.BadConfig(want, "--%s%s", name, text)
+		case environment[name]:
+			return problem.BadConfig("correct or unset "+from+": "+want, "%s%s", from, text)
+		default:
+			return problem.BadConfig("correct or remove that line: "+want, "%s: %s%s", from, name, text)
+		}
+	}
 	if !slices.Contains([]string{"auto", "always", "never"}, s.color) {
-		return problem.BadConfig("auto, always or never", "--color %s is none of the choices", s.color)
+		return bad("color", "auto, always or never", " %s is none of the choices", s.color)
 	}
 	if s.Notify != "" && NotifyChoices[s.Notify] == "" {
-		return problem.BadConfig("off, bell or desktop", "--notify %s is none of the choices", s.Notify)
+		return bad("notify", "off, bell or desktop", " %s is none of the choices", s.Notify)
 	}
 	if !profile.ValidName(s.Profile) {
-		return problem.BadConfig("letters, digits, '.', '_' and '-', beginning with a letter or digit", "%q cannot name a profile", s.Profile)
+		return bad("profile", "letters, digits, '.', '_' and '-', beginning with a letter or digit", " %q cannot name a profile", s.Profile)
 	}
 	if s.Timeout <= 0 {
-		return problem.BadConfig("for example 10s", "--timeout %v: it must be above 0", s.Timeout)
+		return bad("timeout", "for example 10s", " %v: it must be above 0", s.Timeout)
 	}
 	var err error
 	if s.Servers, err = client.ServerAddresses(s.Servers); err != nil {
-		return problem.BadConfig("--server HOST:PORT[,HOST:PORT…], or PARLEY_SERVER", "--server: %v", err)
+		return bad("server", "HOST:PORT[,HOST:PORT…]", ": %v", err)
 	}
 	return nil
 }

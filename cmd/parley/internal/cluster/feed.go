@@ -102,9 +102,11 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	return g, err
 }
 
+// wentBack reports whether the cluster lacks the end of the inbox. A server of version 0.2 knows no anchors, and notices only that
+// the queue is too short.
 func wentBack(err error) bool {
 	var ended *client.FeedEndedError
-	return errors.As(err, &ended) && ended.WentBack
+	return errors.As(err, &ended) && (ended.WentBack || ended.Why == replica.OtherHistory)
 }
 
 // Begin takes the feed that was granted.
@@ -138,6 +140,7 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 
 // goBack has the inbox go on behind an event of a cluster that went back in time.
 func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
+	r.session.WentBack()
 	p := r.session.Profile
 	p.Device.Cursor = 0 // it may be from a login that is lost
 	if err := p.Save(); err != nil {

@@ -115,7 +115,7 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 			s.Warn("keys of earlier messages are lost", s.Profile.InheritKeys(s.outbox))
 		}
 		s.Warn("the servers cannot be remembered", s.KeepServers(true, nil))
-		s.Warn("this machine cannot remember the login, parley login "+c.Name+" repeats it", s.Profile.Save())
+		s.Warn("this machine cannot remember the login, "+s.Complete("parley login "+c.Name)+" repeats it", s.Profile.Save())
 		return false, nil
 	case errors.As(err, &unknown), !errors.As(err, &p), d == nil:
 		return false, err

@@ -136,9 +136,9 @@ func (s *Session) RestoreNews(link app.Link) (lines []string) {
 		lines = append(lines, r.String())
 	}
 	if len(f.Missing) > mostLost {
-		lines = append(lines, "parley audit shows all")
+		lines = append(lines, s.Complete("parley audit shows all"))
 	}
-	return append(lines, AuditHint)
+	return append(lines, s.Complete(AuditHint))
 }
 
 func (s *Session) tellOfRestore() {

@@ -56,6 +56,7 @@ type Dialogue struct {
 	verbs Verbs
 	sent  pendingSends
 	paint render.Painter
+	hints hinter // nil: hints stay as they are
 }
 
 // mode is what the next line means.
@@ -306,7 +307,7 @@ func (d *Dialogue) step(in input) []Action {
 
 // door goes back to the first prompt.
 func (d *Dialogue) door() {
-	*d = Dialogue{verbs: d.verbs, open: d.open, sent: d.sent, paint: d.paint, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
+	*d = Dialogue{verbs: d.verbs, open: d.open, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal, now: d.now, day: d.day, talks: d.talks}
 }
 
 func (d *Dialogue) over(in feedOver) []Action {

@@ -83,21 +83,37 @@ func (d *Dialogue) lost(line string) []Action {
 	return append(refused, d.hint("%s", how)...)
 }
 
-// remedy is what helps against a problem. Hints that name a command of the shell are not for here.
+// remedy is what helps against a problem. Where line mode has a verb for a command of the shell, it names the verb.
 func (d *Dialogue) remedy(p *problem.Error) []Action {
 	switch {
 	case !strings.HasPrefix(p.Hint, "parley "):
-		return d.hint("%s", safe.Text(p.Hint))
+		return d.shellHint(p.Hint)
 	case strings.HasPrefix(p.Hint, "parley room "):
 		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
 	case p.Code == "E_NO_SUCH_MESSAGE", p.Code == "E_NOT_ALLOWED":
 		return d.hint(`\reply or \edit alone shows the numbers`)
-	case p.Exit == exit.NotApplied && d.me == "":
-		return d.hint("parley --server HOST:PORT asks another server; parleyd dev starts some here")
+	case p.Exit == exit.NotApplied && d.me == "" && d.hints != nil:
+		return d.shellHint(d.hints.NoServerHint())
 	case p.Exit == exit.NotApplied:
 		return d.hint(`\status shows the servers`)
+	case p.Code == "E_BLOCKED":
+		return d.shellHint("in a shell: " + p.Hint)
 	}
 	return nil
+}
+
+// hinter knows how this run was started.
+type hinter interface {
+	Complete(hint string) string
+	NoServerHint() string
+}
+
+// shellHint is a hint that may name commands of the shell.
+func (d *Dialogue) shellHint(text string) []Action {
+	if d.hints != nil {
+		text = d.hints.Complete(text)
+	}
+	return d.hint("%s", safe.Text(text))
 }
 
 // toWhom refuses a plain line when nobody is chosen.

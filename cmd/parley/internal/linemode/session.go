@@ -37,7 +37,7 @@ func (m *shell) takeUpLetters() {
 			l := m.dialogue.sent.begin(c.To, c.Body)
 			m.post(l, client.Request{Retry: line.DSeq})
 		case line.Secret:
-			m.tell(render.Describe(line.Command) + " has no answer, and waits for its password: parley outbox retry")
+			m.tell(render.Describe(line.Command) + " has no answer, and waits for its password: " + m.Complete("parley outbox retry"))
 		}
 	}
 }

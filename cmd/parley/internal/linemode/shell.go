@@ -77,7 +77,7 @@ func Run(ctx context.Context, a *app.App, verbs Verbs) error {
 		return err
 	}
 	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}}
-	m.dialogue.verbs, m.dialogue.paint = verbs, a.Painter()
+	m.dialogue.verbs, m.dialogue.paint, m.dialogue.hints = verbs, a.Painter(), a
 	if m.reader, err = s.OpenReader(); err != nil {
 		return err
 	}

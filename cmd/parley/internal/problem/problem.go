@@ -10,6 +10,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/safe"
+	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/client"
 	"parley/realnet/trust"
@@ -65,6 +66,8 @@ func From(err error) *Error {
 		return Refusal(session.NotApplied, none.Code, Details{afterMs: none.AfterMs, Why: none.Cause})
 	case errors.As(err, &gap):
 		return &Error{Exit: exit.Bug, Text: gap.Error(), Hint: "this is a bug in parley; nothing was acknowledged"}
+	case errors.As(err, &ended) && ended.Why == replica.OtherHistory:
+		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: otherHistoryHint}
 	case errors.As(err, &ended):
 		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: "parley login NAME"}
 	case errors.Is(err, context.DeadlineExceeded):

@@ -106,3 +106,16 @@ func TestAnOlderServerIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// No server is called too old if only parleyd upgrade is missing, or a server has not started.
+func TestMissingUpgradeIsNotAnOldServer(t *testing.T) {
+	for why, hint := range map[string]string{
+		"this needs feature level 7, which waits for parleyd upgrade on one of the servers": "parleyd upgrade --data DIR",
+		"n3 did not say yet which version runs there: start it first":                       "can do that",
+	} {
+		p := From(&client.NotAppliedError{Code: "E_OLDER_SERVER", Cause: errors.New(why)})
+		if p.Exit != exit.NotApplied || p.Text != why || !strings.HasSuffix(p.Hint, hint) {
+			t.Errorf("exit %d: %s; %s", p.Exit, p.Text, p.Hint)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
@@ -33,6 +34,9 @@ type sentence struct {
 	hint string
 }
 
+// otherHistoryHint is for a command that a restore or a rollback has interrupted.
+const otherHistoryHint = "run the command again: this profile goes on by itself. Then parley audit lists your messages that are lost"
+
 // sentences has one for every code there is; a test walks core for those that are missing.
 var sentences = map[string]sentence{
 	"E_BAD_NAME": {exit.Data, "{name} is not a name", "a name is 1 to 32 ASCII letters, digits, '.', '_' or '-', and begins with a letter or digit"},
@@ -45,7 +49,7 @@ var sentences = map[string]sentence{
 
 	"E_NO_SUCH_USER": {exit.NoSuch, "no such user {name}", "parley list shows all names"},
 	"E_RECREATED": {exit.NoSuch, "{name} is no longer the account you meant: it was deleted on {date} and the name taken again",
-		"parley send again reaches the new account"},
+		"the same command again reaches the new account"},
 
 	"E_NOT_LEADER":  {exit.NotApplied, "no server leads at the moment", "parley status shows all servers"},
 	"E_UNAVAILABLE": {exit.NotApplied, "no majority of the servers can be reached", "parley status shows all servers"},
@@ -61,14 +65,14 @@ var sentences = map[string]sentence{
 	"E_RETRY":        {exit.NotApplied, "the account changed while it was asked", "run the command again"},
 
 	"E_SEQ_REUSED": {exit.Unknown, "nobody can say whether this was done: it was pending in a profile that comes from a backup",
-		"parley history shows whether a message is there; if not, send it again"},
-	"E_SEQ_GAP": {exit.Bug, "the cluster has forgotten what it acknowledged to this device", "parley login from a new profile"},
+		"parley history CONV shows whether a message is there; if not, send it again"},
+	"E_SEQ_GAP": {exit.Bug, "the cluster has forgotten what it acknowledged to this device", otherHistoryHint},
 	"E_MISUSE":  {exit.Bug, "the outbox does not know this number", "this is a bug in parley"},
 	"E_WINDOW":  {exit.Bug, "this device sent too many commands without waiting for answers", "this is a bug in parley"},
 
 	"E_NAME_TAKEN": {exit.Taken, "the name {name} is taken", "parley login {bare}, if it is yours"},
 
-	"E_OTHER_HISTORY": {exit.Protocol, "the cluster was restored to a time before what this device has seen", "parley login from a new profile"},
+	"E_OTHER_HISTORY": {exit.Protocol, "the cluster was restored to a time before what this device has seen", otherHistoryHint},
 
 	"E_BAD_PASSWORD":        {exit.Refused, "wrong password", ""},
 	"E_TOO_MANY_GUESSES":    {exit.Refused, "too many wrong passwords", "try again in {after}; devices that are logged in go on working"},
@@ -174,6 +178,12 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if code != "E_LOGGED_IN_ELSEWHERE" {
 		s = s.naming(d.Label)
 	}
+	if code == "E_OLDER_SERVER" && d.Why != nil && !strings.Contains(d.Why.Error(), "older version") {
+		s.text, s.hint = "{why}", "whoever runs the servers can do that"
+		if strings.Contains(d.Why.Error(), "parleyd upgrade") {
+			s.hint += ": parleyd upgrade --data DIR"
+		}
+	}
 	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") { // Why may also be about a connection
 		s.text, s.hint = "{why}", "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"
 	}
@@ -226,11 +236,8 @@ func (d Details) Fill(s string) string {
 	if d.Name == "" {
 		name = "by that name"
 	}
-	conv := d.Name // as a shell takes it
-	if d.Room != "" {
-		conv = "'" + d.Room + "'"
-	}
-	return strings.NewReplacer("{name}", name, "{bare}", d.Name, "{label}", strconv.Quote(d.Label), "{after}", after, "{why}", why,
+	conv := shell.Word(cmp.Or(d.Room, d.Name, "CONV"))
+	return strings.NewReplacer("{name}", name, "{bare}", cmp.Or(d.Name, "NAME"), "{label}", strconv.Quote(d.Label), "{after}", after, "{why}", why,
 		"{room}", d.Room, "{conv}", conv, "{seq}", strconv.FormatUint(d.Seq, 10),
 		"{since}", format.Clock(d.Since), "{date}", format.Day(d.date)).Replace(s)
 }

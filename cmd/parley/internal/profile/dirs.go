@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/realnet/client"
@@ -105,7 +106,7 @@ func privateDir(dir string) error {
 		return problem.BadConfig("", "look at %s: %v", dir, err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return problem.BadConfig("chmod 700 "+dir, "%s is open to others: mode %#o", dir, info.Mode().Perm())
+		return problem.BadConfig("chmod 700 "+shell.Path(dir), "%s is open to others: mode %#o", dir, info.Mode().Perm())
 	}
 	return nil
 }
@@ -117,7 +118,7 @@ func privateFile(path string) error {
 		return err
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return problem.BadConfig("chmod 600 "+path, "%s is open to others: mode %#o", path, info.Mode().Perm())
+		return problem.BadConfig("chmod 600 "+shell.Path(path), "%s is open to others: mode %#o", path, info.Mode().Perm())
 	}
 	return nil
 }

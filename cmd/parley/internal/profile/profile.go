@@ -93,7 +93,7 @@ func (p *Profile) load() error {
 	}
 	d, err := decodeDevice(data)
 	if err != nil {
-		return problem.BadConfig("parley login from another --profile, or move the file away", "%s: %v", p.Path("device"), err)
+		return problem.BadConfig("move the file away, and log in again: parley login NAME", "%s: %v", p.Path("device"), err)
 	}
 	p.Device = d
 	return nil

@@ -10,7 +10,8 @@ import (
 // already; nothing is told by colour alone.
 type Painter struct {
 	on     bool
-	Quotes bool // direct replies show their quote too; scripts get only the text
+	Quotes bool   // direct replies show their quote too; scripts get only the text
+	Flags  string // for a command that a line names, each with a space before it
 }
 
 // Name gives a name its colour, the same every time: a stable hash, so that a person learns it.

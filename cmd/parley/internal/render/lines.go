@@ -26,7 +26,7 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Kind == event.KindMembership:
 		return "-- " + membershipChanges[e.Change].text + " " + p.Name(e.Peer())
 	case e.Kind == event.KindSkipped:
-		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d", e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1)
+		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d%s", e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1, p.Flags)
 	case e.Kind == event.KindEdit && e.Unsent():
 		return fmt.Sprintf("-- %s: %s took back message %d", safe.Text(format.Address(e.Peer())), p.Name(e.Author()), e.Seq)
 	case e.Kind == event.KindEdit:

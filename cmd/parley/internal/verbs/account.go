@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -73,7 +74,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	}
 	reply, err := s.LogIn(ctx, c)
 	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == "E_LOGGED_IN_ELSEWHERE" {
-		p.Hint += ". " + linemode.OneDevice
+		p.Hint = strings.Replace(p.Hint, " --takeover", " --takeover"+pw.flag(), 1) + ". " + linemode.OneDevice
 	}
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/invites"
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -215,7 +216,7 @@ func readInvitation(ctx context.Context, a *app.App, arguments []string) (in tru
 		return in, err
 	}
 	if chat.IsRoom(text) {
-		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join '" + text + "'"}
+		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join " + shell.Word(text)}
 	}
 	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
 		return in, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "it is the one line that parley invite or parleyd init has printed"}
@@ -242,7 +243,7 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 			return err
 		}
 	case !loggedIn && c.Name == "" && !a.StdinIsTerminal():
-		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it", Hint: "parley join --name NAME"}
+		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it", Hint: "add --name NAME"}
 	}
 	if given := a.Settings.ServersFrom; given != "" && given != app.FromLastLogin && given != "--server" {
 		a.Note("%s names servers, too: other commands take those, and not the ones of the invite", given)

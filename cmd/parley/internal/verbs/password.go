@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
@@ -43,7 +44,7 @@ func (p *passwords) flag() string {
 	case p.stdin:
 		return " --password-stdin"
 	case p.file != "":
-		return fmt.Sprintf(" --password-file %q", p.file)
+		return " --password-file " + shell.Path(p.file)
 	}
 	return ""
 }

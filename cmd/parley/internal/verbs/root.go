@@ -48,11 +48,22 @@ ends, for people and scripts.`,
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
 	addCommands(root, a)
+	a.Commands = profileCommands(root)
 	root.AddCommand(topics()...)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	completer{a}.completeFlags(root)
 	return root
+}
+
+// profileCommands names the commands below parent that work with a profile.
+func profileCommands(parent *cobra.Command) (paths []string) {
+	for _, c := range parent.Commands() {
+		if !isOffline(c) {
+			paths = append(append(paths, c.CommandPath()), profileCommands(c)...)
+		}
+	}
+	return paths
 }
 
 // begin settles the global flags, when they are parsed and before the command runs.

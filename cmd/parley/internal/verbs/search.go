@@ -71,7 +71,7 @@ func search(words, in string, limit int) cluster.Job {
 		r.Add(end, "")
 		switch {
 		case end.More:
-			r.Notes = []string{"there may be older ones: add a word, or use parley search --limit"}
+			r.Notes = []string{"there may be older ones: add a word, or use " + s.Complete("parley search WORDS --limit NUMBER")}
 		case len(hits) == 0:
 			r.Notes = []string{"nothing found"}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -75,7 +76,7 @@ does not know the later ones.`,
 	cmd.SetHelpFunc(func(cmd *cobra.Command, list []string) {
 		help(cmd, list)
 		if cmd.Flags().NArg() > 0 {
-			a.Note("nothing was sent; parley send %s -- -h sends the text -h", cmd.Flags().Arg(0))
+			a.Note("nothing was sent; parley send %s -- -h sends the text -h", shell.Word(cmd.Flags().Arg(0)))
 		}
 	})
 	cmd.Flags().BoolVar(&o.lines, "lines", false, "each line of standard input is a message")
@@ -110,7 +111,7 @@ func (o *sending) check(rest []string) error {
 		return &problem.Error{Exit: exit.Usage, Text: "no text", Hint: "parley send TO TEXT, or - for standard input"}
 	case words > 1 && rest[words-1] == "-":
 		return &problem.Error{Exit: exit.Usage, Text: "- is standard input only if it stands alone",
-			Hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %q", o.to, strings.Join(rest, " "))}
+			Hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %s", shell.Word(o.to), shell.Text(strings.Join(rest, " ")))}
 	}
 	return cluster.CheckConversation(o.to)
 }
@@ -143,7 +144,7 @@ func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) er
 	if p := (*client.UnknownError)(nil); o.id != "" && errors.As(err, &p) && p.Code == string(session.Window) {
 		return &problem.Error{Exit: exit.Unknown, Class: "unknown", Text: fmt.Sprintf("--id %s: nobody can say whether this message was sent: "+
 			"its device was closed, or restored from a backup, before the answer came", o.id),
-			Hint: fmt.Sprintf("parley history %s shows whether it is there; if not, send it under a new key", o.to)}
+			Hint: fmt.Sprintf("parley history %s shows whether it is there; if not, send it under a new key", shell.Word(o.to))}
 	}
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ func printStatus(a *app.App, list []client.ServerStatus) error {
 			}
 		}
 		return &problem.Error{Exit: exit.NotApplied, Code: "E_UNAVAILABLE", Class: problem.ClassName(session.NotApplied),
-			Text: "no server answers", Hint: "parleyd dev starts three on this machine"}
+			Text: "no server answers", Hint: a.NoServerHint()}
 	}
 	return nil
 }

@@ -1,0 +1,205 @@
+package hinttest
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Program is parley or parleyd.
+type Program struct {
+	Root     *cobra.Command
+	Top      string                        // of the repository
+	Sources  []string                      // a flag that stands alone in a string below these directories is this program's
+	Requires func(*cobra.Command) []string // the flags without which a command does nothing; nil: none
+}
+
+var (
+	// word is one word of a shell, and the punctuation of a sentence behind it.
+	word     = regexp.MustCompile(`^[ \n]((?:'[^']*'|"[^"]*"|\$\([^)]*\)|\{\w+\}|[,.:;]\S|[^\s,.:;)])+)`)
+	argument = regexp.MustCompile(`^(\[?[A-Z][A-Z_]+|[A-Z]$|[%{'"#-]|n?\d|n%)`)
+	shellEnd = regexp.MustCompile(`^(\||&|\d?>|<|# |#$|\\$)`)
+	bareFlag = regexp.MustCompile(`(?:^|[\s(\[])--([a-z][a-z-]*)`)
+	page     = regexp.MustCompile(`docs/[\w/-]+\.md`)
+
+	// prose has the words that follow the name of a program, or of a group of commands, in a sentence.
+	prose = strings.Fields("alone and as asks command does has here is keeps move on or prints running runs says shows that to with")
+)
+
+// Faults lists what is wrong in the texts, and counts the commands that they name.
+func (p Program) Faults(texts []Text) (faults []string, commands int) {
+	p.Root.InitDefaultHelpCmd()
+	p.Root.InitDefaultCompletionCmd()
+	p.Root.InitDefaultVersionFlag()
+	inProse := regexp.MustCompile(`(?:^|[\s(])` + p.Root.Name() + `\b`)
+	inShell := regexp.MustCompile(`(?:^\s*|[$|&;] +|\$\(|\w=\S+ |-u parley |ssh \S+ )` + p.Root.Name() + `\b`)
+	for _, t := range texts {
+		var found []string
+		name := inShell
+		if t.Form == Hint || t.Form == Help {
+			name, found = inProse, p.namesFaults(t)
+		}
+		for _, at := range name.FindAllStringIndex(t.Text, -1) {
+			if words := wordsOf(t.Text[at[1]:]); len(words) > 0 && !isLabel(t) {
+				commands++
+				found = append(found, p.commandFaults(words, t.Form)...)
+			}
+		}
+		for _, fault := range found {
+			faults = append(faults, t.Place+": "+fault)
+		}
+	}
+	return faults, commands
+}
+
+// isLabel reports whether a string begins a file or the input of a hash, as "parley diary 1" does.
+func isLabel(t Text) bool {
+	return strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ") || strings.HasPrefix(t.Text, "parley diary")
+}
+
+// namesFaults checks the flags that stand alone, and the pages of the manual.
+func (p Program) namesFaults(t Text) (faults []string) {
+	if !slices.ContainsFunc(p.Sources, func(dir string) bool { return strings.HasPrefix(t.Place, dir+"/") }) {
+		return nil
+	}
+	for _, name := range page.FindAllString(t.Text, -1) {
+		if _, err := os.Stat(filepath.Join(p.Top, name)); err != nil {
+			faults = append(faults, "there is no "+name)
+		}
+	}
+	for _, m := range bareFlag.FindAllStringSubmatch(otherCommand.ReplaceAllString(t.Text, ""), -1) {
+		if !hasFlag(p.Root, m[1]) {
+			faults = append(faults, "no command has --"+m[1])
+		}
+	}
+	return faults
+}
+
+// otherCommand matches a command with its flags. Those of parley and parleyd are checked as commands.
+var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq)( [a-z-]+){0,2}( (--[a-z-]+|[A-Z]\S*|%\S+|\{\S+|admin))+`)
+
+func hasFlag(cmd *cobra.Command, name string) bool {
+	return lookUp(cmd, "--"+name) != nil || slices.ContainsFunc(cmd.Commands(), func(c *cobra.Command) bool { return hasFlag(c, name) })
+}
+
+func lookUp(cmd *cobra.Command, flag string) *pflag.Flag {
+	cmd.InitDefaultHelpFlag()
+	cmd.InheritedFlags() // so that Flags has them
+	if name, long := strings.CutPrefix(flag, "--"); long {
+		return cmd.Flags().Lookup(name)
+	}
+	return cmd.Flags().ShorthandLookup(flag[1:2])
+}
+
+// wordsOf gives the words up to the end of the sentence, or of the shell's command.
+func wordsOf(text string) (words []string) {
+	for {
+		m := word.FindStringSubmatch(text)
+		if m == nil || shellEnd.MatchString(m[1]) {
+			return words
+		}
+		words, text = append(words, m[1]), text[len(m[0]):]
+	}
+}
+
+// call is a command as a text has it.
+type call struct {
+	cmd         *cobra.Command
+	args, flags []string
+}
+
+var flagWord = regexp.MustCompile(`^--?[a-z]`)
+
+func (p Program) commandFaults(words []string, form Form) (faults []string) {
+	c, literal := call{cmd: p.Root}, form == Span || form == Line
+	fault := func(format string, args ...any) []string {
+		return []string{c.cmd.CommandPath() + " " + fmt.Sprintf(format, args...)}
+	}
+	for ; len(words) > 0; words = words[1:] {
+		w := strings.Trim(words[0], "[]")
+		sub := slices.IndexFunc(c.cmd.Commands(), func(s *cobra.Command) bool { return s.Name() == w })
+		switch {
+		case w == "--":
+			c.args, words = append(c.args, words[1:]...), words[:1]
+		case flagWord.MatchString(w):
+			name, _, valued := strings.Cut(strings.TrimSuffix(w, computed), "=")
+			flag := lookUp(c.cmd, name)
+			if flag == nil {
+				return fault("has no flag %s", name)
+			}
+			switch c.flags = append(c.flags, flag.Name); {
+			case valued || flag.NoOptDefVal != "":
+			case len(words) > 1 && !flagWord.MatchString(words[1]) && (literal || argument.MatchString(words[1]) || words[1] == "off"):
+				words = words[1:]
+			case form == Hint || form == Line:
+				return fault("lacks the value of %s", name)
+			}
+		case sub >= 0 && len(c.args) == 0:
+			c.cmd = c.cmd.Commands()[sub]
+		case strings.Contains(w, "…") || strings.HasPrefix(w, "%") && c.cmd.HasSubCommands() || strings.Contains(w, "|") && c.cmd.HasSubCommands():
+			return nil
+		case c.cmd.HasSubCommands() && (literal || !argument.MatchString(w) && !slices.Contains(prose, w)) && w != strings.ToUpper(w):
+			return fault("has no command %q", w)
+		case literal && w[0] == '#' && form == Line:
+			return fault("has %s, which a shell takes for a comment", w)
+		case literal || argument.MatchString(w) || c.takes(w):
+			c.args = append(c.args, w)
+		default: // the sentence goes on
+			words = words[:1]
+		}
+	}
+	if lack := p.lacks(c, form); lack != "" {
+		return fault("%s", lack)
+	}
+	return nil
+}
+
+// takes reports whether a word in lower case is an argument: one of a few choices, all of them, or the value behind one.
+func (c call) takes(w string) bool {
+	return slices.Contains(c.cmd.ValidArgs, w) || slices.Contains(strings.Fields(c.cmd.Use)[1:], w) ||
+		len(c.args) == 1 && slices.Contains(c.cmd.ValidArgs, c.args[0]) ||
+		slices.Contains(strings.FieldsFunc(c.cmd.Use, func(r rune) bool { return r == ' ' || r == '|' })[1:], w)
+}
+
+// lacks says what keeps a command from running.
+func (p Program) lacks(c call, form Form) string {
+	if len(c.cmd.ValidArgs) > 0 && len(c.args) > 0 && !argument.MatchString(c.args[0]) && !slices.Contains(c.cmd.ValidArgs, c.args[0]) {
+		return fmt.Sprintf("does not know %q", c.args[0])
+	}
+	if slices.Contains(c.flags, "help") || (form == Help || form == Span) && len(c.args) == 0 || form == Help {
+		return ""
+	}
+	given := len(c.args)
+	if slices.Contains(c.flags, "room") {
+		given++
+	}
+	if needed := neededArguments(c); given < len(needed) {
+		return "lacks " + needed[given]
+	}
+	if p.Requires != nil {
+		for _, flag := range p.Requires(c.cmd) {
+			if !slices.Contains(c.flags, flag) {
+				return "lacks --" + flag
+			}
+		}
+	}
+	return ""
+}
+
+// neededArguments reads a command's Use up to its first optional argument or flag.
+func neededArguments(c call) (names []string) {
+	for _, w := range strings.Fields(c.cmd.Use)[1:] {
+		_, instead, _ := strings.Cut(w, "|--")
+		if w[0] == '[' || w[0] == '-' || slices.Contains(c.flags, instead) || w == "TEXT…" && slices.Contains(c.flags, "lines") {
+			break
+		}
+		names = append(names, w)
+	}
+	return names
+}

@@ -1,0 +1,45 @@
+package hinttest
+
+import (
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var placeholder = regexp.MustCompile(`'[^']*'|\b[A-Z][A-Z_:]+\b`)
+
+// Command takes a command out of what a program has printed, and gives its arguments as a shell passes them on. The command is
+// the first that where matches, as in "parleyd set .* shows": it ends with the sentence, or before the word behind ".* ".
+// fill has the values of placeholders, and nothing else is changed.
+func Command(t testing.TB, printed, where string, fill map[string]string) []string {
+	t.Helper()
+	begin, end, _ := strings.Cut(where, ".* ")
+	at := regexp.MustCompile(`\b` + begin).FindStringIndex(printed)
+	if at == nil {
+		t.Fatalf("no %q in:\n%s", begin, printed)
+	}
+	line, _, _ := strings.Cut(printed[at[0]:], "\n")
+	if end != "" {
+		line, _, _ = strings.Cut(line, " "+end)
+	}
+	command := ""
+	for line = " " + line; word.MatchString(line); {
+		next := word.FindString(line)
+		command, line = command+next, line[len(next):]
+	}
+	command = placeholder.ReplaceAllStringFunc(command, func(name string) string {
+		if value, ok := fill[name]; ok {
+			return `"` + value + `"`
+		}
+		return name
+	})
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip(err)
+	}
+	out, err := exec.Command("sh", "-c", `printf '%s\n'`+command).Output()
+	if err != nil {
+		t.Fatalf("a shell does not take%s: %v", command, err)
+	}
+	return strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")[1:]
+}

@@ -1,0 +1,181 @@
+// Package hinttest checks the commands that hints and the manual name against the programs, and takes them out of a printed hint.
+package hinttest
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// Form says how much of a text is a command.
+type Form uint8
+
+// The forms.
+const (
+	Hint Form = iota // prose that says what to run: each command must be whole
+	Help             // prose that may only name a command
+	Span             // a command between backticks: it must be whole, unless it only names a command or its flags
+	Line             // a line for a shell
+)
+
+// Text is a string of the programs, or a piece of code in the manual.
+type Text struct {
+	Place string // file:line, from the top of the repository
+	Form  Form
+	Text  string
+}
+
+// Texts gathers those of the repository at top.
+func Texts(t testing.TB, top string) (texts []Text) {
+	t.Helper()
+	tree := os.DirFS(top)
+	for _, root := range []string{"README.md", "docs", "cmd/parley", "cmd/parleyd", "core", "realnet"} {
+		err := fs.WalkDir(tree, root, func(path string, e fs.DirEntry, err error) error {
+			code := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && !strings.HasSuffix(path, ".pb.go")
+			switch {
+			case err != nil:
+				return err
+			case e.IsDir() && slices.Contains([]string{"testdata", "browser", "realnettest"}, e.Name()):
+				return fs.SkipDir
+			case !code && filepath.Ext(path) != ".md":
+				return nil
+			}
+			source, err := fs.ReadFile(tree, path)
+			texts = append(texts, TextsOf(t, path, string(source))...)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return texts
+}
+
+// TextsOf gathers those of one file, Go or Markdown.
+func TextsOf(t testing.TB, path, source string) []Text {
+	t.Helper()
+	if filepath.Ext(path) == ".md" {
+		return manualTexts(path, source)
+	}
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, path, source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var texts []Text
+	var visit func(ast.Node, Form)
+	visit = func(top ast.Node, form Form) {
+		ast.Inspect(top, func(n ast.Node) bool {
+			if form != Help && isHelp(n) {
+				visit(n, Help)
+				return false
+			}
+			text, others, ok := spelled(n)
+			if ok {
+				texts = append(texts, withExamples(Text{fmt.Sprintf("%s:%d", path, files.Position(n.Pos()).Line), form, text})...)
+			}
+			for _, other := range others {
+				visit(other, form)
+			}
+			return !ok
+		})
+	}
+	visit(file, Hint)
+	return texts
+}
+
+var helpName = regexp.MustCompile(`^(Long|Short|Example|Agent|short|help|\w*Usage|\w*Var|Bool)$`)
+
+// isHelp reports whether a node sets a help text, or defines a flag.
+func isHelp(n ast.Node) bool {
+	var name ast.Expr
+	switch n := n.(type) {
+	case *ast.KeyValueExpr:
+		name = n.Key
+	case *ast.AssignStmt:
+		name = n.Lhs[0]
+	case *ast.ValueSpec:
+		name = n.Names[0]
+	case *ast.CallExpr:
+		if name = n.Fun; len(n.Args) < 3 {
+			return false
+		}
+	}
+	if field, ok := name.(*ast.SelectorExpr); ok {
+		name = field.Sel
+	}
+	id, ok := name.(*ast.Ident)
+	return ok && helpName.MatchString(id.Name)
+}
+
+// spelled writes out a string, or a sum with strings. Each other operand becomes a placeholder, and is among others.
+func spelled(n ast.Node) (text string, others []ast.Node, ok bool) {
+	switch n := n.(type) {
+	case *ast.BasicLit:
+		text, err := strconv.Unquote(n.Value)
+		return text, nil, err == nil && n.Kind == token.STRING
+	case *ast.BinaryExpr:
+		if n.Op != token.ADD {
+			break
+		}
+		for _, operand := range []ast.Node{n.X, n.Y} {
+			part, more, is := spelled(operand)
+			if !is {
+				part, more = computed, []ast.Node{operand}
+			}
+			text, others = text+part, append(others, more...)
+		}
+		return text, others, true
+	}
+	return "", nil, false
+}
+
+// computed stands for a part of a string that only the running program knows.
+const computed = "%v"
+
+// withExamples splits off the indented lines of a help text.
+func withExamples(t Text) (texts []Text) {
+	if t.Form != Help {
+		return []Text{t}
+	}
+	prose := ""
+	for line := range strings.Lines(t.Text) {
+		if command, _, table := strings.Cut(strings.TrimSpace(line), "   "); !strings.HasPrefix(line, "  parley") {
+			prose += line
+		} else if table {
+			texts = append(texts, Text{t.Place, Span, command})
+		} else {
+			texts = append(texts, Text{t.Place, Line, command})
+		}
+	}
+	return append(texts, Text{t.Place, Help, prose})
+}
+
+var codeSpan = regexp.MustCompile("`([^`]+)`")
+
+func manualTexts(path, source string) (texts []Text) {
+	inBlock := false
+	for i, line := range strings.Split(source, "\n") {
+		place := fmt.Sprintf("%s:%d", path, i+1)
+		switch {
+		case strings.HasPrefix(strings.TrimSpace(line), "```"):
+			inBlock = !inBlock
+		case inBlock:
+			texts = append(texts, Text{place, Line, line})
+		default:
+			for _, m := range codeSpan.FindAllStringSubmatch(line, -1) {
+				texts = append(texts, Text{place, Span, strings.ReplaceAll(m[1], `\|`, "|")})
+			}
+		}
+	}
+	return texts
+}
