@@ -1,42 +1,58 @@
 // Writing: the text field, replies and edits.
 
 /** @import { Conversation, Message } from './conversations.js' */
+/** @import { Draft } from './drafts.js' */
 /** @import { Timeline } from './timeline.js' */
-import { ask } from './connection.js';
-import { NO_CONVERSATION, isNewsOf, isWritable } from './conversations.js';
-import { button, el, fill, reconcile, toast } from './dom.js';
+import { askNow } from './connection.js';
+import { NO_CONVERSATION, isNewsOf, isWritable, joined, pushedMessage } from './conversations.js';
+import { button, confirm, el, fill, reconcile, showError, toast } from './dom.js';
+import { confirmTarget, fetchTarget, isConfirmed, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
+import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { changeRoom } from './rooms.js';
 import { aboutMessage, post } from './sender.js';
-import { isRoom, on, state, store, stored } from './state.js';
+import { isRoom, on, state } from './state.js';
 import { utf8 } from './text.js';
+
+const IME = 229; // the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
 
 const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
 
+let composers = 0;
+
 // A Composer lives as long as the page. Its owner puts element into the document, and calls show for each conversation.
 export class Composer {
+  #hint = new MentionHint();
   #quote = el('div.context');
   #readOnly = el('div.readonly');
   #namesake = el('div.readonly');
   #input = el('textarea', { rows: 1, dir: 'auto', ariaLabel: 'Message' });
   #send = el('button.primary', 'Send');
   #form = el('form', { hidden: true }, this.#input, this.#send);
-  element = el('div.composer', this.#quote, this.#namesake, this.#readOnly, this.#form);
+  element = el('div.composer', this.#hint.element, this.#quote, this.#namesake, this.#readOnly, this.#form);
 
   #timeline;
   #conversation = NO_CONVERSATION;
-  #draftName = '';
-  /** @type {{kind: 'reply' | 'edit', message: Message} | undefined} what is being replied to, or edited */
-  #context;
+  #draftName = ''; // under which the draft is stored
+  /** @type {Draft} */
+  #draft = { text: '' };
   #completed = ''; // the text at the last Tab: a second Tab leaves the field
 
   /** @param {Timeline} timeline whose messages it replies to and edits */
   constructor(timeline) {
+    if (++composers === 1) [this.#quote.id, this.#form.id, this.#input.id, this.#send.id] = ['context', 'composer', 'text', 'send'];
     this.#timeline = timeline;
     timeline.composer = this;
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
+    on('reconnected', () => this.#refreshTarget());
+    on('push', (push) => {
+      const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
+      if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
+    });
+    addEventListener('storage', ({ key }) => this.#draftName && key?.endsWith(` ${this.#draftName}`) && this.#load()); // from another tab
+    addEventListener('resize', () => this.#draftName && this.#render());
     this.#input.oninput = () => this.#edited();
-    this.#input.onkeydown = (event) => this.#keyPressed(event);
+    this.element.onkeydown = (event) => this.#keyPressed(event);
     this.#form.onsubmit = (event) => {
       event.preventDefault();
       this.#submit();
@@ -49,44 +65,124 @@ export class Composer {
    * @param {Conversation} c
    */
   show(c, draftName = '') {
-    this.#draftName = draftName;
+    const nameIsTaken = c.archived && joined().some((o) => o.name === c.name && !o.archived);
+    this.#draftName = [c.name, nameIsTaken && c.id, draftName].filter(Boolean).join('/');
+    this.#draft = loadDraft(this.#draftName);
     this.#changed(c);
     showNamesake(this.#namesake, c);
-    this.compose();
+    this.#refreshTarget();
+    if (!isTouchScreen()) this.focus();
   }
 
   /**
-   * compose begins a reply or an edit. Without arguments it goes back to the draft.
-   * @param {'reply' | 'edit'} [kind] @param {Message} [message]
+   * compose begins a reply or an edit.
+   * @param {'reply' | 'edit'} kind @param {Message} message
    */
   compose(kind, message) {
-    const context = this.#context = kind && message && { kind, message };
-    this.#setText(context?.kind === 'edit' ? context.message.body : stored(this.#draftKey()));
-    fill(this.#send, kind === 'edit' ? 'Save' : 'Send');
-    fill(this.#quote, context && [
-      el('p.quote', el('b', kind === 'edit' ? 'Editing' : `Replying to ${context.message.name}`), ' ', el('bdi', context.message.body.slice(0, 200))),
-      button('Cancel', () => this.compose(), '.quiet'),
-    ]);
-    if (kind || !isTouchScreen()) this.focus();
+    const { edit, ...rest } = this.#draft;
+    confirmTarget(message);
+    if (edit && edit.text !== edit.message.body) toast('Save or cancel your edit first.');
+    else this.#set(kind === 'edit' ? { ...rest, edit: { message, text: message.body } } : { ...rest, replyTo: message });
+    this.focus();
   }
 
   focus() {
     this.#input.focus();
   }
 
-  #draftKey = () => `draft ${this.#conversation.name}${this.#draftName && `/${this.#draftName}`}`;
+  // cancel ends the edit, or else the reply.
+  #cancel() {
+    const { text, replyTo, edit } = this.#draft;
+    this.#set({ text, replyTo: edit && replyTo });
+    this.focus();
+  }
 
-  /** @param {string} text */
-  #setText(text) {
-    this.#input.value = text;
-    this.#edited();
+  #load() {
+    this.#draft = loadDraft(this.#draftName);
+    this.#render();
+  }
+
+  /** @param {Draft} draft */
+  #set(draft) {
+    this.#draft = draft;
+    this.#render();
+    saveDraft(this.#draftName, draft);
   }
 
   #edited() {
+    const { edit } = this.#draft;
+    const text = this.#input.value;
+    this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
+  }
+
+  // render holds the composer's height while it measures the field. Otherwise the list above would grow for a moment, and lose its end.
+  #render() {
     const input = this.#input;
+    const { edit, text } = this.#draft;
+    const written = edit?.text ?? text;
+    this.element.style.minHeight = `${this.element.getBoundingClientRect().height}px`;
+    this.#hint.show(this.#conversation);
+    this.#renderRights(written);
+    this.#renderTarget();
+    if (input.value !== written) input.value = written;
+    if (input.clientWidth) this.#fitField();
+    this.element.style.minHeight = '';
+  }
+
+  #fitField() {
+    const input = this.#input;
+    const { scrollTop } = input;
     input.style.height = '';
-    if (input.value && input.scrollHeight) input.style.height = `${input.scrollHeight}px`;
-    if (this.#context?.kind !== 'edit') store(this.#draftKey(), input.value);
+    if (input.value) input.style.height = `${input.scrollHeight}px`;
+    input.scrollTop = scrollTop;
+  }
+
+  /** @param {string} written */
+  #renderRights(written) {
+    const c = this.#conversation;
+    this.#form.hidden = !isWritable(c);
+    this.#input.placeholder = `Message ${c.name}`;
+    const lines = whyReadOnly(c);
+    if (lines.length > 0 && written) lines.push('Your draft');
+    reconcile(this.#readOnly, lines, String, (text) => {
+      if (text === 'Join') return button(text, () => changeRoom('JOIN', this.#conversation), '.primary');
+      return text === 'Your draft' ? button(text, () => this.#showDraft()) : el('p', text);
+    });
+  }
+
+  // showDraft is for a text that cannot be sent here.
+  #showDraft() {
+    const { edit, text } = this.#draft;
+    confirm('Your draft', [text, edit?.text].filter(Boolean).join('\n'), 'Discard', () => this.#set({ text: '' }));
+  }
+
+  #renderTarget() {
+    const target = isWritable(this.#conversation) && targetOf(this.#draft);
+    const label = this.#draft.edit ? 'Save' : 'Send';
+    if (this.#send.textContent !== label) fill(this.#send, label);
+    const parts = target ? [[this.#draft.edit ? 'Editing' : `Replying to ${target.name}`, [...target.body].slice(0, 200).join('')], []] : [];
+    reconcile(this.#quote, parts, String,
+      ([title, body]) => (title ? el('p.quote', el('b', title), ' ', el('bdi', body)) : button('Cancel', () => this.#cancel(), '.quiet')));
+  }
+
+  /** @param {Message} old @param {Message | undefined} today */
+  #retarget(old, today) {
+    const was = this.#draft;
+    const draft = retarget(was, old, today);
+    if (JSON.stringify([draft.replyTo, draft.edit]) === JSON.stringify([was.replyTo, was.edit])) return;
+    if (was.edit && !draft.edit) toast('The message that you were editing is gone. What you wrote is kept as a new message.');
+    else if (was.replyTo && !draft.replyTo) toast('The message that you were replying to is gone. What you wrote is kept.');
+    this.#set(draft);
+  }
+
+  // refreshTarget asks a server for the messages that the draft names. Without an answer they stay, and submit asks again.
+  async #refreshTarget() {
+    const name = this.#draftName;
+    const c = this.#conversation;
+    for (const target of isWritable(c) ? [this.#draft.edit?.message, this.#draft.replyTo] : []) {
+      const today = target && await fetchTarget(c.id, target).catch(() => null);
+      if (target && today !== null && this.#draftName === name) this.#retarget(target, today);
+    }
   }
 
   async #submit() {
@@ -97,28 +193,40 @@ export class Composer {
     if (!body) return;
     if (bytes > maxBody) return toast(`This text has ${bytes.toLocaleString()} bytes. A message can have ${maxBody.toLocaleString()}.`);
 
-    const was = this.#context;
+    const name = this.#draftName;
+    const { text, replyTo, edit } = this.#draft;
+    const target = targetOf(this.#draft);
+    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target);
     /** @type {Sent.Send} */
     const send = { to: c.name, toUid: isRoom(c) ? c.id : c.partner, body };
     /** @type {Command} */
-    const command = was?.kind === 'edit'
-      ? { edit: { in: { id: c.id }, seq: was.message.seq, body } }
-      : { send: { ...send, replyTo: was?.message.seq } };
-    this.#setText('');
-    this.compose();
-    if (command.send) this.#timeline.showLatest();
+    const command = edit ? { edit: { in: { id: c.id }, seq: edit.message.seq, body } } : { send: { ...send, replyTo: replyTo?.seq } };
+    this.#set(edit ? { text, replyTo } : { text: '' });
+    if (!edit) this.#timeline.showLatest();
     try {
-      await post(command, body, c.name, was && aboutMessage(was.message, { send }));
+      await post(command, body, c.name, target && aboutMessage(target, { send }));
     } catch (error) {
-      this.compose(was?.kind, was?.message);
-      this.#setText(body);
+      const since = loadDraft(name); // the user may have gone on, or elsewhere
+      saveDraft(name, edit ? { ...since, edit } : { ...since, replyTo, text: [body, since.text].filter(Boolean).join('\n') });
+      this.#load();
       throw error;
     }
+    await this.#hint.check(c, body);
+  }
+
+  /** @param {Message} target @returns {Promise<void>} */
+  async #submitOnceConfirmed(target) {
+    const [name, text] = [this.#draftName, this.#input.value];
+    await this.#refreshTarget();
+    if (this.#draftName !== name || this.#input.value !== text) return;
+    if (targetOf(this.#draft)?.index !== target.index) return; // it is gone, and the user was told
+    if (isConfirmed(target)) return this.#submit();
+    toast('Not sent: the page needs a connection to find the message that this is about. Your text is kept.');
   }
 
   #nameBegun() {
     const { value, selectionStart } = this.#input;
-    return value !== this.#completed && value.slice(0, selectionStart).match(/(?:^|\s)@([\w.-]{1,32})$/)?.[1];
+    return value !== this.#completed && value.slice(0, selectionStart).match(/(?<![a-z0-9])@([\w.-]{1,32})$/i)?.[1];
   }
 
   /** @param {string} prefix */
@@ -126,30 +234,31 @@ export class Composer {
     const input = this.#input;
     const end = input.selectionStart;
     const text = this.#completed = input.value;
-    const { names } = (await ask({ list: { prefix, limit: 8 } })).page;
-    if (input.value !== text) return;
-    if (names.length !== 1) return toast(names.join(', ') || 'No name begins like that.');
-    input.setRangeText(`${names[0]} `, end - prefix.length, end, 'end');
+    const page = await askNow({ list: { prefix, limit: 8 } }).then((reply) => reply.page, showError);
+    if (!page || input.value !== text) return;
+    if (page.names.length !== 1) return toast(page.names.join(', ') || 'No name begins like that.');
+    input.setRangeText(`${page.names[0]} `, end - prefix.length, end, 'end');
     this.#edited();
   }
 
   /** @param {Conversation} c */
   #changed(c) {
     this.#conversation = c;
-    this.#form.hidden = !isWritable(c);
-    this.#input.placeholder = `Message ${c.name}`;
-    reconcile(this.#readOnly, whyReadOnly(c), String,
-      (text) => (text === 'Join' ? button(text, () => changeRoom('JOIN', this.#conversation), '.primary') : el('p', text)));
+    this.#render();
   }
 
   /** @param {KeyboardEvent} event */
   #keyPressed(event) {
-    if (event.isComposing) return;
-    const prefix = event.key === 'Tab' && !event.shiftKey && this.#nameBegun();
-    const editable = event.key === 'ArrowUp' && !event.altKey && !this.#input.value && this.#timeline.lastEditable();
-    if (event.key === 'Enter' && !event.shiftKey && !isTouchScreen()) this.#submit();
+    if (event.isComposing || event.keyCode === IME) return;
+    const { key, shiftKey, altKey } = event;
+    const command = event.ctrlKey || event.metaKey;
+    const inField = event.target === this.#input;
+    const plain = inField && !shiftKey && !altKey && !command;
+    const prefix = plain && key === 'Tab' && this.#nameBegun();
+    const editable = plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
+    if (inField && key === 'Enter' && !shiftKey && (command || !isTouchScreen())) this.#submit();
     else if (prefix) this.#completeName(prefix);
-    else if (event.key === 'Escape' && this.#context) this.compose();
+    else if (key === 'Escape' && targetOf(this.#draft)) this.#cancel();
     else if (editable) this.compose('edit', editable);
     else return;
     event.preventDefault();

@@ -1,9 +1,9 @@
-// The list of conversations, the counts in it and in the title, and notifications. Servers do the counting.
+// The list of conversations, and the counts in it and in the title. Servers do the counting.
 
-import { ask } from './connection.js';
+import { ask, askNow } from './connection.js';
 import { $, avatar, button, el, reconcile, toast } from './dom.js';
 import { emit, isRoom, on, state, store, stored } from './state.js';
-import { count, day, mentions } from './text.js';
+import { count, day } from './text.js';
 
 /** @typedef {Received.Summary & {index: number, gone: boolean}} Conversation index: when the summary was true; gone: the account may not see it */
 /** @typedef {Received.Message & {name: string, day: string}} Message */
@@ -78,10 +78,14 @@ export async function loadConversations() {
   renderList();
 }
 
-/** @param {number} id */
+/**
+ * findConversation answers at once without a connection: with what the page knows, or with an error.
+ * @param {number} id
+ */
 export async function findConversation(id) {
-  if (!summaries.get(id)?.member) {
-    const reply = await ask({ listConversations: { only: { id } } });
+  const known = summaries.get(id);
+  if (!known || (!known.member && state.online)) {
+    const reply = await askNow({ listConversations: { only: { id } } });
     take(reply.listing.conversations[0], reply.index);
   }
   return summaries.get(id);
@@ -92,7 +96,9 @@ export async function findConversation(id) {
  * @param {string} name
  */
 export async function findPerson(name) {
-  const { thread: t } = await ask({ history: { with: name, latest: true, limit: 1 } });
+  const known = joined().find((c) => !isRoom(c) && c.name.toLowerCase() === name.toLowerCase());
+  if (known && !state.online) return known;
+  const { thread: t } = await askNow({ history: { with: name, latest: true, limit: 1 } });
   if (t.conversation) return findConversation(t.conversation);
   const [partner, spelled] = t.memberA === state.me.uid ? [t.memberB, t.nameB] : [t.memberA, t.nameA];
   return { ...NO_CONVERSATION, name: spelled, partner, member: true, first: 1 };
@@ -151,25 +157,6 @@ function renderItem(c) {
 
 export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';
 
-/** @param {Received.Push} push */
-async function notify(push) {
-  const m = pushedMessage(push);
-  if (!m) return;
-  const alerts = alertsOf(m.conversation);
-  if (!notifies() || m.author === state.me.uid || !m.body || (document.hasFocus() && state.open?.id === m.conversation)) return;
-  if (alerts === 'mute' || (alerts === 'mentions' && !mentions(m.body, state.me.name))) return;
-  if (alerts === 'mentions' && (await ask({ listBlocked: {} })).page.names.includes(m.name)) return;
-  try {
-    const title = m.name + (push.room && ` in ${push.room}`);
-    new Notification(title, { body: m.body.slice(0, 200), tag: `${m.index}` }).onclick = () => { // one tag for all tabs
-      window.focus();
-      location.hash = linkTo(m.conversation, m.seq);
-    };
-  } catch {
-    // Browsers on phones show notifications only from a service worker.
-  }
-}
-
 let rendering = 0;
 
 on('summary', (summary, index) => {
@@ -180,9 +167,8 @@ on('summary', (summary, index) => {
   });
 });
 
-on('push', (push, live) => {
+on('push', (push) => {
   const { kind } = push.event;
-  if (kind === 'EVENT_KIND_MESSAGE' && live) notify(push);
   if (kind === 'EVENT_KIND_REMOVED') toast(`You were removed from ${push.room}.`);
   const partner = push.memberA === state.me.uid ? push.nameB : push.nameA;
   if (kind === 'EVENT_KIND_UNDELIVERABLE') toast(`Your last messages did not reach ${partner}.`);

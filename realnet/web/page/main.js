@@ -4,9 +4,12 @@ import { showAccount } from './account.js';
 import { allowSeveralDevices, showCluster, showInvite } from './admin.js';
 import { Composer } from './composer.js';
 import { check, connect, isSignedOut, request } from './connection.js';
-import { findConversation, findPerson, joined, linkTo, loadConversations, renderList } from './conversations.js';
+import { findConversation, findPerson, joined, loadConversations, renderList } from './conversations.js';
 import { $, avatar, closeDialog, el, fill, showError } from './dom.js';
+import { listenForKeys } from './keys.js';
+import './notifications.js';
 import { renderPending } from './pending.js';
+import { address, beginVisit } from './places.js';
 import { explain } from './refusals.js';
 import { browseRooms, choosePerson, showDetails } from './rooms.js';
 import { showSearch } from './search.js';
@@ -44,25 +47,27 @@ async function awaitSession() {
 
 async function route() {
   const { hash } = location;
-  const [, id, seq, name] = hash.match(/^#\/(?:c\/(\d{1,15})(?:\/(\d{1,15}))?|to\/(.{1,64}))$/) ?? [];
+  const [, id, seq, name] = address().match(/^#\/(?:c\/(\d{1,15})(?:\/(\d{1,15}))?|to\/(.{1,64}))$/) ?? [];
   let c;
   try {
     if (id) c = await findConversation(Number(id));
     if (name) c = await findPerson(name);
   } catch (error) {
+    if (!state.online && !state.open) return; // the next connection opens the address
     showError(/** @type {Error} */ (error));
   }
   if (location.hash !== hash) return;
-  c ??= joined().find((o) => `${o.id}` === stored('open')) ?? joined()[0];
+  const number = (c && Number(seq)) || undefined;
+  c ??= state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined()[0];
   if (!c) return timeline.showHeading('Welcome to Parley', 'Find a room, or write to somebody.');
-  if (c.id) history.replaceState(null, '', linkTo(c.id));
+  const visit = beginVisit(c, number);
   store('open', `${c.id}`);
   $('app').classList.remove('menu');
   state.open = c;
   renderTitle(c);
   composer.show(c);
   renderList();
-  await timeline.show(c, Number(seq) || undefined);
+  await timeline.show(c, number, visit);
 }
 
 /** @param {import('./conversations.js').Conversation} c */
@@ -84,24 +89,13 @@ function showMenu(open) {
   $(open ? 'close-menu' : 'open-menu').focus();
 }
 
-/** @param {KeyboardEvent} event */
-function onShortcut(event) {
-  const step = event.altKey && { ArrowUp: -1, ArrowDown: 1 }[event.key];
-  if (step) {
-    const links = [...$('sidebar').querySelectorAll('a')];
-    links.at((links.findIndex((a) => a.ariaCurrent) + step) % links.length)?.click();
-  } else if (event.key === 'k' && (event.ctrlKey || event.metaKey)) showSearch();
-  else return;
-  event.preventDefault();
-}
-
 function listen() {
   const clicks = {
     search: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
     invite: showInvite, cluster: showCluster, 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
   };
   for (const [id, action] of Object.entries(clicks)) $(id).onclick = () => { action(); };
-  $('app').addEventListener('keydown', onShortcut);
+  listenForKeys(composer);
   addEventListener('click', (event) => {
     /** @type {HTMLAnchorElement | null} */
     const link = /** @type {Element} */ (event.target).closest('a[href^="#"]');

@@ -196,6 +196,14 @@ const Outbox = (() => {
   }
 
   /**
+   * rely goes before a line that names a message. The tab has seen that message, so the box must hear if the tab's position is lost.
+   * @param {Box} box @param {Session} session
+   */
+  function rely(box, session) {
+    if (session.epoch === box.epoch) anchorAt(box, session);
+  }
+
+  /**
    * wait is the time until the next attempt. A clock that was set back does not prolong it.
    * @param {Box} box @param {number} now
    */
@@ -339,5 +347,5 @@ const Outbox = (() => {
     return line ? add(box, { ...line, id: newID, code: '' }, now) : [];
   }
 
-  return { empty, connected, supersedes, add, attempt, hasWork, wait, answer, cancel, discard, resend };
+  return { empty, connected, supersedes, rely, add, attempt, hasWork, wait, answer, cancel, discard, resend };
 })();

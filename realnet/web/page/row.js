@@ -9,7 +9,7 @@ import { clock, dateAndTime, day, mentions, renderText } from './text.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
-const LABELS = { reply: 'Reply', edit: 'Edit', unsend: 'Take back', markUnread: 'Mark unread' };
+const LABELS = { reply: 'Reply', edit: 'Edit', unsend: 'Take back', markUnread: 'Mark unread', copyLink: 'Copy link' };
 
 /** @typedef {keyof typeof LABELS} Action */
 /** @typedef {ReturnType<typeof describeRow>} Row */
@@ -46,6 +46,7 @@ function actionsFor(c, m) {
   if (isWritable(c) && isEditable(m)) actions.push('edit');
   if (c.member && isEditable(m)) actions.push('unsend');
   if (c.member && !isMine(m)) actions.push('markUnread');
+  if (m.body) actions.push('copyLink');
   return actions;
 }
 

@@ -117,12 +117,20 @@ export function startSender() {
  */
 export const aboutMessage = ({ index }, instead) => ({ epoch: state.hello.epoch, index, instead });
 
+/** @param {NewLine} line */
+function add(line) {
+  return update((box) => {
+    if (line.about) Outbox.rely(box, session());
+    return Outbox.add(box, line, Date.now());
+  });
+}
+
 /**
  * post stores a command with the user's text for the conversation named to. The list of pending texts shows what becomes of it.
  * @param {Command} command @param {string} text @param {string} to @param {About} [about]
  */
 export function post(command, text, to, about) {
-  return update((box) => Outbox.add(box, { id: crypto.randomUUID(), command, text, to, about }, Date.now()));
+  return add({ id: crypto.randomUUID(), command, text, to, about });
 }
 
 /**
@@ -133,7 +141,7 @@ export function run(command, passwords, about) {
   return new Promise((resolve, reject) => {
     const id = crypto.randomUUID();
     waiting.set(id, { resolve, reject, passwords });
-    update((box) => Outbox.add(box, { id, command, secret: Boolean(passwords), about }, Date.now())).catch(reject);
+    add({ id, command, secret: Boolean(passwords), about }).catch(reject);
   });
 }
 

@@ -50,14 +50,44 @@ export const accountKey = () => `${state.me.uid}:${state.me.name}`;
 export const stored = (name) => localStorage.getItem(`${accountKey()}/${name}`) ?? '';
 
 /** @param {string} name @param {string} value */
-export function store(name, value) {
-  if (value) localStorage.setItem(`${accountKey()}/${name}`, value);
-  else localStorage.removeItem(`${accountKey()}/${name}`);
+export const store = (name, value) => write(localStorage, name, value);
+
+/**
+ * remembered and remember are for what belongs to one tab, and outlasts a reload.
+ * @param {string} name
+ */
+export const remembered = (name) => sessionStorage.getItem(`${accountKey()}/${name}`) ?? '';
+
+/** @param {string} name @param {string} value */
+export const remember = (name, value) => write(sessionStorage, name, value);
+
+let signedOut = false; // nothing more is written, so that a page that closes leaves nothing behind
+
+/** @param {Storage} storage @param {string} name @param {string} value */
+function write(storage, name, value) {
+  if (signedOut) return;
+  if (value) storage.setItem(`${accountKey()}/${name}`, value);
+  else storage.removeItem(`${accountKey()}/${name}`);
 }
 
-export function forgetDrafts() {
-  for (const key of Object.keys(localStorage)) if (key.startsWith(`${accountKey()}/draft `)) localStorage.removeItem(key);
+/** @param {Storage} storage @param {string} prefix */
+function forget(storage, prefix) {
+  signedOut = true;
+  for (const key of Object.keys(storage)) if (key.startsWith(`${accountKey()}/${prefix}`)) storage.removeItem(key);
 }
+
+// forgetDrafts is for signing out. Only the choices about notifications stay.
+export function forgetDrafts() {
+  for (const prefix of ['draft ', 'target ', 'open']) forget(localStorage, prefix);
+  forget(sessionStorage, '');
+}
+
+on('ended', () => forget(sessionStorage, ''));
+
+// A tab that slept while another account signed in has not heard of the end of the last one.
+on('online', () => {
+  for (const key of Object.keys(sessionStorage)) if (/^\d+:/.test(key) && !key.startsWith(`${accountKey()}/`)) sessionStorage.removeItem(key);
+});
 
 /** @param {{name: string}} conversation */
 export const isRoom = (conversation) => conversation.name.startsWith('#');

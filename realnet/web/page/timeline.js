@@ -1,18 +1,20 @@
 // The messages of a conversation. A timeline holds a window of them without gaps, and moves it as the user scrolls.
 
 /** @import { Conversation, Message } from './conversations.js' */
+/** @import { Place } from './places.js' */
 /** @import { Action } from './row.js' */
 /** @import { EventPush } from './state.js' */
+import { WINDOW, cache, cached } from './cache.js';
 import { ask } from './connection.js';
-import { NO_CONVERSATION, findConversation, isNewsOf, pushedMessage, threadMessages } from './conversations.js';
-import { confirm, el, fill, reconcile, speak } from './dom.js';
+import { NO_CONVERSATION, findConversation, isNewsOf, linkTo, pushedMessage, threadMessages } from './conversations.js';
+import { confirm, dialog, el, field, fill, reconcile, speak, textFields, theDialog, toast } from './dom.js';
+import { keepPlace, placeFor } from './places.js';
 import { describeRow, isEditable, isMine, renderRow } from './row.js';
 import { aboutMessage, run } from './sender.js';
 import { isRoom, on, sleep, state } from './state.js';
 
 const PAGE = 50;
 const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
-const WINDOW = 300;
 const AHEAD_PX = 2000; // more is fetched when an end of the window is so near
 
 // A timeline gets a new View whenever its window jumps. Answers for an earlier one are dropped.
@@ -24,10 +26,16 @@ class View {
   /** @type {Map<number, Message | undefined>} by number: messages outside the window that others reply to */
   quotes = new Map();
   readUpTo = Infinity; // the line "New" stands behind it
+  /** @type {{seq?: number, place?: Place | null} | null} where the view is to open, until it has its first messages */
+  opening = {};
+  /** @type {Place | null} where the user is reading; null at the end */
+  place = null;
+  waited = false; // it has opened late, and must not take the focus from a draft
   loading = true;
   atEnd = false; // the view follows new messages
   endTop = 0; // where it stood when it did so last
   marking = false;
+  missed = false; // messages have come while the user was not looking
   keepUnread = false; // the user has moved the mark back, so looking does not move it
 
   /** @param {Message} m */
@@ -36,6 +44,8 @@ class View {
     return edit && edit.edited > m.edited ? edit : m;
   }
 }
+
+let timelines = 0;
 
 // A Timeline lives as long as the page. Its owner puts element into the document, and calls show for each conversation.
 export class Timeline {
@@ -49,46 +59,106 @@ export class Timeline {
   /** @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void} | null} where the user writes; a Composer sets it */
   composer = null;
 
-  #idPrefix = `m${crypto.randomUUID()}-`; // another timeline may show the same messages
+  #idPrefix = timelines++ ? `m${timelines}-` : 'm'; // another timeline may show the same messages
   #conversation = NO_CONVERSATION;
   #view = new View();
+  #visit = ''; // the entry of the tab's history that shows the conversation
+  #size = { width: 0, height: 0 }; // of the scroller, when it was last laid out
   #changeTimer = 0;
 
   constructor() {
+    if (timelines === 1) this.#scroller.id = 'scroller';
     on('push', (push, live) => this.#pushed(push, live));
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refresh());
+    on('offline', () => this.#openFromCache());
     this.#scroller.onscroll = () => this.#scrolled();
     this.#scroller.onkeydown = (event) => this.#keyPressed(event);
-    new ResizeObserver(() => {
-      if (this.#view.atEnd) this.#followEnd();
-      this.#scrolled();
-    }).observe(this.#scroller);
-    document.addEventListener('visibilitychange', () => document.hidden || this.#cameBack());
+    const observer = new ResizeObserver(() => this.#resized());
+    for (const node of [this.#scroller, this.#list]) observer.observe(node);
+    document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
+    document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
+    addEventListener('focus', () => this.#cameBack());
+    addEventListener('pagehide', () => this.#keepPlace());
     setInterval(() => this.#poll(), 5000);
   }
 
   /**
-   * show opens c at the message seq, or where new messages begin. Infinity is the end.
+   * show opens c at the message seq; Infinity is the end. Without seq it opens where the user stopped reading, or where new messages
+   * begin. A visit that the user comes back to opens where it was left.
    * @param {Conversation} c @param {number} [seq]
    */
-  async show(c, seq) {
+  show(c, seq, visit = '') {
+    const again = visit === this.#visit; // a link to where the user is already
+    this.#keepPlace();
+    this.#visit = visit;
+    return this.#open(c, seq, placeFor(c, seq, again ? '' : visit));
+  }
+
+  /** @param {Conversation} c @param {number} [seq] @param {Place | null} [place] if it is given, seq does not count */
+  async #open(c, seq, place) {
+    cache(this.#conversation, this.#view.messages, this.#view.place?.seq ?? this.#lastHeld());
     this.#conversation = c;
     const v = this.#view = new View();
+    if (place !== undefined) seq = undefined;
+    v.opening = { seq, place };
     if (c.unread > 0) v.readUpTo = c.read;
     fill(this.#list);
     fill(this.#beginning);
-    const target = seq ?? v.readUpTo + 1;
-    const messages = await this.#fetch(target > c.last - PAGE / 2 ? { latest: true } : { after: Math.max(0, target - 15) });
-    if (this.#view !== v) return;
+    this.#offerLatest();
+    const target = Math.min(place?.seq ?? seq ?? v.readUpTo + 1, Math.max(c.last, seq ?? 0));
+    const known = cached(c);
+    if (c.gone || known.some((m) => m.seq === (target === Infinity ? c.last : target))) {
+      this.#present(known);
+      return this.#refresh();
+    }
+    if (!state.online) this.#openFromCache();
+    const messages = v.opening && await this.#fetch(target > c.last - PAGE / 2 ? { latest: true } : { after: Math.max(0, target - 15) });
+    if (messages && this.#view === v && v.opening) this.#present(messages);
+  }
+
+  // openFromCache shows what the page has, if a conversation is being opened and the connection is away.
+  #openFromCache() {
+    const c = this.#conversation;
+    if (!this.#view.opening || !c.id) return;
+    const known = cached(c);
+    if (known.length > 0 || c.last < c.first) return this.#present(known);
+    this.#view.waited = true;
+    this.showHeading('No connection', `The messages of ${c.name} appear when it is back. You can write meanwhile.`);
+  }
+
+  /** present shows the first messages of a view. @param {Message[]} messages */
+  #present(messages) {
+    const v = this.#view;
+    const { seq, place } = v.opening ?? {};
+    v.opening = null;
     v.loading = false;
     this.#merge(messages);
-    const node = seq ? this.#nodeOf(seq) : null;
+    if (place && this.#held(place.seq)?.time === place.time) this.#goTo(place);
+    else if (place && state.online) return void this.#open(this.#conversation); // after a restore, another message may have the number
+    else this.#center(seq);
+    v.place = this.#currentPlace();
+    this.#scrolled();
+  }
+
+  /** center goes to the message seq, or else to where new messages begin. @param {number} [seq] */
+  #center(seq) {
+    const node = this.#nodeOf(seq);
     const center = seq ? node : this.#list.querySelector('.new');
     if (center) center.scrollIntoView({ block: 'center' });
     else this.#followEnd();
-    node?.focus({ preventScroll: true });
-    this.#scrolled();
+    if (!this.#view.waited) node?.focus({ preventScroll: true });
+    if (node || !seq || seq === Infinity) return;
+    toast(state.online ? 'That message does not exist, or is from before you joined.' : 'That message cannot be loaded without a connection.');
+  }
+
+  /** @param {Place} place */
+  #goTo({ seq, bottomPx }) {
+    this.#scroller.scrollTop += (this.#bottomOf(seq) ?? bottomPx) - bottomPx;
+  }
+
+  #keepPlace() {
+    if (this.#conversation.id && !this.#view.opening) keepPlace(this.#conversation, this.#visit, this.#view.atEnd ? null : this.#view.place);
   }
 
   showLatest() {
@@ -96,7 +166,7 @@ export class Timeline {
     v.atEnd = true;
     v.keepUnread = false;
     v.readUpTo = Infinity;
-    if (this.#conversation.last - this.#lastHeld() > 5) this.show(this.#conversation, Infinity);
+    if (this.#conversation.last - this.#lastHeld() > 5 || v.opening) this.#open(this.#conversation, Infinity);
     else this.#render();
   }
 
@@ -105,8 +175,9 @@ export class Timeline {
     fill(this.#beginning, el('h2', title), el('p', text));
   }
 
+  // lastEditable is the user's last message. A window far from the end does not have it.
   lastEditable() {
-    return this.#view.messages.findLast(isEditable);
+    return this.#lastHeld() >= this.#conversation.last ? this.#view.messages.findLast(isEditable) : undefined;
   }
 
   #firstHeld = () => this.#view.messages.at(0)?.seq ?? this.#conversation.first;
@@ -119,10 +190,18 @@ export class Timeline {
   /** @param {number | undefined} seq */
   #nodeOf = (seq) => document.getElementById(this.#idPrefix + seq);
 
-  /** @param {Sent.History} range */
+  /** bottomOf is how far a message's lower edge is from the top of the list. @param {number} seq */
+  #bottomOf(seq) {
+    const node = this.#nodeOf(seq);
+    return node && node.getBoundingClientRect().bottom - this.#scroller.getBoundingClientRect().top;
+  }
+
+  /** fetch waits for a connection only as long as its view is shown. @param {Sent.History} range */
   async #fetch(range) {
-    const { id } = this.#conversation;
-    return id ? threadMessages((await ask({ history: { conversation: id, limit: PAGE, ...range } })).thread) : [];
+    const v = this.#view;
+    const { id, gone } = this.#conversation;
+    while (id && !state.online && this.#view === v) await sleep(100);
+    return id && !gone && this.#view === v ? threadMessages((await ask({ history: { conversation: id, limit: PAGE, ...range } })).thread) : [];
   }
 
   /**
@@ -160,6 +239,7 @@ export class Timeline {
   // refresh fetches the window again: edits may have been missed.
   async #refresh() {
     const v = this.#view;
+    if (!state.online) return; // it runs again with the next connection
     v.quotes.clear();
     for (let after = this.#firstHeld() - 1; this.#view === v && after < this.#lastHeld(); after += PAGE) {
       const messages = await this.#fetch({ after });
@@ -170,6 +250,7 @@ export class Timeline {
   // render keeps what the user is reading where it is.
   #render() {
     const v = this.#view;
+    if (v.opening) return;
     const anchor = this.#lastVisible();
     const position = () => this.#nodeOf(anchor?.seq)?.getBoundingClientRect().bottom ?? NaN;
     const before = position();
@@ -214,6 +295,7 @@ export class Timeline {
     const m = this.#held(seq);
     if (!m) return;
     if (action === 'markUnread') return this.#markUnread(m);
+    if (action === 'copyLink') return copyLink(m);
     if (action !== 'unsend') return this.composer?.compose(action, m);
     confirm('Take this message back?', 'Its text is removed for everybody. It may remain in the servers’ logs and backups.',
       'Take back', () => run({ unsend: { in: { id: m.conversation }, seq } }, null, aboutMessage(m)));
@@ -224,6 +306,22 @@ export class Timeline {
     return this.#view.messages.findLast((m) => (this.#nodeOf(m.seq)?.getBoundingClientRect().top ?? bottom) < bottom);
   }
 
+  /** @returns {Place | null} the first message that is on the screen */
+  #currentPlace() {
+    const { messages } = this.#view;
+    let [low, high] = [0, messages.length - 1];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#bottomOf(messages[middle].seq) ?? 0) > 0) high = middle;
+      else low = middle + 1;
+    }
+    const m = messages.at(low);
+    return m ? { seq: m.seq, time: m.time, bottomPx: this.#bottomOf(m.seq) ?? 0 } : null;
+  }
+
+  // isLooking is false while another window has the focus, and while a dialog or the phone's list covers the messages.
+  #isLooking = () => !document.hidden && document.hasFocus() && !theDialog().open && this.#scroller.clientHeight > 0;
+
   // markRead moves the account's mark to what is on the screen. Each move is a log entry, so it waits for scrolling to go on.
   async #markRead() {
     const v = this.#view;
@@ -231,7 +329,7 @@ export class Timeline {
     v.marking = true;
     await sleep(400);
     const c = this.#conversation;
-    const m = this.#view === v && !v.keepUnread && !document.hidden && state.online && c.member && this.#lastVisible();
+    const m = this.#view === v && !v.keepUnread && this.#isLooking() && state.online && c.member && this.#lastVisible();
     const moved = m && m.seq > c.read && await run({ markRead: { in: { id: c.id }, seq: m.seq } }, null, aboutMessage(m)).catch(() => false);
     v.marking = false;
     if (moved && this.#view === v) this.#markRead();
@@ -257,14 +355,31 @@ export class Timeline {
 
   #offerLatest() {
     const v = this.#view;
-    this.#latest.hidden = v.atEnd || v.messages.length === 0 || (this.#lastHeld() >= this.#conversation.last && this.#below() < 200);
+    const c = this.#conversation;
+    const isNear = this.#lastHeld() >= c.last && this.#below() < (c.unread ? 30 : 200);
+    this.#latest.hidden = v.atEnd || v.messages.length === 0 || isNear;
   }
 
-  // scrolled also runs when the layout has moved the end out of sight. Only scrolling up leaves the end.
+  // resized keeps the end in sight when a draft, a pending text, a banner or a keyboard takes room, and the place when lines break anew.
+  #resized() {
+    const v = this.#view;
+    const was = this.#size;
+    this.#size = { width: this.#scroller.clientWidth, height: this.#scroller.clientHeight };
+    if (!this.#size.height) return;
+    if (v.atEnd) this.#followEnd();
+    else if (v.place && this.#size.width !== was.width) this.#goTo(v.place);
+    if (was.height) this.#scrolled();
+    else this.#cameBack();
+  }
+
+  // Only the user's scrolling up leaves the end. A new size scrolls too, and its event comes before resized is called.
   #scrolled() {
-    if (!this.#scroller.clientHeight) return;
+    const v = this.#view;
+    const { clientWidth, clientHeight, scrollTop } = this.#scroller;
+    if (v.opening || !clientHeight || clientHeight !== this.#size.height || clientWidth !== this.#size.width) return;
     if (this.#below() < 30 && this.#lastHeld() >= this.#conversation.last) this.#reachedEnd();
-    else if (this.#below() >= 30 && this.#scroller.scrollTop < this.#view.endTop) this.#view.atEnd = false;
+    else if (this.#below() >= 30 && scrollTop < v.endTop) v.atEnd = false;
+    v.place = this.#currentPlace();
     this.#offerLatest();
     this.#extend();
     this.#markRead();
@@ -290,10 +405,11 @@ export class Timeline {
   #changed(c) {
     const v = this.#view;
     const was = this.#conversation;
-    if (c.first !== was.first) return this.show(c); // a private room was left, or joined again
+    if (c.first !== was.first) return this.#open(c); // a private room was left, or joined again
     this.#conversation = c;
     if (c.read < was.read) v.keepUnread = true; // on another device
-    if (c.unread && !was.unread && (document.hidden || !v.atEnd || c.unread > 1 || v.keepUnread)) v.readUpTo = c.read;
+    if (c.unread && !was.unread && (!this.#isLooking() || !v.atEnd || c.unread > 1 || v.keepUnread)) v.readUpTo = c.read;
+    if (c.unread > was.unread && !this.#isLooking()) v.missed = true;
     if (this.#changeTimer) return;
     this.#changeTimer = setTimeout(() => { // the feed usually brings the message first
       this.#changeTimer = 0;
@@ -306,16 +422,20 @@ export class Timeline {
   #keyPressed(event) {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (event.key === 'Escape') this.composer?.focus();
-    if (!step || event.altKey) return;
+    if (!step || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
     event.preventDefault();
     const selected = /** @type {Element} */ (event.target).closest('article');
     this.#nodeOf(selected ? Number(selected.dataset.seq) + step : this.#lastVisible()?.seq)?.focus();
   }
 
-  // Who comes back goes on where they stopped reading.
+  // Who comes back goes on where they stopped reading. If that is still on the screen, nothing moves under the pointer.
   #cameBack() {
     const v = this.#view;
-    if (v.atEnd && this.#conversation.unread && !v.keepUnread && state.online) this.show(this.#conversation);
+    const c = this.#conversation;
+    if (!this.#isLooking()) return this.#scrolled();
+    const scrolledBy = v.missed && v.atEnd && c.unread > 0 && !v.keepUnread && (this.#bottomOf(c.read + 1) ?? 0) <= 0;
+    v.missed = false;
+    if (scrolledBy) this.#open(c);
     else this.#scrolled();
   }
 
@@ -323,5 +443,17 @@ export class Timeline {
   #poll() {
     const c = this.#conversation;
     if (c.id && !c.member && !c.gone && state.online && !document.hidden) findConversation(c.id).catch(() => {});
+  }
+}
+
+/** @param {Message} m */
+async function copyLink(m) {
+  const link = new URL(`/${linkTo(m.conversation, m.seq)}`, state.url).href;
+  try {
+    await navigator.clipboard.writeText(link);
+    toast('The link is copied. It works for those who can read this conversation.');
+  } catch {
+    dialog('Link to this message', field('Link', 'link', { value: link, readOnly: true }, 'The browser does not let the page copy it. Copy it from here.'));
+    textFields(theDialog())[0].select();
   }
 }

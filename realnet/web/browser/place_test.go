@@ -1,0 +1,379 @@
+package browser
+
+import (
+	"testing"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"parley/core/chat"
+)
+
+const (
+	pixelsBelow = "((s) => s.scrollHeight - s.scrollTop - s.clientHeight)(all('.scroller')[0])"
+	// topMessage is the first message on the screen, with its position.
+	topMessage = `((top) => ((e) => e.textContent + ' at ' + Math.round(e.getBoundingClientRect().bottom - top))
+		(all('.body').find((e) => e.getBoundingClientRect().bottom > top)))(all('.scroller')[0].getBoundingClientRect().top)`
+	// twoFrames waits until the page has heard of scrolling and of new sizes.
+	twoFrames = "await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))"
+	// recordNotifications lists them in window.shown.
+	recordNotifications = `window.shown = [], window.Notification = class {
+		static permission = 'granted';
+		constructor(title, { body }) { shown.push(title + ': ' + body); }
+		close() {}
+	}`
+)
+
+func (p person) createRoom(name string, members ...string) {
+	p.t.Helper()
+	p.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: name}})
+	for _, user := range members {
+		p.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: name}, User: user})
+	}
+}
+
+// reloadAnew returns once the old document is gone.
+func (p *tab) reloadAnew() {
+	p.t.Helper()
+	value[bool](p, "window.old = true")
+	p.do(chromedp.Reload())
+	p.until("!window.old && all('#title').length")
+}
+
+func (p *tab) readsToTheEnd(last string) {
+	p.t.Helper()
+	p.until("all('.scroller')[0].scrollTop = 1e9, "+twoFrames+", texts('.body').at(-1) === $[0] && !all('a[aria-current].unread').length", last)
+}
+
+// scrollsUp returns where the user is reading afterwards.
+func (p *tab) scrollsUp(pixels int) string {
+	p.t.Helper()
+	return value[string](p, "all('.scroller')[0].scrollTop -= $[0], "+twoFrames+", "+topMessage, pixels)
+}
+
+func (p *tab) readsAt(place string) {
+	p.t.Helper()
+	p.until(topMessage+" === $[0]", place)
+}
+
+func (p *tab) isOnline(want bool) {
+	p.t.Helper()
+	p.until("(await import('/state.js')).state.online === $[0]", want)
+}
+
+// The newest message stays in sight, whatever takes room from the list. A window without the focus reads nothing.
+func TestNewMessagesAreNotMissed(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	bob.fill("#general", 30)
+	ada.do(chromedp.EmulateViewport(360, 600))
+	ada.readsToTheEnd("message 30")
+	for _, step := range []struct {
+		name   string
+		change func()
+	}{
+		{"a draft", func() { ada.write("textarea", "one\ntwo\nthree\nfour"); value[bool](ada, twoFrames); ada.keys("!") }},
+		{"a reply", func() { ada.act("a draft", "Reply") }},
+		{"a keyboard", func() { ada.do(chromedp.EmulateViewport(360, 420)) }},
+		{"a banner", func() { value[string](ada, "document.getElementById('banner').textContent = 'A banner'") }},
+		{"a turned phone", func() { ada.do(chromedp.EmulateViewport(640, 360)) }},
+	} {
+		step.change()
+		value[bool](ada, twoFrames)
+		bob.say("#general", step.name)
+		ada.until("texts('.body').at(-1) === $[0] && "+pixelsBelow+" < 2", step.name)
+	}
+
+	ada.do(chromedp.EmulateViewport(1280, 760))
+	ada.readsToTheEnd("a turned phone")
+	ada.scrollsUp(50)
+	bob.say("#general", "just below")
+	ada.click("Jump to latest")
+	ada.readsToTheEnd("just below")
+	ada.until("document.hasFocus = () => false")
+	bob.say("#general", "@ada urgent")
+	ada.sees(".new + article", "urgent")
+	bob.fill("#general", 60)
+	ada.sees(".body", "message 60")
+	ada.until("document.title.startsWith('(61, @1)')")
+	ada.until("delete document.hasFocus, dispatchEvent(new Event('focus'))")
+	ada.until("all('.new')[0].getBoundingClientRect().top > 0 && /^\\(\\d+\\) /.test(document.title)") // the mention is read, the last ones are not
+}
+
+// Who mentions somebody that is not in the room is told, and can add them.
+func TestMentionOfSomebodyElsewhere(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	for _, name := range []string{"Cy", "dan", "eve"} {
+		c.person(chat.Signup{Name: name})
+	}
+	bob.createRoom("#ops", "ada")
+	ada.openConversation("#ops")
+	ada.say("@bob, @cy and @dan. @channel: write to me@eve or `@eve`")
+	ada.sees(".absent", "Cy and dan are not here. Add them?")
+	ada.sees("#toast", "@channel reached nobody")
+	ada.openConversation("#general")
+	ada.seesNo(".absent p")
+	ada.reloadAnew()
+	ada.openConversation("#ops")
+	ada.click("Add Cy")
+	ada.sees(".absent", "dan is not here. Add dan?")
+	ada.click("Dismiss")
+	ada.seesNo(".absent p")
+	ada.click("Details")
+	ada.sees("h3", "3 members")
+}
+
+// Without a connection all that was shown stays, and actions answer at once. Afterwards the page tells what it has missed.
+func TestWhileTheConnectionIsAway(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	for _, room := range []string{"#ops", "#unopened", "#busy"} {
+		bob.createRoom(room, "ada")
+	}
+	bob.say("#unopened", "never shown")
+	bob.say("#ops", "the address")
+	secret := bob.say("#ops", "a secret")
+	ada.openConversation("#ops")
+	ada.shows("the address", "a secret")
+	ada.openConversation("#general")
+	bob.do(chat.Unsend{In: chat.Where{ID: secret.Conversation}, Seq: secret.Seq})
+	bob.say("#general", "hello")
+	ada.shows("hello")
+	ada.until(recordNotifications)
+	c.stop()
+	ada.isOnline(false)
+
+	ada.openConversation("#ops")
+	ada.shows("the address")
+	ada.click("Search")
+	ada.submit("words", "address")
+	ada.until("texts('.error').join('')")
+	ada.click("Close")
+	ada.until("location.hash = '#/to/bob'")
+	ada.until("texts('#toast').join('') && location.hash.startsWith('#/c/') && texts('#title')[0] === '#ops'")
+	ada.openConversation("#unopened")
+	ada.sees(".beginning", "No connection")
+	ada.write("textarea", "typing")
+
+	unseen := c.restart(1)
+	bob.say("ada", "during")
+	bob.fill("#busy", 10)
+	unseen.stop()
+	serveAgain()
+	ada.shows("never shown")
+	ada.until("shown.join('|') === 'bob: during|10 new messages in #busy: bob: message 10'")
+	ada.until("document.activeElement.value === 'typing' && texts('#title')[0] === '#unopened'")
+}
+
+// The cache keeps a screen of every conversation before it drops one, and never more than its limit.
+func TestCacheIsBounded(t *testing.T) {
+	onlyWithAll(t)
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	const fill = `await import('/cache.js').then(({ cache, cached }) => {
+		const rooms = Array.from({ length: $[0] }, (_, i) => ({ id: 100 + i, first: 1 }));
+		const messages = Array.from({ length: 300 }, (_, i) => ({ seq: i + 1, body: 'x'.repeat(800) }));
+		for (const room of rooms) cache(room, messages, 100);
+		const kept = rooms.map(cached);
+		return [kept.flat().length, kept.filter((k) => k.some((m) => m.seq === 100)).length, kept.at(-1).length];
+	})`
+	if got := value[[3]int](ada, fill, 100); got[0] > 8000 || got[1] != 100 || got[2] != 300 {
+		t.Errorf("of 100 rooms: messages, rooms with their place, messages of the last: %v", got)
+	}
+	if got := value[[3]int](ada, fill, 400); got[0] > 8000 || got[2] == 0 {
+		t.Errorf("of 400 rooms: messages, rooms with their place, messages of the last: %v", got)
+	}
+}
+
+// Drafts, replies and edits outlast another room and a reload, and all tabs share them. Signing out leaves nothing of them.
+func TestDraftsAreKept(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#ops", "ada")
+	question := bob.say("#general", "question")
+	ada.say("mine")
+	ada.act("question", "Reply")
+	ada.draft("an answer")
+	ada.act("mine", "Edit")
+	ada.draft("mine, and more")
+	ada.act("question", "Reply")
+	ada.sees("#toast", "Save or cancel")
+	ada.openConversation("#ops")
+	ada.composes("", "")
+	ada.draft("for ops")
+	ada.reloadAnew()
+	ada.composes("for ops", "")
+	bob.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: "#ops"}})
+	ada.click("Your draft")
+	ada.sees("p", "for ops")
+	ada.click("Close")
+	ada.openConversation("#general")
+	ada.composes("mine, and more", "Editing")
+
+	second := pane{ada.another(c.url), "#talk"}
+	second.composes("mine, and more", "Editing")
+	second.keys("\r")
+	ada.shows("question", "mine, and more")
+	ada.composes("an answer", "Replying to bob")
+	bob.do(chat.Unsend{In: chat.Where{ID: question.Conversation}, Seq: question.Seq})
+	ada.composes("an answer", "")
+	ada.act("mine, and more", "Reply")
+
+	bob.say("ada", "private")
+	for _, p := range []pane{ada, second} {
+		p.openConversation("bob")
+		p.click("Search")
+		p.write("[name=words]", "words")
+		p.click("Close")
+	}
+	ada.click("Settings")
+	ada.click("Sign out")
+	for _, p := range []pane{ada, second} {
+		p.sees("h1", "Sign in")
+		p.until("![localStorage, sessionStorage].flatMap(Object.keys).some((key) => key.includes(':ada/'))")
+	}
+	second.click("Create an account")
+	second.signUp("eve") // its address names ada's conversation with bob
+	second.composes("", "")
+	second.seesNo("#toast p")
+}
+
+// After a restore, a stored reply or edit does not reach the message that has the number of a lost one.
+func TestStoredTargetsAfterARestore(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	restore := c.backUp()
+	ada.say("lost")
+	ada.act("lost", "Reply")
+	ada.draft("a reply")
+	ada.act("lost", "Edit")
+	ada.draft("an edit")
+	ada.allAnswered()
+	ada.do(chromedp.Navigate(c.url + "/icon.svg"))
+	c.stop()
+	restore()
+	serveAgain()
+	c.person(chat.Signup{Name: "bob"}).say("#general", "another")
+	ada.do(chromedp.Navigate(c.url))
+	ada.composes("a reply\nan edit", "")
+	ada.sees("#toast", "is gone")
+}
+
+// Another room, Back and a reload return to where the user was reading. Search keeps its words and hits. A link leads to its message.
+func TestPlaceIsKept(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#ops", "ada")
+	bob.fill("#general", 120)
+	ada.readsToTheEnd("message 120")
+	place := ada.scrollsUp(1200)
+	ada.openConversation("#ops")
+	ada.openConversation("#general")
+	ada.readsAt(place)
+	ada.reloadAnew()
+	ada.readsAt(place)
+
+	ada.search("7", "message 7")
+	ada.keys(kb.ArrowDown + "\r")
+	ada.sees("article:focus", "message 7")
+	ada.until("/^#\\/c\\/\\d+\\/\\d+$/.test(location.hash)")
+	ada.click("Search")
+	ada.until("document.activeElement.value === '7' && texts('.rows bdi').join() === 'message 7'")
+	ada.click("Close")
+	ada.until("history.state.visit")
+	value[bool](ada, "history.back(), true")
+	ada.readsAt(place)
+
+	ada.until("navigator.clipboard.writeText = async (text) => { window.copied = text; }")
+	ada.act("message 70", "Copy link")
+	ada.sees("#toast", "copied")
+	link := value[string](ada, "copied")
+	cy := open(t, link).signUp("cy")
+	cy.sees("article:focus", "message 70")
+	cy.until("location.href === $[0]", link)
+	cy.until("location.hash += '000'")
+	cy.sees("#toast", "does not exist")
+}
+
+// Shortcuts work wherever the focus is, but not behind a dialog. Keys of an input method do nothing else.
+func TestKeysWithTheFocusAnywhere(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada := pane{open(t, c.url).signUp("ada"), "#talk"}
+	c.person(chat.Signup{Name: "bob"}).createRoom("#ops", "ada")
+	const alt, ctrl = 1, 2
+	press := func(key, code string, keyCode, modifiers int) {
+		devtools(ada.tab, input.DispatchKeyEvent, `{"type":"rawKeyDown","key":%q,"code":%q,"windowsVirtualKeyCode":%d,"modifiers":%d}`, key, code, keyCode, modifiers)
+	}
+	blur := func() { ada.until("document.activeElement.blur(), document.activeElement === document.body") }
+	ada.say("mine")
+	ada.act("mine", "Reply")
+	ada.keys(kb.ArrowUp)
+	ada.composes("", "Replying to ada")
+	ada.draft("日本")
+	press("Enter", "Enter", 229, 0) // as Safari sends them, after the composition
+	press("Escape", "Escape", 229, 0)
+	ada.composes("日本", "Replying to ada")
+	ada.until("all('.composer .primary')[0].focus(), true")
+	ada.keys(kb.Escape + "@bo\t")
+	ada.composes("日本@bob ", "")
+	blur()
+	ada.keys("x")
+	ada.composes("日本@bob x", "")
+
+	ada.sees("#rooms", "ops")
+	blur()
+	press("л", "KeyK", 75, ctrl)
+	ada.sees("#dialog-title", "Search")
+	press("ArrowDown", "ArrowDown", 40, alt)
+	ada.click("Close")
+	ada.until(twoFrames + ", texts('#title')[0] === '#general'")
+	blur()
+	press("ArrowDown", "ArrowDown", 40, alt)
+	ada.sees("#title", "#ops")
+}
+
+// After a rollback, neither a stored reply nor a pending one reaches the message that has the number of a lost one.
+func TestTargetsAfterARollback(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	eve := c.person(chat.Signup{Name: "eve"})
+	ada.say("kept")
+	ada.shows("kept")
+	ada.allAnswered()
+	ada.until("document.hasFocus = () => false") // so the outbox sends nothing that would tell it of the lost entries
+	c.stop()
+	image := t.TempDir()
+	run(t, "cp", "-a", c.dir(1), image)
+	serveAgain()
+	bob.say("#general", "lost")
+	ada.shows("kept", "lost")
+	c.stop()
+	ada.act("lost", "Reply")
+	ada.say("pending")
+	ada.sees("#pending", "pending")
+	ada.act("lost", "Reply")
+	ada.draft("stored")
+
+	c.data = image
+	unseen := c.restart(1)
+	eve.say("#general", "another")
+	unseen.stop()
+	serveAgain()
+	ada.sees("#notice", "went back in time")
+	ada.composes("stored", "")
+	ada.click("Send again")
+	ada.shows("kept", "another", "pending")
+	ada.seesNo(".quote")
+}

@@ -1,0 +1,91 @@
+// A mention reaches only the members of a room. The hint tells the writer who was not reached, and offers to add them.
+
+/** @import { Conversation } from './conversations.js' */
+import { ask } from './connection.js';
+import { NO_CONVERSATION, isWritable } from './conversations.js';
+import { button, el, fill, toast } from './dom.js';
+import { grant } from './namesake.js';
+import { changeRoom } from './rooms.js';
+import { isRoom, remember, remembered, state } from './state.js';
+
+const MAX_NAMES = 10; // of one text; each costs a query
+
+const listOf = new Intl.ListFormat('en');
+
+/**
+ * mentionedNames follows chat.Mentions, in lower case. It leaves out code, links and quotes, where the writer addresses nobody.
+ * @param {string} text
+ */
+function mentionedNames(text) {
+  const prose = text.toLowerCase().replace(/```[^]*?```|`[^`\n]+`|\bhttps?:\/\/\S+|^> .*/gm, ' ');
+  return [...new Set([...prose.matchAll(/(?<![a-z0-9])@([\w.-]{0,31}[a-z0-9])/g)].map((match) => match[1]))];
+}
+
+/** @param {Conversation} room @param {string[]} names */
+async function notMembers(room, names) {
+  const reply = await ask({ listMembers: { room: { id: room.id } } }).catch(() => null); // the room may be gone
+  return reply ? names.filter((name) => !reply.listing.members.some((m) => m.name.toLowerCase() === name.toLowerCase())) : [];
+}
+
+/** @param {Conversation} room @returns {string[]} */
+const absentFrom = (room) => remembered(`absent ${room.name}`).split(' ').filter(Boolean);
+
+export class MentionHint {
+  element = el('div.absent', { role: 'status' });
+  #room = NO_CONVERSATION;
+
+  /** @param {Conversation} c the conversation that is open, or a later summary of it */
+  show(c) {
+    const was = this.#room;
+    this.#room = c;
+    if (c.id === was.id && c.members === was.members && isWritable(c) === isWritable(was)) return;
+    this.#render();
+    const names = absentFrom(c);
+    if (names.length > 0) notMembers(c, names).then((still) => this.#drop(c, names.filter((name) => !still.includes(name))));
+  }
+
+  /** check looks at a text that the user has sent to c. @param {Conversation} c @param {string} text */
+  async check(c, text) {
+    const names = isRoom(c) ? mentionedNames(text).filter((name) => name !== state.me.name.toLowerCase()) : [];
+    if (names.length === 0) return;
+    const absent = [];
+    const unknown = [];
+    for (const name of (await notMembers(c, names)).slice(0, MAX_NAMES)) {
+      const account = (await ask({ list: { prefix: name, limit: 1 } })).page.names.find((o) => o.toLowerCase() === name);
+      if (account) absent.push(account);
+      else unknown.push(`@${name}`);
+    }
+    if (unknown.length > 0) toast(`${listOf.format(unknown)} reached nobody: no account has that name.`);
+    this.#set(c, [...new Set([...absentFrom(c), ...absent])].slice(-MAX_NAMES));
+  }
+
+  /** @param {Conversation} room @param {string[]} names */
+  #set(room, names) {
+    if (names.join() === absentFrom(room).join()) return;
+    remember(`absent ${room.name}`, names.join(' '));
+    this.#render();
+  }
+
+  /** @param {Conversation} room @param {string[]} names */
+  #drop(room, names) {
+    this.#set(room, absentFrom(room).filter((name) => !names.includes(name)));
+  }
+
+  /** @param {Conversation} room @param {string} user */
+  async #add(room, user) {
+    await changeRoom('INVITE', room, { user });
+    this.#drop(room, [user]);
+    toast(`${user} is in ${room.name}. ${room.private ? 'New members do not see earlier messages: write it again.' : `To notify them, mention @${user} again.`}`);
+  }
+
+  #render() {
+    const room = this.#room;
+    const names = isWritable(room) ? absentFrom(room) : [];
+    fill(this.element, names.length > 0 && [
+      el('p', names.length === 1 ? `${names[0]} is not here. Add ${names[0]}?` : `${listOf.format(names)} are not here. Add them?`,
+        el('small', `People who are not in ${room.name} are not told of a mention.`)),
+      el('div.buttons', names.map((name) => button(`Add ${name}`, () => grant(name, `Add to ${room.name}`, () => this.#add(room, name)))),
+        button('Dismiss', () => this.#set(room, []), '.quiet')),
+    ]);
+  }
+}

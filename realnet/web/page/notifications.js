@@ -1,0 +1,119 @@
+// Notifications of new messages, also of those that came while the page had no connection.
+
+/** @import { Conversation, Message } from './conversations.js' */
+import { ask } from './connection.js';
+import { alertsOf, joined, linkTo, notifies, pushedMessage, threadMessages } from './conversations.js';
+import { isRoom, on, state } from './state.js';
+import { count, mentions } from './text.js';
+
+const LOOK_BACK = 50; // messages of a conversation that are read after a gap
+const MAX_SINGLE = 3; // if a conversation has more after a gap, they share one notification
+const MAX_CONVERSATIONS = 5; // the others share one notification
+const MAX_SEEN = 1000;
+
+let heard = 0; // the position in the log up to which the page has looked at new messages, but for the gap
+let gapAfter = 0; // where the gap begins; 0: there is none
+/** @type {Set<number>} the positions of the last messages that the page has looked at */
+const seen = new Set();
+/** @type {Set<Notification>} */
+const shown = new Set();
+
+/** @param {number} id */
+const isWanted = (id) => notifies() && alertsOf(id) !== 'mute' && !(document.hasFocus() && state.open?.id === id);
+
+/** @param {Message} m */
+function isFirstSight({ index }) {
+  if (seen.has(index)) return false;
+  seen.add(index);
+  if (seen.size > MAX_SEEN) seen.delete(seen.values().next().value ?? 0);
+  return true;
+}
+
+/**
+ * worthTelling returns those messages of a conversation that deserve a notification. It returns none of them twice.
+ * @param {number} id @param {Message[]} messages
+ */
+async function worthTelling(id, messages) {
+  const fresh = messages.filter((m) => isFirstSight(m) && m.author !== state.me.uid && m.body);
+  if (!isWanted(id)) return [];
+  if (alertsOf(id) !== 'mentions') return fresh;
+  const mentioning = fresh.filter((m) => mentions(m.body, state.me.name));
+  const blocked = mentioning.length > 0 ? (await ask({ listBlocked: {} })).page.names : [];
+  return mentioning.filter((m) => !blocked.includes(m.name));
+}
+
+/** @param {string} title @param {string} body @param {string} tag the same in all tabs, so that only one is shown @param {string} [link] */
+function show(title, body, tag, link) {
+  let notification;
+  try {
+    notification = new Notification(title, { body: [...body].slice(0, 200).join(''), tag });
+  } catch {
+    return; // browsers on phones show notifications only from a service worker
+  }
+  shown.add(notification);
+  if (shown.size > MAX_SEEN) shown.delete(shown.values().next().value ?? notification);
+  notification.onclose = () => shown.delete(notification);
+  notification.onclick = () => {
+    window.focus();
+    if (link) location.hash = link;
+  };
+}
+
+/** @param {Message} m @param {string} room */
+const showMessage = (m, room) => show(m.name + (room && ` in ${room}`), m.body, `${m.index}`, linkTo(m.conversation, m.seq));
+
+/**
+ * tellMissed notifies of the unread messages of c that the feed has not brought one by one. It says whether there were any.
+ * @param {Conversation} c @param {(m: Message) => boolean} isMissed
+ */
+async function tellMissed(c, isMissed) {
+  const reply = await ask({ history: { conversation: c.id, latest: true, limit: LOOK_BACK } }).catch(() => null); // the room may be gone
+  const missed = reply ? threadMessages(reply.thread).filter((m) => m.seq > c.read && isMissed(m)) : [];
+  const messages = await worthTelling(c.id, missed);
+  const last = messages.at(-1);
+  const hasOlder = missed.length === LOOK_BACK;
+  if (last && messages.length > MAX_SINGLE) {
+    const title = `${hasOlder ? 'At least ' : ''}${count(messages.length, 'new message')} ${isRoom(c) ? 'in' : 'from'} ${c.name}`;
+    show(title, `${last.name}: ${last.body}`, `${last.index}`, linkTo(c.id));
+  } else if (last) {
+    for (const m of messages) showMessage(m, isRoom(c) ? c.name : '');
+  } else if (hasOlder && c.mentions > 0) {
+    show(c.name, count(c.mentions, 'unread mention'), `${c.lastIndex}`, linkTo(c.id));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// closeGap goes by the summaries and not by the feed: another tab may have acknowledged the events, or another device read the messages.
+async function closeGap() {
+  const after = gapAfter;
+  gapAfter = 0;
+  if (!after) return;
+  const waiting = joined().filter((c) => c.lastIndex > after && isWanted(c.id) && (alertsOf(c.id) ? c.mentions : c.unread) > 0)
+    .sort((a, b) => Number(isRoom(a)) - Number(isRoom(b)) || b.mentions - a.mentions || b.lastIndex - a.lastIndex);
+  let told = 0;
+  for (const [i, c] of waiting.entries()) {
+    if (told === MAX_CONVERSATIONS) return show(`New messages in ${count(waiting.length - i, 'more conversation')}`, waiting.slice(i).map((o) => o.name).join(', '), 'more');
+    if (await tellMissed(c, (m) => m.index > after)) told++;
+  }
+}
+
+on('online', () => {
+  gapAfter ||= heard; // what came before the page was opened is only counted
+  heard = state.index;
+});
+
+on('reconnected', closeGap);
+
+on('push', async (push, live) => {
+  if (!live) return;
+  const { kind, index, conversation, from } = push.event;
+  heard = Math.max(heard, index);
+  const c = kind === 'EVENT_KIND_CATCH_UP' && isWanted(conversation) && joined().find((o) => o.id === conversation);
+  if (c) await tellMissed(c, (m) => m.seq >= from);
+  const m = kind === 'EVENT_KIND_MESSAGE' && pushedMessage(push);
+  if (m && (await worthTelling(conversation, [m])).length > 0) showMessage(m, push.room);
+});
+
+on('ended', () => shown.forEach((notification) => notification.close()));
