@@ -98,6 +98,7 @@ func (ev *evidence) newCertificate(budget int, r *Report) *certificate {
 	if ev.meta.Rules.Expiry != ExpiryLogged { // else a send may matter for the lease it takes
 		loose = ev.relevant(loose)
 	}
+	loose = append(loose, ev.raises()...)
 	c := &certificate{stopped: -1}
 	expires := make([]*operation, 0, len(ev.expires))
 	for _, e := range ev.expires {

@@ -97,7 +97,7 @@ func (ev *evidence) convict(h *History, most int, o Options, r *Report) bool {
 func (ev *evidence) reduce(h *History, r *Report, budget int) *Core {
 	known, loose := ev.resolve()
 	var compiler compiler // what it made of one part is let go before the next
-	for _, part := range ev.suspects(slices.Concat(known, ev.relevant(loose)), r) {
+	for _, part := range ev.suspects(slices.Concat(known, ev.relevant(loose), ev.raises()), r) {
 		c := &reduction{evidence: ev}
 		var steps []step
 		c.sp, steps = compiler.compile(ev.record, part)

@@ -153,7 +153,7 @@ func rowsExpected(s *state, r *room, after uint64) (rows []Row) {
 		row := Row{Seq: seq, Pos: m.pos, From: s.accounts[m.author].uid, Body: m.op.text()}
 		if e := r.edited(seq); e != nil {
 			row.Body, row.Edited = m.op.in.words.at(e.body), true
-		} else if m.op.makesNotice() {
+		} else if m.op.makesNotice() || m.op.mayAnnounce() {
 			row.Body = "(notice)"
 		}
 		rows = append(rows, row)

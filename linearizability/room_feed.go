@@ -41,16 +41,31 @@ func (ev *evidence) roomCommands() roomCommands {
 		case o.unknown():
 			c.unanswered = append(c.unanswered, o)
 		case o.makesMessage():
-			c.messages[roomPlace{o.ans.Room, o.ans.Seq}] = o
-			if last := c.newest[o.ans.Room]; o.ret < ev.drained && (last == nil || last.ans.Seq < o.ans.Seq) {
-				c.newest[o.ans.Room] = o
-			}
+			c.addMessage(o, ev.drained)
 		case o.joins() || o.leaves():
 			at := [2]uint64{o.ans.Room, o.ans.UID}
 			c.memberships[at] = append(c.memberships[at], o)
+			if o.announced() {
+				c.addMessage(o, ev.drained)
+			}
 		}
 	}
 	return c
+}
+
+func (c *roomCommands) addMessage(o *operation, drained uint64) {
+	c.messages[roomPlace{o.ans.Room, o.saidSeq()}] = o
+	if last := c.newest[o.ans.Room]; o.ret < drained && (last == nil || last.saidSeq() < o.saidSeq()) {
+		c.newest[o.ans.Room] = o
+	}
+}
+
+// saidSeq is the number of the message that an answered command has made.
+func (o *operation) saidSeq() uint64 {
+	if o.announced() {
+		return o.ans.Last
+	}
+	return o.ans.Seq
 }
 
 func (c roomCall) joins() bool  { return c.is(RoomJoin, RoomInvite) }
@@ -184,7 +199,7 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited
 	sent := func(o *operation) bool {
-		return o.makesMessage() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
+		return o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
 	}
 	sentBefore := func(o *operation) bool { return sent(o) && o.call <= w.later(e.T) }
 	first, seen := w.commands.shown[at]
@@ -287,8 +302,8 @@ func (w *follower) roomsComplete() {
 	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
 		last := w.commands.newest[id]
 		at, known := w.progressIn(id)
-		if known && at.seq < last.ans.Seq && (at.member || w.stays(id, last.ans.Seq)) || !known && w.owedSinceSignup(last) {
-			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.ans.Seq, w.roomName(id))
+		if known && at.seq < last.saidSeq() && (at.member || w.stays(id, last.saidSeq())) || !known && w.owedSinceSignup(last) {
+			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
 		}
 	}
 }

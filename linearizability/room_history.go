@@ -16,10 +16,10 @@ const (
 	RoomArchive       = "archive"        // → Seq of the notice
 	RoomSend          = "send"           // Body → Seq
 	RoomJoin          = "join"           // → UID of the member, Seq of the room's last message
-	RoomLeave         = "leave"          // the same
+	RoomLeave         = "leave"          // the same, and Last, the number of the notice, if a private room has announced it
 	RoomInvite        = "invite"         // Name → the same
 	RoomRemove        = "remove"         // Name → the same
-	RoomPromote       = "promote"        // Name → the same
+	RoomPromote       = "promote"        // Name → as for a join
 	RoomDemote        = "demote"         // Name → the same
 	RoomMembers       = "members"        // a read: → Names, an owner's with "@" before it
 	RoomEdit          = "edit"           // Seq Body → Seq
@@ -73,6 +73,11 @@ func (c roomCall) manages() bool {
 	return c.is(RoomTopic, RoomArchive, RoomRemove, RoomPromote, RoomDemote)
 }
 
+// mayHaveSaid says that o has made a message, or has no answer and may have.
+func (o *operation) mayHaveSaid() bool {
+	return o.makesMessage() && o.code() == "" || o.announced() || o.mayAnnounce() && o.unknown()
+}
+
 func (c roomCall) worksInDirect() bool {
 	return c.edits() || c.marks() || c.is(RoomMessages, RoomSummary)
 }
@@ -118,6 +123,8 @@ type roomFacts struct {
 	edited bool   // a message may have been edited
 	since  uint64 // from this time on the cluster surely had read marks
 
+	private map[string]bool // names that a private room may have had
+
 	names map[uint64]string     // of rooms, by id
 	began map[uint64]*operation // by id: what created the room, or sent the first message of the direct conversation
 }
@@ -126,9 +133,12 @@ func newRoomFacts(ops []*operation) roomFacts {
 	if !slices.ContainsFunc(ops, func(o *operation) bool { return o.op == opRoom || o.cleansRooms() }) {
 		return roomFacts{}
 	}
-	f := roomFacts{used: true, since: forever, names: map[uint64]string{}, began: map[uint64]*operation{}}
+	f := roomFacts{used: true, since: forever, private: map[string]bool{}, names: map[uint64]string{}, began: map[uint64]*operation{}}
 	for _, o := range ops {
 		f.edited = f.edited || o.edits() && o.code() == ""
+		if o.verb == RoomCreatePrivate && o.code() == "" {
+			f.private[o.where] = true
+		}
 		switch {
 		case !o.ok():
 		case o.op == opSend && o.ans.Seq == 1 && o.pos() != 0:
@@ -151,7 +161,7 @@ func (ev *evidence) missingRooms(made map[string]bool) string {
 	created, messages := map[string]bool{general: true}, map[uint64]uint64{} // by id; 0: unanswered
 	for _, o := range ev.ops {
 		switch {
-		case !o.makesMessage() || o.code() != "":
+		case !o.mayHaveSaid():
 			continue
 		case o.ok():
 			messages[o.ans.Room]++
@@ -208,6 +218,7 @@ func (o *operation) roomDeed() string {
 		RoomPromote: "promotes NAME in ROOM", RoomDemote: "demotes NAME in ROOM", RoomMembers: "lists the members of ROOM",
 		RoomEdit: "changes message SEQ of ROOM to BODY", RoomUnsend: "takes back message SEQ of ROOM",
 		RoomMarkRead: "marks ROOM as read up to SEQ", RoomMarkUnread: "marks ROOM as unread after SEQ",
+		roomRaise:    "finds feature level 7 in force in ROOM",
 		RoomMessages: "reads ROOM after AFTER", RoomSummary: "counts the unread of ROOM",
 	}[o.verb], o.verb+"s ROOM")
 	return strings.NewReplacer("ROOM", o.roomName(), "NAME", quoted(o.userName()), "BODY", quoted(o.text()),
@@ -226,6 +237,8 @@ func (o *operation) roomAnswerText(e Event) string {
 		text = some(e.Names)
 	case o.marks():
 		text = fmt.Sprintf("mark %d", e.Seq)
+	case e.UID != 0 && o.mayAnnounce() && e.Last != 0:
+		text = fmt.Sprintf("uid %d after message %d, notice %d", e.UID, e.Seq, e.Last)
 	case e.UID != 0:
 		text = fmt.Sprintf("uid %d after message %d", e.UID, e.Seq)
 	}

@@ -23,6 +23,7 @@ type roomStep struct {
 
 	concerned   int32 // the account whose membership it is about, or nobody
 	seq, unread uint64
+	notice      uint64 // the number of the message that announces a change of members
 }
 
 // inRoom executes an OpRoom. No history says who is an administrator, so the caller is one if only that explains the answer.
@@ -52,6 +53,8 @@ func (x *roomStep) execute() string {
 	case st.verb == RoomSummary && x.isMember:
 		x.seq, x.unread = x.readMark()
 	case st.reads():
+	case st.verb == roomRaise:
+		x.room.announces = x.room.private
 	case st.verb == RoomJoin:
 		return x.add(x.me.account)
 	case st.namesMember() && x.s.names[st.key] == nobody:
@@ -139,7 +142,7 @@ func (x *roomStep) change() string {
 func (x *roomStep) say() {
 	x.room.last = x.room.last.then(x.sp.message(message{pos: x.st.at, author: x.me.account, op: x.st.operation}))
 	x.seq = x.room.last.count()
-	if x.st.makesNotice() { // it cannot be edited, so it differs from a message with the same text
+	if x.st.verb != RoomSend { // it cannot be edited, so it differs from a message with the same text
 		x.room.last.hash = x.room.last.hash.with(x.st.ID)
 	}
 }
@@ -157,6 +160,7 @@ func (x *roomStep) add(acct int32) string {
 		return codeTooManyRooms
 	case !invited.blocks:
 		x.room.admit(acct, x.me.account)
+		x.announce()
 	}
 	return ""
 }
@@ -203,6 +207,7 @@ func (x *roomStep) changeMember(acct int32) string {
 		return codeNotAllowed
 	case x.st.is(RoomLeave, RoomRemove):
 		x.room.remove(acct)
+		x.announce()
 	default:
 		m.owner = x.st.verb == RoomPromote
 		x.room.put(m)
@@ -218,7 +223,7 @@ func (x *roomStep) edit() string {
 	if x.seq = x.st.seq; x.seq <= r.hidden(x.me) || x.seq > r.last.count() {
 		return codeNoSuchMessage
 	}
-	if m := r.last.at(x.seq); m.author != x.me.account || m.op.makesNotice() {
+	if m := r.last.at(x.seq); m.author != x.me.account || m.op.makesNotice() || m.op.mayAnnounce() {
 		return codeNotAllowed
 	}
 	if e := r.edited(x.seq); e != nil && e.body == 0 {
@@ -238,7 +243,7 @@ func (x *roomStep) fits() bool {
 		return x.sp.rowsFit(x.s, st, &x.room, x.after())
 	case st.verb == RoomMembers:
 		return slices.Equal(ans.Names, x.names())
-	case st.verb == RoomSummary && ans.Last != last:
+	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
 	case !st.edits() && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
 		// What was said before the cluster had read marks counts as read, and no history says when that was.
@@ -268,7 +273,7 @@ func (x *roomStep) answer() Event {
 	e := Event{Room: x.room.id, Seq: x.seq, Unread: x.unread}
 	switch {
 	case x.concerned != nobody:
-		e.UID = x.s.accounts[x.concerned].uid
+		e.UID, e.Last = x.s.accounts[x.concerned].uid, x.notice
 	case x.st.reads():
 		e.Last, e.Names, e.Rows = x.room.last.count(), x.names(), rowsExpected(x.s, &x.room, x.after())
 	}

@@ -12,6 +12,7 @@ type room struct {
 	name              string // folded; empty for a direct conversation
 	id                uint64 // 0 while no answer has shown it
 	private, archived bool
+	announces         bool  // it is private, and level 7 is in force
 	creator           int32 // of a room other than #general
 
 	last    *message // of a direct conversation only in copies: state.convs has it
@@ -110,8 +111,12 @@ func (r *room) shows(m *message, row *Row, body uint32) bool {
 	return !row.Edited && m.op.said(body)
 }
 
-// said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its notice.
+// said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its notice,
+// and so does the name of somebody who was added.
 func (o *operation) said(body uint32) bool {
+	if o.mayAnnounce() {
+		return o.verb != RoomInvite || strings.HasSuffix(fold(o.in.words.at(body)), fold(o.userName()))
+	}
 	return o.body == body || o.creates() || o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text())
 }
 
@@ -127,7 +132,7 @@ func (r *room) hash() key {
 	if r == nil {
 		return key{}
 	}
-	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.archived))).withKey(r.details).withKey(r.last.chain())
+	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.announces)<<1 | bit(r.archived))).withKey(r.details).withKey(r.last.chain())
 }
 
 func (s *state) room(no int32) *room {

@@ -20,7 +20,7 @@ const (
 // on top of a share for each operation.
 func (ev *evidence) search(budget int, stats *Stats) (searched, []*operation) {
 	known, loose := ev.resolve()
-	return ev.searchFor(append(known, ev.relevant(loose)...), budget, stats)
+	return ev.searchFor(slices.Concat(known, ev.relevant(loose), ev.raises()), budget, stats)
 }
 
 // search is the same without evidence, which only unknown outcomes need.

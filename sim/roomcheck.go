@@ -155,9 +155,9 @@ func (k *checks) roomEvent(at raft.Index, v *conversationRecord, e *chat.Event, 
 	case chat.MessageEvent, chat.CatchUpEvent:
 		k.w.markIf(e.Kind == chat.CatchUpEvent, RoomCatchUp, on)
 		k.w.markIf(m.until != 0, RoomLeftBehind, on)
-		follows, m.fed = follows && e.From == m.fed+1 && e.To == v.last(), e.To
+		follows, m.fed = follows && e.From == m.fed+1 && e.To == v.lastFor(m), e.To
 	case chat.LeftEvent, chat.RemovedEvent:
-		follows, m.announced = follows && m.until == at && m.fed == v.last(), false
+		follows, m.announced = follows && m.until == at && m.fed == v.lastFor(m), false
 	}
 	switch {
 	case !follows:

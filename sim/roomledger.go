@@ -217,6 +217,10 @@ func (b *roomLedger) open(at raft.Index, name string, private bool, founders ...
 
 func (k *checks) roomChanged(at raft.Index, v *conversationRecord, by chat.UID, c *chat.ChangeRoom) {
 	k.rooms.olderRooms = k.rooms.olderRooms || !k.atTeams(at) && (c.Op == chat.JoinRoom || c.Op == chat.InviteMember)
+	had := 0
+	if v != nil {
+		had = len(v.present())
+	}
 	switch concerned := k.rooms.account(k.ledger.outcome.Result.UID); c.Op {
 	case chat.CreateRoom:
 		if v = k.rooms.open(at, c.Room.Name, c.Private, by); !v.isGeneral() {
@@ -240,6 +244,46 @@ func (k *checks) roomChanged(at raft.Index, v *conversationRecord, by chat.UID, 
 			m.owner = c.Owner
 		}
 	}
+	if c.Op > chat.ArchiveRoom {
+		k.announce(at, v, by, c, had)
+	}
+}
+
+// announce follows a command about the members of a room that had so many members. It demands a notice exactly if a private room has gained or lost one,
+// and has a third person to tell.
+func (k *checks) announce(at raft.Index, v *conversationRecord, by chat.UID, c *chat.ChangeRoom, had int) {
+	want, got, concerned := "", "", k.ledger.outcome.Result.UID
+	isThird := func(m *memberRecord) bool { return m.uid != by && m.uid != concerned }
+	switch has := len(v.present()); {
+	case has == had || !slices.ContainsFunc(v.present(), isThird) || !v.private || !v.isActive() || !k.atTeams(at):
+	case has > had:
+		want = "added " + k.rooms.names[concerned]
+	case concerned == by:
+		want = "left the room"
+	default:
+		want = "removed " + k.rooms.names[concerned]
+	}
+	if m := k.ledger.outcome.Message; m != nil {
+		got = m.Body
+	}
+	if got != want {
+		k.fail(ofFeed, "entry %d, %s, writes the notice %q instead of %q", at, commandText(*c), got, want)
+	}
+	if want == "" {
+		return
+	}
+	k.w.mark(MembersAnnounced, k.w.servers[0].name)
+	for _, m := range v.present() {
+		if m.countAt(at).unread == 0 {
+			m.mark, m.older = v.last()+1, 0
+		}
+	}
+	k.say(at, v, by, "")
+}
+
+// lastFor is the last message that is owed to a member. The notice of its leaving is not.
+func (v *conversationRecord) lastFor(m *memberRecord) uint64 {
+	return v.last() - bit(v.last() > 0 && v.messages[v.last()-1].at == m.until)
 }
 
 func (v *conversationRecord) admit(at raft.Index, a *accountRecord) *memberRecord {

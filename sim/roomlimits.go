@@ -155,23 +155,26 @@ func (k *checks) withinLimits(at raft.Index, by chat.UID, cmd chat.Command) {
 
 // writes counts the text of a command, and says whether the account's day has room for it.
 func (k *checks) writes(at raft.Index, a *accountRecord, cmd chat.Command) bool {
-	text, notice := "", false
+	text, notices := "", 0
 	switch c := cmd.(type) {
 	case chat.Send:
 		text = c.Body
 	case chat.Edit:
 		text = c.Body
 	case chat.ChangeRoom:
-		text, notice = c.Topic, c.Op == chat.SetTopic
+		text, notices = c.Topic, int(bit(c.Op == chat.SetTopic))
+		if v := k.named(a.uid, c.Room); c.Op == chat.InviteMember && v != nil && v.private && v.member(a.uid) != nil {
+			notices = 2
+		}
 	}
-	if text == "" && !notice || k.setting("send-rate") == "0" {
+	if text == "" && notices == 0 || k.setting("send-rate") == "0" {
 		return true
 	}
 	today := a.today
 	if today.since == 0 || k.between(today.since, at) >= day {
 		today = dayRecord{since: at}
 	}
-	today.bytes += len(text) + 128
+	today.bytes += len(text) + 128*max(1, notices)
 	if k.ledger.outcome.Result.Code == chat.OK {
 		a.today = dayRecord{today.since, today.bytes + 10*len(k.ledger.outcome.Events)}
 	}

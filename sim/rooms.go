@@ -27,6 +27,7 @@ const (
 	RoomLeftBehind   Mark = "room left with messages deferred"
 	RoomPastHidden   Mark = "private room read by a newcomer"
 	RoomAdministered Mark = "room without an owner managed by an administrator"
+	MembersAnnounced Mark = "change of members announced in a private room"
 	RoomOnOldDevice  Mark = "event of a room shown to a released device"
 	EditShown        Mark = "edited message shown"
 	EditTooLate      Mark = "edit refused after its day"
@@ -38,7 +39,7 @@ const (
 func roomMarks() (list []markInfo) {
 	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, RoomOnOldDevice,
 		EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted,
-		RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone} {
+		RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone, MembersAnnounced} {
 		list = append(list, markInfo{m, false})
 	}
 	return list

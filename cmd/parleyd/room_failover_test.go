@@ -116,7 +116,7 @@ func TestRoomWhileLeadersAreKilled(t *testing.T) {
 		}
 	}
 	all, bobs, cats := ann.pushed(), bob.pushed(), cat.pushed()
-	if len(all) != 1+7*6+1 || !slices.Equal(bobs, all[1:went]) || !slices.Equal(cats, all[came:]) {
+	if len(all) != 1+7*6+2+1 || !slices.Equal(bobs, all[1:went]) || !slices.Equal(cats, all[came:]) {
 		t.Errorf("Cat came after message %d, Bob went after %d. The feeds:\nann %v\nbob %v\ncat %v", came, went, all, bobs, cats)
 	}
 	record.Phase(lin.PhaseDrained)

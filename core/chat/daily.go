@@ -28,12 +28,12 @@ type writingDay struct {
 
 // dailyCost is what a command counts for if it succeeds. What adds no text is free, so an account at its limit can still take
 // messages back, leave and archive. Other limits bound what these commands store.
-func (s *State) dailyCost(at Stamp, cmd Command, info *Info) int64 {
+func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 	if at.Level < Teams || info.Rate != Writing || s.settings.SendPerSec == 0 {
 		return 0
 	}
 	if c, ok := cmd.(ChangeRoom); info.Bytes == 0 && !(ok && c.Op == SetTopic) { // removing a topic leaves a notice
-		return 0
+		return s.announcementCost(d, cmd)
 	}
 	return int64(info.Bytes) + rowBytes
 }

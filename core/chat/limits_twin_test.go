@@ -43,6 +43,9 @@ func (tw *roomTwin) applyLimited(at Stamp, who string, cmd Command) Code {
 		bytes = 128 + len(c.Body)
 	case ChangeRoom:
 		bytes = 128 * int(bit(c.Op == SetTopic))
+		if r := tw.find(c.Room); c.Op == InviteMember && r != nil && r.private && r.members[who] != nil {
+			bytes = 256
+		}
 	case CleanRooms:
 		return tw.clean(who, c)
 	case LeaveRooms:
@@ -160,7 +163,7 @@ func randomLimitedCommand(s *State, who UID, draw func(int) int) Command {
 	case kind < 2:
 		return []Command{CleanRooms{Name: name}, LeaveRooms{name}}[kind]
 	case kind < 4 || len(mine) == 1:
-		return create(fmt.Sprint("#", draw(9)))
+		return ChangeRoom{Op: CreateRoom, Room: Where{Name: fmt.Sprint("#", draw(9))}, Private: kind == 2}
 	}
 	return ChangeRoom{Op: InviteMember, Room: Where{ID: mine[1+draw(len(mine)-1)].room.thread.id}, User: people[draw(3)]}
 }
@@ -184,14 +187,14 @@ func (tw *roomTwin) limitSomething(w *world, draw func(int) int) {
 }
 
 // A cluster makes rooms at level 6, and goes on at level 7 with low limits. It refuses and cleans up as the twin does, whatever
-// restarts and clones come between. Every limit is reached.
+// restarts and clones come between. Every limit is reached, and private rooms announce their members.
 func TestLimitsAgreeWithTwin(t *testing.T) {
 	met := map[any]bool{}
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runRoomTwin(t, rand.New(rand.NewPCG(seed, 7)).IntN, met, true) })
 	}
 	for _, want := range []string{"daily-bytes", "max-rooms", "max-created", "max-joined", "max-added", "max-added-person",
-		"max-added-room", "max-members", "cluster-rooms", "cluster-memberships"} {
+		"max-added-room", "max-members", "cluster-rooms", "cluster-memberships", "added", "left"} {
 		equal(t, want+" was reached", met[want], true)
 	}
 }

@@ -136,7 +136,7 @@ func (c ChangeRoom) apply(s *State, x execution) { s.changeRoom(x.at, x.caller()
 // RoomOp is what a ChangeRoom does.
 type RoomOp uint8
 
-// The first three leave a notice in the room. The others change its members.
+// The first three leave a notice in the room. The others change its members: see announce.
 const (
 	CreateRoom RoomOp = iota + 1
 	SetTopic
@@ -177,6 +177,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
+	wasMember := r.member(user) != nil
 	switch m := r.member(user); c.Op {
 	case SetTopic:
 		r.topic = strings.Clone(c.Topic)
@@ -200,6 +201,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 			s.tellRole(at, m, out)
 		}
 	}
+	s.announce(at, r, caller, user, wasMember, out)
 }
 
 const (

@@ -195,14 +195,31 @@ func (tw *roomTwin) change(at Stamp, who string, c ChangeRoom) Code {
 		if tw.queued[c.User] < tw.open {
 			tw.catchUp(r, c.User)
 		}
+		tw.announce(r, who, c.User)
 	case c.Op == LeaveRoom || c.Op == RemoveMember:
 		tw.dismiss(r, c.User, map[bool]EventKind{true: LeftEvent, false: RemovedEvent}[c.User == who])
+		tw.announce(r, who, c.User)
 	case c.Op == SetMemberRole && m.owner != c.Owner:
 		if m.owner = c.Owner; tw.current(r, c.User) {
 			tw.tell(c.User, map[bool]EventKind{true: OwnerEvent, false: MemberEvent}[c.Owner], r, last, last)
 		}
 	}
 	return OK
+}
+
+func (tw *roomTwin) announce(r *twinRoom, who, user string) {
+	others := maps.Clone(r.members)
+	delete(others, who)
+	delete(others, user)
+	if !tw.teams || !r.private || r.archived || len(others) == 0 {
+		return
+	}
+	for name, m := range r.members {
+		if r.summary(name).Unread == 0 {
+			m.read = len(r.said) + 1
+		}
+	}
+	tw.say(r, twinSaid{author: who, notice: true})
 }
 
 func (tw *roomTwin) dismiss(r *twinRoom, who string, kind EventKind) {
@@ -341,6 +358,9 @@ func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool, limited boo
 			equal(t, "limit", got.Label, tw.reached)
 			limit, _, _ := strings.Cut(got.Label, "=")
 			met[got.Code], met[limit] = true, true
+			if m := w.out.Message; m != nil && m.Notice {
+				met[strings.Fields(m.Body)[0]] = true
+			}
 		}
 		var told []string
 		for _, e := range w.out.Events {

@@ -95,7 +95,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 	switch {
 	case info.From.Any(FromAccounts), info.From.Any(FromAdmins) && d.owner.admin:
 		x := execution{at: at, id: dev, device: d, evidence: ev, out: out}
-		if cost := s.dailyCost(at, cmd, &info); cost > 0 {
+		if cost := s.dailyCost(at, d, cmd, &info); cost > 0 {
 			s.applyWithinDay(cmd, x, cost)
 		} else {
 			cmd.apply(s, x)

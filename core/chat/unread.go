@@ -51,6 +51,11 @@ func (n numberSet) countAfter(seq uint64) uint64 {
 	return uint64(len(list) - i)
 }
 
+// unread counts the messages of others behind the mark, up to the last one.
+func (m *readMark) unread(last uint64) uint64 {
+	return last - m.read - m.own.countAfter(m.read) - m.older
+}
+
 // wrote notes own messages. The mark passes those that are not kept, or they would count as unread. A mark that was put before
 // the kept ones counts them, and stays.
 func (m *readMark) wrote(seqs ...uint64) {

@@ -87,7 +87,7 @@ func (v view) summary() Summary {
 
 func (sum *Summary) count(m readMark) {
 	sum.Member, sum.Read = true, m.read
-	sum.Unread, sum.Mentions = sum.Last-m.read-m.own.countAfter(m.read)-m.older, m.mentions.countAfter(m.read)
+	sum.Unread, sum.Mentions = m.unread(sum.Last), m.mentions.countAfter(m.read)
 }
 
 func (a *account) shownName() string {

@@ -104,10 +104,14 @@ const perEvent = 16
 
 // fanOut is what a command counts for beside its own bytes.
 func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
-	if info.Quiet || info.In.ID == 0 && !chat.IsRoom(info.In.Name) {
+	mayAnnounce := info.Name == "changeroom" && m.chat.Level() >= chat.Teams
+	if info.Quiet && !mayAnnounce || info.In.ID == 0 && !chat.IsRoom(info.In.Name) {
 		return 0
 	}
 	room, _ := m.chat.Find(uid, info.In)
+	if info.Quiet && !room.Private { // only a private room announces its members
+		return 0
+	}
 	return perEvent * room.Members
 }
 

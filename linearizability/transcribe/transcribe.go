@@ -160,6 +160,9 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 		e.Conv, e.Seq = uids(res.Members), res.Seq
 	case op == lin.OpRoom:
 		e.Room, e.UID, e.Seq = uint64(res.Conversation), uint64(res.UID), res.Seq
+		if res.UID != 0 && res.Date != 0 { // a change of members, and its notice
+			e.Last = res.Seq + 1
+		}
 	}
 	return e
 }

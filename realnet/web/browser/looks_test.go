@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
@@ -31,12 +32,14 @@ const flaws = `all('body *').flatMap((e) => {
 
 // look checks what the page shows, narrow and wide, dark and light.
 func (p *tab) look(scene string) {
+	p.t.Helper()
+	p.seesNo("[aria-busy]")
 	for _, width := range []int64{360, 1280} {
 		p.do(chromedp.EmulateViewport(width, 760))
 		for _, scheme := range []string{"dark", "light"} {
 			name := fmt.Sprintf("%s-%d-%s", scene, width, scheme)
 			devtools(p, emulation.SetEmulatedMedia, `{"features":[{"name":"prefers-color-scheme","value":%q}]}`, scheme)
-			if found := value[[]string](p, flaws); len(found) > 0 {
+			if found := append(value[[]string](p, flaws), p.axeFindings(scheme == "dark")...); len(found) > 0 {
 				p.t.Errorf("%s: %q", name, found)
 			}
 			if *shots != "" {
@@ -49,7 +52,18 @@ func (p *tab) look(scene string) {
 	}
 }
 
-// Every scene fits into 360 pixels, has enough contrast, and names its controls.
+// lookBehind clicks through some controls, checks the dialog that has the text, and closes it.
+func (p *tab) lookBehind(scene, text string, labels ...string) {
+	p.t.Helper()
+	for _, label := range labels {
+		p.click(label)
+	}
+	p.sees("*", text)
+	p.look(scene)
+	p.click("Close")
+}
+
+// Every scene fits into 360 pixels, has enough contrast, and names its controls. With -axe, axe-core finds nothing in it.
 func TestLooks(t *testing.T) {
 	onlyWithAll(t)
 	c := startCluster(t, 3)
@@ -59,6 +73,11 @@ func TestLooks(t *testing.T) {
 	ada.submit("name", "ada lovelace", "password", password)
 	ada.sees(".error", "name")
 	ada.look("signup-error")
+	ada.click("Sign in")
+	ada.submit("name", "ada", "password", password)
+	ada.sees(".error", "Nobody")
+	ada.look("signin-error")
+	ada.click("Create an account")
 	ada.signUp("ada").sees(".beginning", "Say hello")
 	ada.look("empty")
 
@@ -71,10 +90,25 @@ func TestLooks(t *testing.T) {
 	ada.look("busy")
 	ada.until("document.getElementById('open-menu').click(), true")
 	ada.look("list")
-	ada.click("Details")
-	ada.sees("h3", "members")
-	ada.look("details")
-	ada.click("Close")
+	ada.until("document.getElementById('close-menu').click(), true")
+	ada.act("Good morning! The release candidate is on staging.", "Reply")
+	ada.until("all('article').at(-1).focus(), true")
+	ada.look("reply")
+	ada.click("Cancel")
+	ada.lookBehind("details", "members", "Details")
+	ada.lookBehind("add", "carla", "Details", "Add people")
+	ada.lookBehind("question", "Leave #release?", "Details", "Leave")
+	ada.lookBehind("rooms", "#lunch", "Find or create a room")
+	ada.lookBehind("leave-many", "Added by", "Find or create a room", "Leave many")
+	ada.lookBehind("clean", "Created by", "Find or create a room", "Clean up")
+	ada.lookBehind("people", "carla", "Write to somebody")
+	ada.lookBehind("invite", "how many", "Invite people")
+	ada.lookBehind("invite-link", "Copy", "Invite people", "Create a link")
+	ada.lookBehind("password", "New password", "Settings", "Change password")
+	ada.lookBehind("blocked", "nobody", "Settings", "Blocked people")
+	ada.lookBehind("delete", "cannot be undone", "Settings", "Delete account")
+	ada.lookBehind("devices", "ends this session", "Settings", "Several devices")
+	lookAtOwnRoom(ada, eve)
 	ada.search("migration", "Nice. Does the migration need any downtime?")
 	ada.look("search")
 	ada.click("Close")
@@ -84,11 +118,21 @@ func TestLooks(t *testing.T) {
 
 	ada.click("Write to somebody")
 	ada.openConversation("eve")
+	ada.lookBehind("person", "Suspend", "Details")
+	ada.lookBehind("reset", "signed out", "Details", "Reset password")
 	eve.do(chat.DeleteAccount{}, password)
 	ada.say("Do you still have the keys to the office?")
 	ada.sees(".failed", "Not sent")
 	ada.look("error")
 	ada.click("Discard")
+	ada.click("Discard")
+
+	other := open(t, c.url)
+	other.click("Sign in")
+	other.submit("name", "ada", "password", password)
+	other.sees("h1", "elsewhere")
+	other.look("takeover")
+	other.do(chromedp.Navigate("about:blank"))
 	ada.openConversation("#release")
 	c.kill(3)
 	ada.click("Cluster")
@@ -100,11 +144,41 @@ func TestLooks(t *testing.T) {
 	ada.say("Looks good to me. Ship it!")
 	ada.sees("#banner", "connection is lost")
 	ada.look("lost")
+	ada.lookBehind("details-offline", "no connection", "Details")
 
 	ada.until("Object.assign(document.body.appendChild(new Option('?')).style, {color: '#888', width: '2000px'}), all('.composer .primary')[0].textContent = '?'")
 	if found := value[[]string](ada, flaws); len(found) != 3 {
 		t.Errorf("of three planted flaws, found %q", found)
 	}
+}
+
+// lookAtOwnRoom checks a private room from its creation to its end, with texts that run right to left or have no spaces.
+func lookAtOwnRoom(ada *tab, eve person) {
+	ada.click("Find or create a room")
+	ada.click("Create a room")
+	ada.click("Private")
+	ada.submit("name", "#general", "topic", "خطة الإصدار القادم، ومن يراجع سجل التغييرات قبل يوم الخميس؟")
+	ada.sees(".error", "taken")
+	ada.look("create-error")
+	ada.submit("name", "#plans")
+	ada.sees("#title", "#plans")
+	ada.click("Details")
+	ada.click("Add people")
+	ada.click("eve")
+	ada.lookBehind("owner", "2 members")
+	ada.lookBehind("topic", "Topic of", "Details", "Set topic")
+	first := eve.say("#plans", "https://example.com/plan هذه هي الخطة الجديدة، هل يمكنك مراجعتها اليوم قبل الاجتماع؟\nAnd one line in English.")
+	eve.do(chat.Send{To: "#plans", ReplyTo: first.Seq, Body: "> שלום, מה נשמע?\nנסה `--dry-run` קודם!"})
+	eve.say("#plans", "詳しくは（https://example.com/a）を見てください。"+strings.Repeat("ก", 80))
+	ada.sees(".body", "詳しくは")
+	ada.look("scripts")
+	ada.click("Details")
+	ada.click("Archive")
+	ada.click("Archive")
+	ada.sees(".readonly", "archived")
+	ada.until("location.hash = '#/to/nobody'")
+	ada.sees("#toast", "Nobody")
+	ada.look("archived-toast")
 }
 
 // converse fills a cluster with a team's morning. It returns somebody who has said nothing.

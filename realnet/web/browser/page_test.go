@@ -227,6 +227,7 @@ func TestRoomsAndEdits(t *testing.T) {
 	bob.shows("hi")
 	ada.click("Details")
 	ada.click("Remove")
+	ada.click("Remove")
 	bob.sees(".readonly", "no longer")
 	bob.shows()
 	ada.sees("h3", "1 member")

@@ -133,6 +133,7 @@ func TestRestoreReusesMessageNumbers(t *testing.T) {
 	ada.until("texts('.body, .failed p').join() === 'edited,another,lots,lost,reply'")
 	ada.until("all('.failed button:not(.quiet)').slice(1).map((b) => b.click())")
 	ada.click("Discard")
+	ada.click("Discard")
 	ada.shows("edited", "another", "lost", "reply")
 	ada.seesNo(".quote")
 }

@@ -16,7 +16,8 @@ const passwordField = () => field('Your password', 'password', { type: 'password
 export function showAccount() {
   const { openAuth, multiLogin } = state.hello.policy;
   dialog(state.me.name,
-    el('p.hint', `${state.me.admin ? 'Administrator' : 'Member'} of ${state.hello.clusterName}, on ${state.me.label}.`),
+    el('p.hint', `${state.me.admin ? 'Administrator' : 'Member'} of ${state.hello.clusterName}, on `, el('bdi', state.me.label),
+      '. Signing out deletes your drafts in this browser.'),
     window.Notification && checkbox('Show notifications while this page is open', 'notify', { checked: notifies(), onchange: setNotifications }),
     el('div.buttons', !openAuth && button('Change password', changePassword), button('Blocked people', showBlocked),
       !multiLogin && button('Several devices', offerSeveralDevices)),

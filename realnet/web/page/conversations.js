@@ -147,12 +147,12 @@ function renderItem(c) {
   const note = (c.archived && 'archived') || (c.alerts === 'mute' && 'muted') || (c.private && 'private');
   const spoken = [c.name, note, c.unread && `${c.unread} unread`, c.mentions && count(c.mentions, 'mention')].filter(Boolean).join(', ');
   return el('li', el(c.unread + c.mentions > 0 ? 'a.unread' : 'a',
-    { id: `c${c.id}`, href: linkTo(c.id), ariaLabel: spoken, ariaCurrent: c.open ? 'page' : null },
+    { id: `c${c.id}`, href: linkTo(c.id), ariaCurrent: c.open ? 'page' : null }, el('span.unseen', spoken), el('span.seen', { ariaHidden: 'true' },
     isRoom(c) ? el('span.hash', '#') : avatar(c.name),
     el('span.name', c.name.replace('#', '')),
     note && el('small', note),
     c.mentions && el('span.badge.mention', `@${c.mentions}`),
-    c.unread && el('span.badge', c.unread > 999 ? '999+' : `${c.unread}`)));
+    c.unread && el('span.badge', c.unread > 999 ? '999+' : `${c.unread}`))));
 }
 
 export const notifies = () => window.Notification?.permission === 'granted' && stored('notify') !== 'off';

@@ -1,5 +1,8 @@
 // Elements, forms and dialogs. Strings become text nodes, never markup.
 
+import { layerOpened } from './back.js';
+import './slips.js';
+
 /** @typedef {Node | string | false | 0 | null | undefined | Child[]} Child */
 /** @typedef {keyof HTMLElementTagNameMap} Tag */
 /** @typedef {'' | `.${string}`} Classes */
@@ -22,8 +25,17 @@ export function el(kind, first, ...children) {
   node.classList.add(...classes);
   if (first?.constructor === Object) Object.assign(node, first);
   else children.unshift(/** @type {Child} */ (first));
-  return fill(node, children);
+  return fill(node, tag === 'bdi' ? children.flatMap(nodesOf).map((child) => (typeof child === 'string' ? contained(child) : child)) : children);
 }
+
+/**
+ * contained takes out what could end a text's isolation, and turn its neighbours around: direction controls, and ends of paragraphs.
+ * @param {string} text
+ */
+const contained = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, '').replace(/[\p{Cc}\u2029]/gu, ' ');
+
+/** isolated is what bdi is, for a place that takes only a string. @param {string} text */
+export const isolated = (text) => `\u2068${contained(text)}\u2069`;
 
 /**
  * fill replaces an element's children. It skips those that are false or empty.
@@ -72,7 +84,7 @@ export function reconcile(parent, items, keyOf, render) {
 async function once(control, action) {
   if (control.ariaBusy) return;
   control.ariaBusy = 'true';
-  for (const line of document.querySelectorAll('.error')) fill(line);
+  clearErrors();
   try {
     await action();
   } catch (thrown) {
@@ -94,7 +106,7 @@ export function button(label, action, style = '') {
 
 /** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} properties @param {Child} hint */
 export function field(label, name, properties = {}, hint = '') {
-  const input = el('input', { name, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: false, ...properties });
+  const input = el('input', { name, dir: 'auto', required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: false, ...properties });
   return el('label.field', label, input, hint && el('small', hint));
 }
 
@@ -122,18 +134,32 @@ export function form(fields, label, submit, style = '.primary') {
 
 export const errorLine = () => el('p.error', { role: 'alert' });
 
+export function clearErrors() {
+  for (const line of document.querySelectorAll('.error')) fill(line);
+}
+
 /**
  * dialog shows the page's one dialog, with new content.
  * @param {string} title @param {Child[]} content
  */
 export function dialog(title, ...content) {
-  const close = Object.assign(button('×', closeDialog, '.icon'), { ariaLabel: 'Close' });
+  const close = Object.assign(button('×', closeDialog, '.icon.close'), { ariaLabel: 'Close' });
   fill($('dialog'), el('header', el('h2', { id: 'dialog-title', tabIndex: -1 }, title), close), errorLine(), content);
   if (!theDialog().open) theDialog().showModal();
+  layerOpened();
   (textFields($('dialog')).at(0) ?? $('dialog-title')).focus();
 }
 
 export const closeDialog = () => theDialog().close();
+
+/**
+ * thisDialog gives a function that says whether the present dialog is still shown. What has waited for a server asks it before
+ * it shows anything: the user may be writing by then.
+ */
+export function thisDialog() {
+  const title = document.getElementById('dialog-title');
+  return () => theDialog().open && Boolean(title?.isConnected);
+}
 
 /** @param {Element} parent */
 export const textFields = (parent) => [...parent.querySelectorAll('input')].filter((input) => input.closest('.field'));
@@ -150,8 +176,15 @@ export function formDialog(title, fields, label, submit, style) {
   dialog(title, node);
 }
 
-/** @type {(title: string, text: string, label: string, action: () => unknown) => void} */
-export const confirm = (title, text, label, action) => formDialog(title, el('p', text), label, action, '.danger');
+/**
+ * confirm asks before an action that cannot be undone. The focus is on the question, so no key answers it by accident.
+ * @param {string} title @param {Child} text @param {string} label @param {() => unknown} action
+ */
+export function confirm(title, text, label, action) {
+  const question = el('p', text);
+  formDialog(title, question, label, action, '.danger');
+  question.after(el('div.buttons', question.nextSibling, button('Cancel', closeDialog)));
+}
 
 /**
  * showError puts an error where the user is looking.

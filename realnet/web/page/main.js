@@ -1,11 +1,12 @@
 // Starts the page, and opens what its address names: #/c/ID, #/c/ID/NUMBER or #/to/NAME.
 
 import { showAccount } from './account.js';
+import { layerOpened } from './back.js';
 import { allowSeveralDevices, showCluster, showInvite } from './admin.js';
 import { Composer } from './composer.js';
 import { check, connect, isSignedOut, request } from './connection.js';
 import { findConversation, findPerson, joined, loadConversations, renderList } from './conversations.js';
-import { $, avatar, closeDialog, el, fill, showError } from './dom.js';
+import { $, avatar, closeDialog, el, fill, isolated, showError } from './dom.js';
 import { listenForKeys } from './keys.js';
 import './notifications.js';
 import { renderPending } from './pending.js';
@@ -86,6 +87,7 @@ function renderAccount() {
 /** @param {boolean} open */
 function showMenu(open) {
   $('app').classList.toggle('menu', open);
+  if (open) layerOpened();
   $(open ? 'close-menu' : 'open-menu').focus();
 }
 
@@ -135,7 +137,7 @@ on('offline', (why) => {
 on('ended', async (code, by) => {
   banner();
   closeDialog();
-  await signIn(by ? `Your account was signed in on ${by}, which ended this session.` : explain(code), await unsentTexts());
+  await signIn(by ? `Your account was signed in on ${isolated(by)}, which ended this session.` : explain(code), await unsentTexts());
   location.reload();
 });
 

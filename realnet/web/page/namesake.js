@@ -1,8 +1,8 @@
 // A deleted account's name can be taken by a stranger. The page says so before such a namesake gets anything.
 
 /** @import { Conversation } from './conversations.js' */
-import { ask } from './connection.js';
-import { confirm, el, fill } from './dom.js';
+import { ask, askNow } from './connection.js';
+import { confirm, el, fill, thisDialog } from './dom.js';
 import { Refusal } from './refusals.js';
 import { isRoom, state } from './state.js';
 import { day } from './text.js';
@@ -11,8 +11,8 @@ import { day } from './text.js';
  * lookUp asks who has a name. warning is empty unless the user may mistake that account for a deleted one.
  * @param {string} name
  */
-async function lookUp(name) {
-  const { thread: t } = await ask({ history: { with: name, after: Number.MAX_SAFE_INTEGER, limit: 1 } });
+async function lookUp(name, query = askNow) {
+  const { thread: t } = await query({ history: { with: name, after: Number.MAX_SAFE_INTEGER, limit: 1 } });
   return {
     uid: t.memberA === state.me.uid ? t.memberB : t.memberA,
     warning: t.namesake ? `${name} is a new account. An earlier one of that name was deleted on ${day(t.namesake)}.` : '',
@@ -24,8 +24,10 @@ async function lookUp(name) {
  * @param {string} name @param {string} label of the button that agrees @param {() => Promise<unknown>} action
  */
 export async function grant(name, label, action) {
+  const isShown = thisDialog();
   const meant = await lookUp(name);
   if (!meant.warning) return action();
+  if (!isShown()) throw new Error(`${meant.warning} Nothing was changed.`);
   return confirm(`Do you mean this ${name}?`, meant.warning, label, async () => {
     if ((await lookUp(name)).uid !== meant.uid) throw new Refusal('E_RECREATED'); // the question may have stood for long
     await action();
@@ -40,6 +42,6 @@ export async function showNamesake(place, c) {
   const shown = place.dataset.partner = String(c.partner);
   fill(place);
   if (isRoom(c) || !c.partner) return;
-  const found = await lookUp(c.name).catch(() => undefined); // the account is deleted
+  const found = await lookUp(c.name, ask).catch(() => undefined); // the account is deleted
   if (found?.warning && found.uid === c.partner && place.dataset.partner === shown) fill(place, el('p', { role: 'alert' }, found.warning));
 }

@@ -34,7 +34,7 @@ function isFirstSight({ index }) {
  * @param {number} id @param {Message[]} messages
  */
 async function worthTelling(id, messages) {
-  const fresh = messages.filter((m) => isFirstSight(m) && m.author !== state.me.uid && m.body);
+  const fresh = messages.filter((m) => isFirstSight(m) && m.author !== state.me.uid && m.body && !m.notice);
   if (!isWanted(id)) return [];
   if (alertsOf(id) !== 'mentions') return fresh;
   const mentioning = fresh.filter((m) => mentions(m.body, state.me.name));

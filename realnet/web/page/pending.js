@@ -1,6 +1,6 @@
 // The texts that are not sent yet. The page has one such list, as it has one outbox.
 
-import { $, button, el, reconcile, speak } from './dom.js';
+import { $, button, confirm, el, reconcile, speak } from './dom.js';
 import { explain } from './refusals.js';
 import { cancel, discard, resend, setNotice, textsIn } from './sender.js';
 import { state } from './state.js';
@@ -42,5 +42,6 @@ function renderLine(line, why) {
   const status = `${line.code === 'E_UNKNOWN' ? 'No answer for' : 'Not sent to'} ${line.to}. ${explain(line.code)}`;
   speak(status);
   return el('li.failed', el('div', text, el('small', status)),
-    button('Send again', () => resend(line.id)), button('Discard', () => discard(line.id), '.quiet'));
+    button('Send again', () => resend(line.id)),
+    button('Discard', () => confirm('Discard this text?', 'This browser forgets it. That cannot be undone.', 'Discard', () => discard(line.id)), '.quiet'));
 }

@@ -59,6 +59,7 @@ const TEXTS = {
   E_NOT_ALLOWED: 'You are not allowed to do that.',
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
+  E_OFFLINE: 'There is no connection. Try again when it is back.',
   E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why ?? ''}`,
   E_QUEUE_FULL: `Too many messages wait for this person. Try again when they have been here. ${setting('max-queue')}`,
   E_RATE: (reply) => `That is too much at once${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,

@@ -1,14 +1,15 @@
 // Dialogs about conversations: finding rooms and people, and the details of one.
+// Each opens at once, and none waits for a connection: the user may be writing by the time that it is back.
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Child } from './dom.js' */
 import { manageAccount } from './admin.js';
 import { cleanRooms, leaveRooms } from './cleanup.js';
-import { ask } from './connection.js';
+import { askNow } from './connection.js';
 import { alertsOf, linkTo, loadConversations, setAlerts } from './conversations.js';
-import { avatar, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf } from './dom.js';
+import { avatar, button, checkbox, clearErrors, confirm, dialog, el, field, fill, formDialog, inputOf, showError, thisDialog } from './dom.js';
 import { grant } from './namesake.js';
-import { NAME_RULE } from './refusals.js';
+import { NAME_RULE, Refusal } from './refusals.js';
 import { run } from './sender.js';
 import { isRoom, state } from './state.js';
 import { count } from './text.js';
@@ -16,8 +17,33 @@ import { count } from './text.js';
 /** @template T @typedef {T extends `ROOM_OP_${infer Op}` ? Op : never} WithoutPrefix */
 /** @typedef {WithoutPrefix<Sent.RoomOp>} Op */
 
+/** online makes an action fail at once while there is no connection. @template T @param {() => Promise<T>} action */
+const online = (action) => () => (state.online ? action() : Promise.reject(new Refusal('E_OFFLINE')));
+
+/** @type {typeof askNow} */
+const query = (what) => online(() => askNow(what))();
+
 /** @param {Op} op @param {Sent.Where} room @param {Sent.ChangeRoom} [fields] */
-export const changeRoom = (op, { id, name }, fields) => run({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } });
+export function changeRoom(op, { id, name }, fields) {
+  return online(() => run({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } }))();
+}
+
+/**
+ * load fills a part of the present dialog with what a server has to be asked for. If that fails, the user can try again.
+ * @param {HTMLElement} part @param {() => Promise<Child>} render
+ */
+async function load(part, render) {
+  const isShown = thisDialog();
+  fill(part, el('p.hint', 'Asking the server…'));
+  clearErrors();
+  try {
+    fill(part, await render());
+  } catch (error) {
+    if (!isShown()) return;
+    showError(/** @type {Error} */ (error));
+    fill(part, el('div.buttons', button('Try again', () => load(part, render))));
+  }
+}
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
 
@@ -26,52 +52,59 @@ export const personLink = (name) => el('a', { href: `#/to/${name}` }, avatar(nam
 
 export function browseRooms() {
   const list = el('ul.rows');
-  const more = el('div.buttons');
-  /** @param {string} after */
-  const load = async (after) => {
-    const { listing } = await ask({ listRooms: { after, limit: 100 } });
+  const more = el('div');
+  /** @param {string} after @returns {Promise<void>} */
+  const loadPage = (after) => load(more, async () => {
+    const { listing } = await query({ listRooms: { after, limit: 100 } });
     list.append(...listing.conversations.map((c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', c.name),
-      el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member'), c.topic].filter(Boolean).join(' · '))))));
-    fill(more, listing.more && button('More', () => load(listing.conversations.at(-1)?.name ?? '')));
-  };
+      el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
+        c.topic && [' · ', el('bdi', c.topic)])))));
+    return listing.more && button('More', () => loadPage(listing.conversations.at(-1)?.name ?? ''));
+  });
   dialog('Rooms', el('div.buttons', button('Create a room', createRoom, '.primary'), button('Leave many', leaveRooms),
     state.me.admin && button('Clean up', cleanRooms)), list, more);
-  return load('');
+  return loadPage('');
 }
 
 function createRoom() {
   const fields = [field('Name', 'name', { maxLength: 33 }, NAME_RULE), topicField(), checkbox('Private: only members see it', 'closed')];
   formDialog('Create a room', fields, 'Create', async ({ name, topic, closed }) => {
+    const isShown = thisDialog();
     const { result } = await changeRoom('CREATE', { name: name.trim().replace(/^#?/, '#') }, { topic, private: Boolean(closed) });
-    if (result) location.hash = linkTo(result.conversation);
+    if (result && isShown()) location.hash = linkTo(result.conversation);
   });
 }
 
 /**
- * choosePerson lists the accounts whose names begin with what is typed. Enter takes the first.
+ * choosePerson lists the accounts whose names begin with what is typed. Enter takes the first, once something is typed.
  * @param {(name: string) => Child} row
  */
 export function choosePerson(title = 'Write to somebody', row = personLink) {
-  const list = el('ul.rows');
+  const found = el('div');
   /** @type {Promise<unknown>} */
-  let newest;
-  /** @param {string} prefix */
-  const load = async (prefix) => {
-    const asked = newest = ask({ list: { prefix: prefix.trim().replace('@', ''), limit: 50 } });
-    const { page } = await asked;
-    if (asked !== newest) return;
-    fill(list, page.names.map((name) => el('li', row(name))),
-      page.more && el('li.hint', 'There are more. Type the beginning of a name.'),
-      page.names.length === 0 && el('li.hint', 'No name begins like that.'));
+  let loaded;
+  /** @param {string} typed */
+  const find = (typed) => {
+    const part = el('div'); // the answer to an earlier text goes into a part that is not shown
+    /** @type {Promise<unknown>} */
+    const shown = loaded = load(part, async () => {
+      const { page } = await query({ list: { prefix: typed.trim().replace('@', ''), limit: 50 } });
+      return el('ul.rows', page.names.map((name) => el('li', row(name))),
+        page.more && el('li.hint', 'There are more. Type the beginning of a name.'),
+        page.names.length === 0 && el('li.hint', 'No name begins like that.'));
+    }).then(() => shown === loaded && fill(found, part));
+    return shown;
   };
   /** @param {KeyboardEvent} event */
-  const onkeydown = (event) => {
+  const onkeydown = async (event) => {
     if (event.key !== 'Enter') return;
     event.preventDefault(); // or the key also presses the button that gets the focus back
-    newest.then(() => /** @type {HTMLElement | null} */ (list.querySelector('a, button'))?.click());
+    const isShown = thisDialog();
+    const first = /[^@\s]/.test(inputOf(event).value) && await loaded && isShown() && found.querySelector('li > a, li > button');
+    if (first instanceof HTMLElement) first.click();
   };
-  dialog(title, field('Name', 'name', { maxLength: 33, oninput: (event) => load(inputOf(event).value), onkeydown }), list);
-  return load('');
+  dialog(title, field('Name', 'name', { maxLength: 33, oninput: (event) => find(inputOf(event).value), onkeydown }), found);
+  return find('');
 }
 
 export const showDetails = () => state.open && (isRoom(state.open) ? roomDetails(state.open) : personDetails(state.open));
@@ -83,42 +116,69 @@ function alertChoice(c) {
   return el('fieldset', el('legend', 'Notify and count'), option('All messages', ''), isRoom(c) && option('Mentions only', 'mentions'), option('Mute', 'mute'));
 }
 
-/** @param {{id: number}} room */
-async function roomDetails({ id }) {
-  const { listing: { conversations: [c], members } } = await ask({ listMembers: { room: { id } } });
+/** @param {Received.Summary} room as the page knows it, which is shown until a server answers */
+function roomDetails(room) {
+  const topic = el('p', { dir: 'auto' }, room.topic);
+  const rest = el('div.parts');
+  dialog(room.name, topic, room.member && alertChoice(room), rest);
+  return load(rest, async () => {
+    const { listing: { conversations: [c], members } } = await query({ listMembers: { room: { id: room.id } } });
+    fill(topic, c.topic);
+    return renderMembers(c, members);
+  });
+}
+
+/** @param {Received.Summary} c @param {Received.Listing['members']} members */
+function renderMembers(c, members) {
   const manages = !c.archived && (c.owner || (state.me.admin && !members.some((m) => m.owner)));
   /** @param {Op} op @param {Sent.ChangeRoom} fields */
-  const change = (op, fields) => () => changeRoom(op, c, fields).then(() => roomDetails(c));
+  const change = (op, fields) => async () => {
+    const isShown = thisDialog();
+    await changeRoom(op, c, fields);
+    if (isShown()) await roomDetails(c);
+  };
   const add = () => choosePerson(`Add to ${c.name}`, (user) => button([avatar(user), el('span.name', user)],
-    () => grant(user, `Add to ${c.name}`, change('INVITE', { user })), '.quiet'));
+    online(() => grant(user, `Add to ${c.name}`, change('INVITE', { user }))), '.quiet'));
   const setTopic = () => formDialog(`Topic of ${c.name}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
   const archive = () => confirm(`Archive ${c.name}?`, 'Members can still read it, but nobody can write. This cannot be undone.', 'Archive',
     () => changeRoom('ARCHIVE', c));
   const leave = () => confirm(`Leave ${c.name}?`, c.private ? 'You will not see its messages again.' : 'It disappears from your list.', 'Leave',
     () => changeRoom('LEAVE', c));
-  dialog(c.name,
-    c.topic && el('p', { dir: 'auto' }, c.topic),
-    c.member && alertChoice(c),
+  /** @param {string} user */
+  const remove = (user) => confirm(`Remove ${user} from ${c.name}?`,
+    c.private ? `${user} loses all of its messages. Being added again does not bring them back.` : `${user} can still read the room, and join it again.`,
+    'Remove', change('REMOVE', { user }));
+  /** @param {string} user */
+  const demote = (user) => (user !== state.me.name ? change('ROLE', { user })()
+    : confirm(`Stop being an owner of ${c.name}?`, 'Only somebody who manages the room can make you an owner again.', 'Make member', change('ROLE', { user })));
+  return [
     el('div.buttons', c.member && !c.archived && button('Add people', add), manages && [button('Set topic', setTopic), button('Archive', archive)],
       c.member && button('Leave', leave)),
     el('h3', count(members.length, 'member')),
     el('ul.rows', members.map((m) => el('li', personLink(m.name), m.owner && el('small', 'owner'), manages && [
-      m.owner ? button('Make member', change('ROLE', { user: m.name, owner: false }), '.quiet')
-        : button('Make owner', () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })), '.quiet'),
-      m.uid !== state.me.uid && button('Remove', change('REMOVE', { user: m.name }), '.quiet'),
-    ]))));
+      m.owner ? button('Make member', () => demote(m.name), '.quiet')
+        : button('Make owner', online(() => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true }))), '.quiet'),
+      m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet'),
+    ]))),
+  ];
 }
 
 /** @param {Conversation} c */
-async function personDetails(c) {
-  const blocked = (await ask({ listBlocked: {} })).page.names.includes(c.name);
-  const toggle = async () => {
-    await run(blocked ? { unblock: { name: c.name } } : { block: { name: c.name } });
-    await Promise.all([loadConversations(), personDetails(c)]);
-  };
-  dialog(c.name, c.id && alertChoice(c), c.partner === state.me.uid ? el('p.hint', 'These are notes to yourself.') : [
-    el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
-    el('div.buttons', button(blocked ? 'Unblock' : 'Block', toggle)),
-    state.me.admin && manageAccount(c.name),
-  ]);
+function personDetails(c) {
+  const rest = el('div.parts');
+  dialog(c.name, c.id && alertChoice(c), rest);
+  if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
+  const isShown = thisDialog();
+  return load(rest, async () => {
+    const blocked = (await query({ listBlocked: {} })).page.names.includes(c.name);
+    const toggle = async () => {
+      await run(blocked ? { unblock: { name: c.name } } : { block: { name: c.name } });
+      await Promise.all([loadConversations(), isShown() && personDetails(c)]);
+    };
+    return [
+      el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
+      el('div.buttons', button(blocked ? 'Unblock' : 'Block', online(toggle))),
+      state.me.admin && manageAccount(c.name),
+    ];
+  });
 }

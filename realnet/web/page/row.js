@@ -5,7 +5,7 @@
 import { isWritable, linkTo } from './conversations.js';
 import { avatar, button, el, fill } from './dom.js';
 import { isRoom, state } from './state.js';
-import { clock, dateAndTime, day, mentions, renderText } from './text.js';
+import { beginning, clock, dateAndTime, day, mentions, renderExcerpt, renderText } from './text.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
@@ -33,7 +33,7 @@ export function describeRow(c, m, { previous, quoted, isNew }) {
     edited: m.edited > 0,
     mentionable: !isMine(m) && isRoom(c) ? state.me.name : '', // the row is marked if its body mentions this name
     isReply: m.replyTo > 0,
-    quote: quoted && { href: linkTo(quoted.conversation, quoted.seq), name: quoted.name, body: quoted.body.slice(0, 200) },
+    quote: quoted && { href: linkTo(quoted.conversation, quoted.seq), name: quoted.name, body: beginning(quoted.body) },
     actions: actionsFor(c, m),
   };
 }
@@ -57,7 +57,7 @@ export function renderRow(row, id, act) {
   const message = el('article', { id, tabIndex: -1 });
   message.dataset.seq = `${row.seq}`;
   if (row.notice) {
-    fill(message, el('p.notice', el('b', name), ' ', el('bdi', body), ' ', time));
+    fill(message, el('p.notice', el('b', name), ' ', renderNotice(body), ' ', time));
   } else {
     message.classList.toggle('follows', follows);
     message.classList.toggle('mentioned', row.mentionable !== '' && mentions(body, row.mentionable));
@@ -67,12 +67,18 @@ export function renderRow(row, id, act) {
       row.edited && body && el('small', 'edited'),
       el('div.actions', row.actions.map((action) => button(LABELS[action], () => act(action), '.quiet'))));
   }
-  return el('li', row.newDay && el('h3.line', day(date)), row.isNew && el('h3.line.new', 'New messages'), message);
+  return el('li', row.newDay && el('h2.line', day(date)), row.isNew && el('h2.line.new', 'New messages'), message);
+}
+
+/** renderNotice gives a topic its own direction. @param {string} body */
+function renderNotice(body) {
+  const [, words, topic] = body.match(/^(set the topic: )(.*)$/s) ?? [];
+  return topic ? [words, renderExcerpt(topic)] : el('bdi', body);
 }
 
 /** @param {Row['quote']} quote */
 function renderQuote(quote) {
   if (!quote) return el('p.quote', 'In reply to an earlier message');
   return el('a.quote', { href: quote.href }, el('span.unseen', 'In reply to '), el('b', quote.name), ' ',
-    el('bdi', quote.body || 'This message was taken back.'));
+    renderExcerpt(quote.body || 'This message was taken back.'));
 }

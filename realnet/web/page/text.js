@@ -1,6 +1,9 @@
 // How texts and times are shown. A message has links, `code`, code blocks and quotes; nothing else is interpreted.
 
 import { el } from './dom.js';
+import { linkAt } from './links.js';
+
+const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc]/;
 
 /** @param {string} text */
 export function renderText(text) {
@@ -25,26 +28,36 @@ export function renderText(text) {
   return blocks;
 }
 
-/**
- * A link ends at any invisible character, so it leads where it says.
- * @param {string} text
- */
+/** @param {string} text */
 function renderInline(text) {
-  return text.split(/(`[^`\n]+`|\bhttps?:\/\/[^\s<>"`\p{C}]+)/u).map((part, i) => {
-    if (i % 2 === 0) return part;
-    return part.startsWith('`') ? el('code', part.slice(1, -1)) : renderLink(part);
-  });
+  const starts = /`[^`\n]+`|(?<![a-z0-9])https?:\/\/(?=[\p{L}\p{N}[])/giu;
+  const plain = RIGHT_TO_LEFT.test(text) ? isolateNames : String;
+  const parts = [];
+  let done = 0;
+  for (let found; (found = starts.exec(text));) {
+    const isCode = found[0].startsWith('`');
+    const source = isCode ? found[0] : linkAt(text, found.index);
+    if (!source) continue;
+    parts.push(plain(text.slice(done, found.index)), isCode ? el('code', { dir: 'ltr' }, source.slice(1, -1))
+      : el('a', { href: source, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, source));
+    done = starts.lastIndex = found.index + source.length;
+  }
+  return [parts, plain(text.slice(done))];
 }
 
-/** @param {string} text */
-function renderLink(text) {
-  const punctuation = text.includes('(') ? ".,;:!?'" : ".,;:!?')]";
-  let end = text.length;
-  while (punctuation.includes(text[end - 1])) end--;
-  const href = text.slice(0, end);
-  if (!URL.canParse(href)) return text;
-  return [el('a', { href, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, href), text.slice(end)];
+/**
+ * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left. Nor do they decide its direction.
+ * @param {string} text
+ */
+function isolateNames(text) {
+  return text.split(/((?<![a-z0-9])(?:[@#]|https?:\/\/)[a-z0-9](?:[\w./?=&#%:~-]*[\w/])?)/i).map((part, i) => (i % 2 ? el('bdi', { dir: 'ltr' }, part) : part));
 }
+
+/** renderExcerpt shows a text within a line of other words. @param {string} text */
+export const renderExcerpt = (text) => el('bdi', RIGHT_TO_LEFT.test(text) ? isolateNames(text) : text);
+
+/** beginning gives the first 200 characters of a text, and cuts none in two. @param {string} text */
+export const beginning = (text) => [...text.slice(0, 400)].slice(0, 200).join('');
 
 /**
  * mentions follows chat.Mentions.

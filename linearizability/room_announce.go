@@ -1,0 +1,57 @@
+package linearizability
+
+import "slices"
+
+// From feature level 7 on, a private room announces a change of its members with a notice, if it has a third person to tell.
+// No history says when that level came into force. An answer shows it: its Last is the number of the notice.
+// Before each command without an answer it may have come.
+
+// roomRaise is the verb of no call. It stands for level 7 coming into force, as far as one room can tell.
+const roomRaise = "raise"
+
+func (c roomCall) mayAnnounce() bool { return c.is(RoomInvite, RoomRemove, RoomLeave) }
+
+// announced says that the answer to o names a notice.
+func (o *operation) announced() bool { return o.mayAnnounce() && o.ok() && o.ans.Last != 0 }
+
+// raises has an unknown roomRaise for each unanswered command that may have written a notice. An order may leave them out.
+func (ev *evidence) raises() (list []*operation) {
+	if !ev.rooms.used {
+		return nil
+	}
+	for _, o := range ev.ops {
+		if o.mayAnnounce() && o.unknown() && ev.rooms.mayBePrivate(o) {
+			raise, call := *o, *o.callDetails
+			call.verb, call.Pos = roomRaise, 0
+			raise.callDetails = &call
+			list = append(list, &raise)
+		}
+	}
+	return list
+}
+
+func (f *roomFacts) mayBePrivate(o *operation) bool {
+	if began := f.began[o.roomID]; began != nil {
+		return began.verb == RoomCreatePrivate
+	}
+	return f.private[o.where] || o.roomID != 0 && len(f.private) > 0
+}
+
+// announce follows a change of the members. Who had nothing unread has read the notice, too.
+func (x *roomStep) announce() {
+	r := &x.room
+	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }
+	if !r.private || !r.isLive(x.s) || !slices.ContainsFunc(r.living(x.s), isThird) || !r.announces && !x.st.announced() {
+		return
+	}
+	for _, m := range r.living(x.s) {
+		reader := roomStep{room: *r, me: m}
+		if _, unread := reader.keptMark(); unread == 0 || m.counted && m.mark+reader.allOwn() == x.seq {
+			m.mark, m.marked, m.counted = x.seq+1, 0, false
+			r.put(m)
+		}
+	}
+	before := x.seq
+	x.say()
+	r.announces, x.seq, x.notice = true, before, x.seq
+}

@@ -1,0 +1,219 @@
+package browser
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+
+	"parley/core/chat"
+)
+
+var secret = chat.Where{Name: "#secret"}
+
+// withSecret gives ada's page on a private room that she owns. Bob has made it.
+func withSecret(t *testing.T, c *cluster) (ada *tab, bob person) {
+	ada, bob = open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: secret, Private: true})
+	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: secret, User: "ada"})
+	bob.do(chat.ChangeRoom{Op: chat.SetMemberRole, Room: secret, User: "ada", Owner: true})
+	ada.openConversation("#secret")
+	return ada, bob
+}
+
+func (p *tab) becomePhone() {
+	p.do(chromedp.EmulateViewport(360, 740))
+	devtools(p, emulation.SetTouchEmulationEnabled, `{"enabled":true}`)
+}
+
+// tap touches the screen at a time of the test's choice, in seconds, and waits for the click.
+func (p *tab) tap(at []float64, second float64) {
+	p.t.Helper()
+	p.until("window.lifted = false, addEventListener('mouseup', () => setTimeout(() => { lifted = true; }), {once: true}), true")
+	devtools(p, input.DispatchTouchEvent, `{"type":"touchStart","touchPoints":[{"x":%f,"y":%f}],"timestamp":%f}`, at[0], at[1], second)
+	devtools(p, input.DispatchTouchEvent, `{"type":"touchEnd","touchPoints":[],"timestamp":%f}`, second+0.02)
+	p.until("lifted")
+}
+
+// middleOf is where the last control with a label stands.
+func (p *tab) middleOf(label string) []float64 {
+	p.t.Helper()
+	p.sees("button", label)
+	return value[[]float64](p, `((r) => [r.x + r.width / 2, r.y + r.height / 2])
+		(all('button').findLast((e) => e.textContent === $[0]).getBoundingClientRect())`, label)
+}
+
+func (p *tab) is(expression string, args ...any) {
+	p.t.Helper()
+	if !value[bool](p, "Boolean(("+expression+"))", args...) {
+		p.t.Fatalf("not true: %s %q. The page shows:\n%.2000s", expression, args, value[string](p, "document.body.innerText"))
+	}
+}
+
+// A tap presses only what was there before it, and a held or composing Enter presses nothing.
+func TestSlipsPressNothing(t *testing.T) {
+	onlyWithAll(t)
+	ada, bob := withSecret(t, startCluster(t, 1))
+	bob.fill("#secret", 3)
+	ada.becomePhone()
+	ada.sees(".body", "message 3")
+	now := value[float64](ada, "Date.now() / 1000")
+	ada.until("all('article').at(-1).focus(), true")
+	reply := ada.middleOf("Reply")
+	reply[1] += 9 // the actions stand on the message's upper edge
+	ada.until("document.activeElement.blur(), true")
+	ada.tap(reply, now)
+	ada.is("all('.actions').length === 1 && all('.context .quote').length === 0")
+	ada.tap(reply, now+1)
+	ada.sees(".context", "message 3")
+
+	ada.click("Details")
+	remove := ada.middleOf("Remove")
+	ada.tap(remove, now+2)
+	ada.sees("h2", "Remove bob from #secret?")
+	answer := ada.middleOf("Remove")
+	ada.until("all('.danger')[0].style.translate = `${$[0]}px ${$[1]}px`, all('.danger')[0].style.position = 'fixed'", remove[0]-answer[0], remove[1]-answer[1])
+	ada.until("document.addEventListener('submit', () => { window.submitted = true; }), true")
+	ada.tap(remove, now+2.2)
+	ada.until("all('.danger')[0].focus(), true")
+	devtools(ada, input.DispatchKeyEvent, `{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13,"autoRepeat":true}`)
+	ada.is("!window.submitted")
+	ada.tap(remove, now+4)
+	ada.sees("h3", "1 member")
+
+	ada.click("Add people")
+	ada.sees(".rows", "bob")
+	ada.keys("\r") // nobody is chosen yet
+	ada.write("[name=name]", "bo")
+	ada.until("texts('.rows .name').join() === 'bob'")
+	devtools(ada, input.DispatchKeyEvent, `{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":229}`)
+	ada.is("all('[aria-busy]').length === 0 && texts('h2').join() === 'Add to #secret'")
+	ada.keys("\r")
+	ada.sees("h3", "2 members")
+}
+
+// The members of a private room see who comes and goes. The room does not become unread.
+func TestPrivateRoomShowsItsChanges(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := withSecret(t, c)
+	ada.openConversation("#general")
+	c.person(chat.Signup{Name: "eve"})
+	for _, op := range []chat.RoomOp{chat.InviteMember, chat.RemoveMember, chat.LeaveRoom} {
+		bob.do(chat.ChangeRoom{Op: op, Room: secret, User: "eve"})
+	}
+	bob.say("ada", "that is all")
+	ada.sees("#people .badge", "1")
+	ada.is("all('#rooms .badge').length === 0")
+	ada.openConversation("#secret")
+	ada.until("texts('.notice bdi').join() === 'added eve,removed eve,left the room'")
+}
+
+// Back closes a dialog, then the list. What was closed in another way costs no step, in either direction.
+func TestBackClosesLayers(t *testing.T) {
+	onlyWithAll(t)
+	ada, _ := withSecret(t, startCluster(t, 1))
+	ada.becomePhone()
+	goes := func(step int, title string, layers int) {
+		t.Helper()
+		ada.until("history.go($[0]), true", step)
+		ada.until("title.textContent === $[0] && document.querySelectorAll('.menu, dialog[open]').length === $[1]", title, layers)
+	}
+	ada.click("Conversations")
+	ada.click("Settings")
+	goes(-1, "#secret", 1)
+	goes(-1, "#secret", 0)
+	ada.click("Conversations")
+	ada.click("Settings")
+	ada.click("Close")
+	goes(-1, "#secret", 0)
+	ada.click("Details")
+	ada.click("Close")
+	ada.click("Conversations")
+	ada.click("#secret")
+	ada.seesNo(".menu")
+	goes(-1, "#general", 0)
+	ada.click("Conversations")
+	ada.openConversation("#secret")
+	goes(-1, "#general", 0)
+	goes(1, "#secret", 0)
+}
+
+// Without a connection, dialogs about rooms say so at once. None opens or changes anything when it is back.
+func TestDialogsAnswerWhileOffline(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	again := c.serveAlone()
+	ada, _ := withSecret(t, c)
+	ada.click("Details")
+	ada.sees("h3", "2 members")
+	c.stop()
+	ada.until("document.getElementById('banner').textContent")
+	ada.click("Make member")
+	ada.click("Make member")
+	ada.sees(".error", "no connection")
+	for _, label := range []string{"Find or create a room", "Write to somebody", "Details"} {
+		ada.click("Close")
+		ada.click(label)
+		ada.sees(".error", "no connection")
+	}
+	ada.click("Close")
+	again()
+	ada.say("back")
+	ada.shows("back")
+	ada.is("!document.querySelector('dialog[open]')")
+	ada.click("Details")
+	ada.until("texts('.rows small').join() === 'owner,owner'")
+}
+
+// A link ends where a reader thinks that it ends. Here it stands between ⟦ and ⟧.
+func TestEndsOfLinks(t *testing.T) {
+	onlyWithAll(t)
+	ada := open(t, startCluster(t, 1).url)
+	ada.sees("h1", "Create")
+	for _, want := range []string{
+		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page", "*⟦https://a.example/x⟧*",
+		"(⟦https://a.example/x⟧), so", "(⟦https://a.example/A_(b)⟧).", "⟦https://a.example/x⟧(see there)", "{⟦https://a.example/?a[]=1⟧}",
+		"[⟦https://a.example⟧](⟦https://b.example⟧)", "⟦https://a.example/x⟧,⟦https://b.example/1,2⟧", "⟦http://[::1]:80/x_-⟧;",
+		"“⟦https://a.example/x⟧”", "«⟦https://a.example/x⟧»", "⟦https://a.example/x⟧—so", "⟦https://a.example/x⟧👍", "⟦https://a.example/Bose–Einstein⟧",
+		"⟦https://a.example/Köln⟧.", "⟦https://a.example/x⟧، ثم", "⟦https://a.example/مصر⟧؟", "⟦https://a.example/x⟧।", "⟦https://a.example/x⟧\u202eabc",
+		"请看⟦https://a.example/x⟧，然后⟦https://b.example⟧。", "（⟦https://a.example/x⟧）です", "「⟦https://a.example/東京タワー⟧」", "⟦https://a.example/12⟧を見て",
+		"⟦https://a.example/⟧を見て", "⟦https://a.example⟧에서", "ดู⟦https://a.example/x⟧นะ", "⟦https://a.example/x⟧,然后", "⟦https://例え.example/?q=東京2020大会⟧！",
+		"https://", "https://…", "xhttps://a.example", "https://a.example:port/",
+	} {
+		got := value[string](ada, `[...(await import('/text.js')).renderText($[0])[0].childNodes].map((n) => (n.href ? '⟦' + n.text + '⟧' : n.data)).join('')`,
+			strings.NewReplacer("⟦", "", "⟧", "").Replace(want))
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// Each line, quote and topic has its own direction, and turns nothing around that stands beside it.
+func TestDirectionsStayInTheirTexts(t *testing.T) {
+	onlyWithAll(t)
+	ada, bob := withSecret(t, startCluster(t, 1))
+	ada.becomePhone()
+	// x is where a character stands, the first of its kind within an element.
+	ada.until(`window.x = (css, c) => {
+		const walker = document.createTreeWalker([...document.querySelectorAll(css)].at(-1), NodeFilter.SHOW_TEXT), range = new Range();
+		while (!walker.nextNode().data.includes(c));
+		range.setStart(walker.currentNode, walker.currentNode.data.indexOf(c));
+		range.setEnd(walker.currentNode, range.startOffset + 1);
+		return range.getBoundingClientRect().x;
+	}`)
+	bob.do(chat.ChangeRoom{Op: chat.SetTopic, Room: secret, Topic: "אב!\u2069\u2069\u202e"})
+	ada.sees(".notice", "אב")
+	ada.sees("#topic", "אב")
+	ada.is("x('.notice', '!') < x('.notice', 'א') && x('#topic', '!') < x('#topic', 'א') && x('.notice time', ':') < x('.notice time', 'M')")
+	bob.say("#secret", "English.\n@ada אב `-v`!")
+	ada.sees(".body", "English")
+	ada.is("x('.body', 'E') < x('.body', '.') && x('.body', '!') < x('.body', 'א') && x('code', '-') < x('code', 'v')")
+	ada.is("x('.body', 'א') < x('.body', '@') && x('.body', '@') < x('.body', 'd')")
+	long := bob.say("#secret", "א"+strings.Repeat("ב", 198)+"👍👍")
+	bob.do(chat.Send{To: "#secret", Body: "yes", ReplyTo: long.Seq})
+	ada.sees(".quote", "א")
+	ada.is("x('.quote', 'א') < innerWidth && texts('.quote')[0].endsWith('ב👍')")
+}
