@@ -153,10 +153,11 @@ export function dialog(title, ...content) {
 export const closeDialog = () => theDialog().close();
 
 /**
- * thisDialog gives a function that says whether the present dialog is still shown. What has waited for a server asks it before
- * it shows anything: the user may be writing by then.
+ * thisDialog gives a function that says whether the present dialog is still shown, or still none. What has waited for a server asks
+ * it before it shows anything: the user may be writing by then.
  */
 export function thisDialog() {
+  if (!theDialog().open) return () => !theDialog().open;
   const title = document.getElementById('dialog-title');
   return () => theDialog().open && Boolean(title?.isConnected);
 }
