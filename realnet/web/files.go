@@ -1,13 +1,23 @@
 package web
 
+// The page's files, and how a page gets all of them from one version.
+//
+// A version is the hash of all files. index.html names scripts and styles as /v/VERSION/NAME, each with its own hash, and a server of
+// another version does not have these. page/start.js then tries again. page/update.js decides when a browser changes its version.
+
 import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -24,40 +34,106 @@ type file struct {
 // kinds does not depend on the system's table, as package mime does.
 var kinds = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 
+// versionsPath is where the files are that never change.
+const versionsPath = "/v/"
+
+// pageVersion is the page as a server sends it.
+type pageVersion struct {
+	texts        map[string]string // by URL path
+	scriptPolicy string            // the directive of the content policy that allows index.html's two inline scripts, by their hashes
+}
+
+var thePage = sync.OnceValue(func() pageVersion {
+	sources := map[string]string{}
+	entries, _ := embedded.ReadDir("page") // nothing here can fail: all is in memory
+	for _, e := range entries {
+		text, _ := embedded.ReadFile("page/" + e.Name())
+		sources[e.Name()] = strings.ReplaceAll(string(text), "\r\n", "\n") // as a browser does before it hashes an inline script
+	}
+	return linkPage(sources)
+})
+
+// linkPage gives each file its path, and writes these into index.html. sources are by file name.
+func linkPage(sources map[string]string) pageVersion {
+	all, _ := json.Marshal(sources) // sorted by name
+	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
+	texts := map[string]string{}
+	index, imports, preloads := sources["index.html"], map[string]string{}, ""
+	for _, name := range slices.Sorted(maps.Keys(sources)) {
+		text, plain, versioned := sources[name], "/"+name, versionsPath+version+"/"+name
+		if name == "index.html" || name == "start.js" {
+			continue
+		}
+		if name == "worker.js" || name == "icon.svg" { // these serve every version
+			texts[plain] = text
+			continue
+		}
+		texts[versioned] = text
+		link := fmt.Sprintf(`%q integrity=%q`, versioned, hashOf(text))
+		if strings.Contains(index, strconv.Quote(plain)) {
+			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
+		} else if path.Ext(name) == ".js" {
+			imports[plain] = versioned
+			preloads += "\n  <link rel=\"modulepreload\" href=" + link + ">"
+		}
+	}
+	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /NAME and ./NAME are the same module
+	texts["/index.html"] = strings.NewReplacer(
+		"{{version}}", version,
+		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",
+		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>"+preloads,
+	).Replace(index)
+	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'", hashOf(sources["start.js"]), hashOf(string(importMap)))}
+}
+
+// hashOf is for integrity attributes and the content policy.
+func hashOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
+}
+
 // files are by URL path. They are compressed at the first visit.
 var files = sync.OnceValue(func() map[string]*file {
 	byPath := map[string]*file{}
-	entries, _ := embedded.ReadDir("page") // nothing here can fail: all is in memory
-	for _, e := range entries {
-		plain, _ := embedded.ReadFile("page/" + e.Name())
+	texts := releasedScripts()
+	maps.Copy(texts, thePage().texts)
+	for at, text := range texts {
+		plain := []byte(text)
 		var gzipped bytes.Buffer
 		w := gzip.NewWriter(&gzipped)
 		_, _ = w.Write(plain)
 		_ = w.Close()
-		byPath["/"+e.Name()] = &file{kinds[path.Ext(e.Name())], fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), plain, gzipped.Bytes()}
+		byPath[at] = &file{kinds[path.Ext(at)], fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), plain, gzipped.Bytes()}
 	}
-	byPath["/"], byPath["/join"] = byPath["/index.html"], byPath["/index.html"]
 	return byPath
 })
 
 func serveFile(w http.ResponseWriter, r *http.Request) {
-	f := files()[r.URL.Path]
+	at := r.URL.Path
+	if at == "/" || at == "/join" { // page/worker.js has these paths too
+		at = "/index.html"
+	}
+	f := files()[at]
 	if f == nil {
 		http.NotFound(w, r)
 		return
 	}
-	h := w.Header()
+	h, body := w.Header(), f.plain
 	h.Set("Content-Type", f.kind+"; charset=utf-8")
-	h.Set("Cache-Control", "no-cache") // so the page is upgraded with its server
-	h.Set("ETag", f.etag)
-	h.Set("Vary", "Accept-Encoding")
-	switch {
-	case r.Header.Get("If-None-Match") == f.etag:
-		w.WriteHeader(http.StatusNotModified)
-	case strings.Contains(r.Header.Get("Accept-Encoding"), "gzip"):
-		h.Set("Content-Encoding", "gzip")
-		_, _ = w.Write(f.gzipped)
-	default:
-		_, _ = w.Write(f.plain)
+	h.Set("Cache-Control", "no-cache, no-transform") // a changed byte would fail its hash
+	if strings.HasPrefix(at, versionsPath) {
+		h.Set("Cache-Control", "max-age=31536000, immutable, no-transform")
 	}
+	h.Set("ETag", f.etag)
+	h.Add("Vary", "Accept-Encoding")
+	if r.Header.Get("If-None-Match") == f.etag {
+		w.WriteHeader(http.StatusNotModified)
+		return
+	}
+	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+		h.Set("Content-Encoding", "gzip")
+		body = f.gzipped
+	}
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	_, _ = w.Write(body)
 }

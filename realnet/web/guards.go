@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// contentPolicy allows nothing inline and nothing from elsewhere. With Trusted Types, no string can become markup.
+// contentPolicy allows nothing from elsewhere, and nothing inline but what files.go names by its hash. With Trusted Types, no string can become markup.
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types service-worker; worker-src 'self'"
 
 func setSecurityHeaders(h http.Header) {
-	h.Set("Content-Security-Policy", contentPolicy)
+	h.Set("Content-Security-Policy", contentPolicy+"; "+thePage().scriptPolicy)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-DNS-Prefetch-Control", "off")

@@ -57,7 +57,7 @@ func TestSocketNeedsItsCookie(t *testing.T) {
 	contains(t, ada.with("Cookie", cookie[:len(cookie)-64]+strings.Repeat("0", 64)).socket().call(`"whoami":{}`), "E_NO_SESSION")
 }
 
-// Every answer forbids inline code, other sources, frames and referrers.
+// Every answer forbids inline code that it does not name by a hash, other sources, frames and referrers.
 func TestSecurityHeaders(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
 	for _, path := range []string{"/", "/join", "/outbox.js", "/api/session", "/missing"} {

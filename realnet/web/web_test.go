@@ -102,7 +102,7 @@ func FuzzPageFrame(f *testing.F) {
 // All files together are below 200 kB, even for a browser that takes no gzip. A second visit transfers none.
 func TestPageSize(t *testing.T) {
 	v, total := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0
-	for path := range files() {
+	for path := range thePage().texts {
 		answer, text := v.request("GET", path, "")
 		if total += len(text); !answer.Uncompressed || !strings.Contains(answer.Header.Get("Content-Type"), "/") {
 			t.Errorf("%s: not compressed, or without a type: %v", path, answer.Header)

@@ -11,6 +11,7 @@ import { listenForKeys } from './keys.js';
 import './notifications.js';
 import { renderPending } from './pending.js';
 import { address, beginVisit } from './places.js';
+import './persist.js';
 import { explain } from './refusals.js';
 import { browseRooms, choosePerson, showDetails } from './rooms.js';
 import { showSearch } from './search.js';
@@ -40,6 +41,7 @@ async function awaitSession() {
       continue;
     }
     banner();
+    document.getElementById('loading')?.remove();
     if (!session.code) return session;
     await signIn(session.code === 'E_FENCED' ? explain(session.code) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.' : '');
     signedIn = true;
@@ -146,6 +148,7 @@ addEventListener('unhandledrejection', (event) => showError(event.reason));
 $('writing').before(timeline.element);
 $('writing').append(composer.element);
 
+await window.Start?.ready(); // a proxy's own content policy may forbid start.js
 const session = await awaitSession();
 Object.assign(state, { me: session.identity, device: session.device, url: session.url || location.origin });
 if (location.pathname === '/join') history.replaceState(null, '', '/');

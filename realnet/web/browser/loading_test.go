@@ -1,0 +1,296 @@
+package browser
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"parley/realnet/realnettest"
+)
+
+// fileProxy stands before a server. It passes /api on, and lets a test choose how the page's files are answered.
+type fileProxy struct {
+	url    string
+	server http.Handler
+	files  atomic.Pointer[http.HandlerFunc]
+	loads  atomic.Int32 // navigations that have reached it
+	asked  atomic.Int32 // requests of scripts for index.html
+}
+
+func startFileProxy(t *testing.T, c *cluster) *fileProxy {
+	target, err := url.Parse(c.pageOf(1))
+	check(t, err)
+	server := httputil.NewSingleHostReverseProxy(target)
+	server.ErrorLog = log.New(io.Discard, "", 0)
+	f := &fileProxy{server: server}
+	f.answer(server.ServeHTTP)
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.HasPrefix(r.URL.Path, "/api/"):
+			server.ServeHTTP(w, r)
+			return
+		case r.Header.Get("Sec-Fetch-Mode") == "navigate":
+			f.loads.Add(1)
+		case r.URL.Path == "/":
+			f.asked.Add(1)
+		}
+		(*f.files.Load())(w, r)
+	}))
+	t.Cleanup(func() { front.CloseClientConnections(); front.Close() })
+	f.url = front.URL
+	return f
+}
+
+func (f *fileProxy) answer(files http.HandlerFunc) { f.files.Store(&files) }
+
+// edited answers as the server does, with a changed body.
+func (f *fileProxy) edited(edit func([]byte) []byte) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Accept-Encoding")
+		r.Header.Del("If-None-Match")
+		got := httptest.NewRecorder()
+		f.server.ServeHTTP(got, r)
+		for _, name := range []string{"Content-Type", "Content-Security-Policy", "Cache-Control"} {
+			w.Header().Set(name, got.Header().Get(name))
+		}
+		w.WriteHeader(got.Code)
+		_, _ = w.Write(edit(got.Body.Bytes()))
+	}
+}
+
+// version answers as a server with another version does: the same files under other paths.
+func (f *fileProxy) version(name string) http.HandlerFunc {
+	ours := regexp.MustCompile(`data-version="(\w+)"`).FindStringSubmatch(f.index())[1]
+	importMap := regexp.MustCompile(`<script type="importmap">.*?</script>`)
+	renamed := f.edited(func(body []byte) []byte {
+		return bytes.ReplaceAll(importMap.ReplaceAll(body, nil), []byte(ours), []byte(name))
+	})
+	return func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v/") && !strings.HasPrefix(r.URL.Path, "/v/"+name+"/") {
+			http.NotFound(w, r)
+			return
+		}
+		r.URL.Path = strings.Replace(r.URL.Path, name, ours, 1)
+		renamed(w, r)
+	}
+}
+
+func (f *fileProxy) index() string {
+	got := httptest.NewRecorder()
+	f.server.ServeHTTP(got, httptest.NewRequest("GET", f.url+"/", nil))
+	return got.Body.String()
+}
+
+// inTurns is a proxy that takes its servers in turns.
+func inTurns(servers ...http.HandlerFunc) http.HandlerFunc {
+	var n atomic.Int32
+	return func(w http.ResponseWriter, r *http.Request) { servers[int(n.Add(1))%len(servers)](w, r) }
+}
+
+func badGateway(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+func hang(_ http.ResponseWriter, r *http.Request)       { <-r.Context().Done() }
+
+// ignoreErrors is a script for a page that is meant to throw.
+const ignoreErrors = `addEventListener('error', (event) => event.preventDefault());`
+
+// openWith runs a script before the page's own, and does not wait for the page to load.
+func openWith(t *testing.T, url, script string) *tab {
+	p := open(t, "about:blank")
+	devtools(p, page.AddScriptToEvaluateOnNewDocument, `{"source":%q}`, script)
+	devtools(p, page.Navigate, `{"url":%q}`, url)
+	return p
+}
+
+// reloadAndWait returns when the document is a new one.
+func (p *tab) reloadAndWait() {
+	p.t.Helper()
+	value[bool](p, "window.before = true, setTimeout(() => location.reload()), true")
+	p.until("!window.before")
+}
+
+func (p *tab) runsVersion(version string) {
+	p.t.Helper()
+	p.until("document.documentElement.dataset.version === $[0] && !document.getElementById('app').hidden", version)
+}
+
+// hasKept waits until a reload needs no server.
+func (p *tab) hasKept() {
+	p.t.Helper()
+	p.until(`(await navigator.serviceWorker.getRegistration()).active.state === 'activated' && await caches.match('/icon.svg', {ignoreVary: true})`)
+}
+
+// wakeUp makes a tab look for a new version now, as it does when the user comes back to it.
+const wakeUp = "document.dispatchEvent(new Event('visibilitychange'))"
+
+// While a file fails, the page names it and does not reload. When the file is back, the page starts, with its address whole.
+func TestFileFailsToLoad(t *testing.T) {
+	onlyWithAll(t)
+	f := startFileProxy(t, startCluster(t, 1))
+	half := f.edited(func(body []byte) []byte { return body[:len(body)/2] })
+	for _, c := range []struct {
+		file, says string
+		fault      http.HandlerFunc
+	}{
+		{"main.js", "could not load main.js: the server answers with error 502", badGateway},
+		{"outbox.js", "could not load outbox.js", badGateway},
+		{"page.css", "could not load page.css", half},
+		{"search.js", "could not load search.js", func(w http.ResponseWriter, r *http.Request) {
+			f.edited(func(body []byte) []byte { return body })(wrongType{w}, r)
+		}},
+		{"page.css", "still waiting for page.css", hang},
+		{"join", "waiting for the rest", f.edited(func(body []byte) []byte { return body[:bytes.Index(body, []byte(`<div id="app"`))] })},
+	} {
+		t.Run(c.says, func(t *testing.T) {
+			f.loads.Store(0)
+			f.answer(func(w http.ResponseWriter, r *http.Request) {
+				if path.Base(r.URL.Path) == c.file {
+					c.fault(w, r)
+				} else {
+					f.server.ServeHTTP(w, r)
+				}
+			})
+			p := openWith(t, f.url+"/join#code", "")
+			p.sees("#loading", c.says)
+			if asked := f.asked.Load(); c.file == "main.js" {
+				realnettest.Until(t, "two more attempts", func() bool { return f.asked.Load() >= asked+2 })
+			}
+			f.answer(f.server.ServeHTTP)
+			p.sees("#signin", "You are invited")
+			if n := f.loads.Load(); n != 2 {
+				t.Errorf("the page was loaded %d times, want 2", n)
+			}
+		})
+	}
+}
+
+type wrongType struct{ http.ResponseWriter }
+
+func (w wrongType) WriteHeader(status int) {
+	w.Header().Set("Content-Type", "text/html")
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// A browser that lacks or forbids something gets a sentence that names it.
+func TestBrowserCannotRunThePage(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	const blocked = `Object.defineProperty(window, '%s', {configurable: true, get() { throw new DOMException('denied', 'SecurityError'); }});`
+	for says, script := range map[string]string{
+		"blocks cookies":       `Object.defineProperty(navigator, 'cookieEnabled', {value: false})`,
+		"blocks local storage": ignoreErrors + fmt.Sprintf(blocked, "localStorage"),
+		"blocks IndexedDB":     fmt.Sprintf(blocked, "indexedDB"),
+		"too old":              `delete String.prototype.toWellFormed`,
+	} {
+		t.Run(says, func(t *testing.T) {
+			p := openWith(t, c.url, script)
+			p.sees("#loading", says)
+			p.seesNo("#signin")
+		})
+	}
+	t.Run("no JavaScript", func(t *testing.T) {
+		p := open(t, "about:blank")
+		devtools(p, emulation.SetScriptExecutionDisabled, `{"value":true}`)
+		p.do(chromedp.Navigate(c.url))
+		p.sees("#loading p", "JavaScript is turned off")
+	})
+	t.Run("no reload loop", func(t *testing.T) {
+		p := openWith(t, c.url, ignoreErrors+`delete Element.prototype.before;
+			const later = setTimeout; window.setTimeout = (f, ms, ...rest) => later(f, f.name === 'retry' && ms <= 8000 ? 0 : ms, ...rest);`)
+		p.sees("#loading", "before is not a function. Reloading has not helped")
+	})
+}
+
+// With its files kept, the page opens under any of its addresses while they cannot be fetched. Without any server it says so.
+func TestReloadNeedsNoFiles(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	f := startFileProxy(t, c)
+	ada := open(t, f.url).signUp("ada")
+	ada.say("hello")
+	ada.shows("hello")
+	ada.hasKept()
+	for _, fault := range []http.HandlerFunc{badGateway, hang} {
+		f.answer(fault)
+		for _, address := range []string{"/join#code", "/?from=mail#/to/ada"} {
+			ada.do(chromedp.Navigate(f.url + address))
+			ada.sees("#account", "ada")
+		}
+	}
+	ada.until("(await (await caches.open('page')).keys()).every((r) => !r.url.includes('/api'))")
+	c.stop()
+	ada.reloadAndWait()
+	ada.sees("#banner", "Trying again")
+}
+
+// A tab keeps its version while a proxy answers with two. It takes the new one when nothing is open, with its draft, and does not go
+// back when the proxy does. A reload by the user does.
+func TestTabTakesNewVersion(t *testing.T) {
+	onlyWithAll(t)
+	for name, script := range map[string]string{"worker": "", "no worker": "delete Navigator.prototype.serviceWorker;"} {
+		t.Run(name, func(t *testing.T) {
+			f := startFileProxy(t, startCluster(t, 1))
+			first, second := f.version("first"), f.version("second")
+			f.answer(first)
+			ada := openWith(t, f.url, script+"Object.defineProperty(document, 'hidden', {get: () => window.away})").signUp("ada")
+			ada.write("textarea", "a draft")
+			stays := func(version string, answers int32) {
+				t.Helper()
+				want := f.asked.Load() + answers
+				realnettest.Until(t, "checks", func() bool { return value[bool](ada, "window.away = true, "+wakeUp) && f.asked.Load() > want })
+				ada.runsVersion(version)
+			}
+			f.answer(inTurns(first, second, second))
+			stays("first", 30)
+
+			ada.click("Details")
+			ada.sees(".check", "Mute")
+			f.answer(second)
+			stays("first", 30)
+			ada.click("Close")
+			ada.until(wakeUp + ", document.documentElement.dataset.version === 'second'")
+			ada.until("all('textarea')[0].value === 'a draft'")
+
+			f.answer(first)
+			stays("second", 30)
+			ada.reloadAndWait()
+			ada.runsVersion("first")
+			ada.until("all('textarea')[0].value === 'a draft'")
+		})
+	}
+}
+
+// A first visit during a rolling upgrade ends with all files of one version.
+func TestFirstVisitMeetsTwoVersions(t *testing.T) {
+	onlyWithAll(t)
+	f := startFileProxy(t, startCluster(t, 1))
+	f.answer(inTurns(f.version("first"), f.version("second")))
+	ada := openWith(t, f.url, "").signUp("ada")
+	ada.until(`performance.getEntriesByType('resource').filter((e) => e.name.includes('/v/') && e.initiatorType !== 'fetch')
+		.every((e) => e.name.includes(document.documentElement.dataset.version))`)
+}
+
+// The page asks for lasting storage when the user has sent a text, and only once.
+func TestStoragePersists(t *testing.T) {
+	onlyWithAll(t)
+	ada := openWith(t, startCluster(t, 1).url, "window.asked = 0; navigator.storage.persist = async () => !++window.asked;").signUp("ada")
+	ada.until("window.asked === 0")
+	ada.say("one")
+	ada.until("window.asked === 1")
+	ada.say("two")
+	ada.shows("one", "two")
+	ada.until("window.asked === 1")
+}

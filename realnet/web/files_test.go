@@ -1,0 +1,50 @@
+package web
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parley/realnet/realnettest"
+)
+
+// index.html names every script and style with its version and hash, and the content policy allows its inline scripts.
+func TestPageNamesItsFiles(t *testing.T) {
+	t.Parallel()
+	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
+	answer, index := v.request("GET", "/join", "")
+	for at := range files() {
+		if strings.HasPrefix(at, versionsPath) {
+			contains(t, index, `"`+at+`" integrity="`+hashOf(v.want(http.StatusOK, "GET", at, ""))+`"`)
+		}
+	}
+	inline := regexp.MustCompile(`(?s)<script(?: type="importmap")?>(.*?)</script>`).FindAllStringSubmatch(index, -1)
+	if len(inline) != 2 {
+		t.Fatalf("%d inline scripts, want 2", len(inline))
+	}
+	contains(t, answer.Header.Get("Content-Security-Policy"), "script-src-elem 'self' '"+hashOf(inline[0][1])+"' '"+hashOf(inline[1][1])+"'",
+		"worker-src 'self'", "trusted-types service-worker")
+
+	// Pages of other versions get none of these files, and no cache remembers that.
+	for _, at := range []string{"/v/0123456789abcdef/dom.js", "/row.js", "/page.css"} {
+		if answer, _ := v.request("GET", at, ""); answer.StatusCode != http.StatusNotFound || answer.Header.Get("Cache-Control") != "no-store" {
+			t.Errorf("%s: %s, %v", at, answer.Status, answer.Header)
+		}
+	}
+	contains(t, v.want(http.StatusOK, "GET", "/main.js", ""), "being upgraded")
+}
+
+// A change to any file gives all files new paths.
+func TestAnyChangeIsANewVersion(t *testing.T) {
+	for _, changed := range []string{"index.html", "start.js", "dom.js", "page.css"} {
+		sources := map[string]string{"index.html": "", "start.js": "", "dom.js": "", "page.css": ""}
+		before := linkPage(sources).texts
+		sources[changed] = " "
+		for at := range linkPage(sources).texts {
+			if _, same := before[at]; same && strings.HasPrefix(at, versionsPath) {
+				t.Errorf("%s is still there after a change to %s", at, changed)
+			}
+		}
+	}
+}
