@@ -15,6 +15,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -69,6 +70,9 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 			}
 		}
 		p.heard.Store(int64(s.now()))
+		if f.GetPage() != nil && fingerprint.Known(connOf(stream.Context()).shown()) { // in clear text anybody may have written it
+			s.pages.Hear(uint64(p.id), f.GetPage())
+		}
 		if err := s.takeFrame(p, hello.GetLife(), f); err != nil {
 			s.log.Warn("a link to a peer ends", "peer", NodeName(p.id), "why", err)
 			return status.Error(codes.InvalidArgument, err.Error())

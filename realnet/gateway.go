@@ -2,6 +2,9 @@ package realnet
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/sha256"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
@@ -13,9 +16,12 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	grpcpeer "google.golang.org/grpc/peer"
 
+	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/pages"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
@@ -70,6 +76,31 @@ func (g *Gateway) Logger() *slog.Logger { return g.server.log }
 
 // Announce puts the page's URL into the server's status.
 func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
+
+// PortTaken puts into the server's status that the page's usual address was in use.
+func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) }
+
+// Pages is what the members have told each other about their pages.
+func (g *Gateway) Pages() *pages.Directory { return g.server.pages }
+
+// Secret derives a key that only this server has, and that outlasts restarts.
+func (g *Gateway) Secret(purpose string) []byte {
+	mac := hmac.New(sha256.New, g.server.keys.cert.PrivateKey.(ed25519.PrivateKey).Seed())
+	mac.Write([]byte(purpose))
+	return mac.Sum(nil)
+}
+
+// Ready says whether this server has applied all that was acknowledged before the call. That needs a majority.
+func (g *Gateway) Ready(ctx context.Context) bool {
+	answer := make(chan bool, 1)
+	g.server.probe(func(current bool) { answer <- current })
+	select {
+	case current := <-answer:
+		return current
+	case <-ctx.Done():
+		return false
+	}
+}
 
 // Warn puts a warning about the page into the server's status and log. It lasts until its topic gets an empty text.
 func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text) }
@@ -204,6 +235,51 @@ func (g *Gateway) dial(ctx context.Context, to forwardTarget) (net.Conn, error) 
 		}
 		return nil
 	}, g.server.keys.cert)
+}
+
+// openPages reads what the server knew of the pages when it stopped.
+func openPages(s *Server) *pages.Directory {
+	d, err := pages.Open(s.cfg.Dir, uint64(s.home.ID))
+	if err != nil {
+		s.log.Warn("the addresses of the other servers' pages are learnt again", "err", err)
+	}
+	if s.cfg.Web == nil && d.View().Own() != nil {
+		d.Hear(uint64(s.home.ID), &wire.PageNote{})
+	}
+	return d
+}
+
+// forgetPages drops the pages of servers that were removed.
+func (s *Server) forgetPages(c *raft.Members) {
+	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
+		if advice := pages.DNSAdvice(NodeName(raft.ID(id)), note); advice != "" {
+			s.log.Warn(advice)
+		}
+	}
+}
+
+// savePages writes down what changes, until ctx ends.
+func (s *Server) savePages(ctx context.Context) {
+	for view := range s.pages.Watch(ctx) {
+		if err := s.pages.Save(view); err != nil && s.refusals.IsNews(pages.Name, s.now()) {
+			s.log.Warn("cannot save the addresses of the servers' pages", "err", err)
+		}
+	}
+}
+
+// tellPage keeps a peer told of this server's page, until ctx ends. Older versions skip such frames. The note has a key, so it
+// needs TLS.
+func (s *Server) tellPage(ctx context.Context, link *peerLink) {
+	if acceptor, _ := grpcpeer.FromContext(link.stream.Context()); !fingerprint.Known(transport.ShownKey(acceptor)) {
+		return
+	}
+	var told *wire.PageNote
+	for view := range s.pages.Watch(ctx) {
+		if view.Own() != told {
+			told = view.Own()
+			_ = link.send(&wire.PeerFrame{Page: view.Tell()}) // the link's reader has the error
+		}
+	}
 }
 
 // forwardedOrigin is for whom a session counts that comes from origin. Only a member can name somebody else.

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/replica"
+	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
 
@@ -62,9 +63,15 @@ func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) 
 }
 
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
+// A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	if !s.greeted {
 		s.greeted, f.Hello = true, gatewayHello(nil)
+	}
+	for i, call := range f.GetCalls() {
+		if call.GetId() == 0 && call.GetWhoami() != nil {
+			f.Calls[i] = transport.NewProbe(0)
+		}
 	}
 	data, err := wire.Codec{}.Marshal(f)
 	if err != nil {

@@ -122,18 +122,25 @@ type sender struct {
 type peerLink struct {
 	stream  peerStream
 	waiting wire.Meter
+	sending sync.Mutex // held by who writes to stream
 }
 
 func (l *peerLink) send(f *wire.PeerFrame) error {
+	l.sending.Lock()
+	defer l.sending.Unlock()
 	return l.stream.SendMsg(&wire.Metered{Frame: f, Meter: &l.waiting})
 }
 
 // sendNow sends a message if gRPC takes it at once. An error is for those who wait for the end of the link.
 func (l *peerLink) sendNow(m *replica.PeerMessage) bool {
+	if !l.sending.TryLock() {
+		return false
+	}
+	defer l.sending.Unlock()
 	if l.waiting.Unwritten() >= wire.AtOnce || sizeOf(m) > wire.AtOnce {
 		return false
 	}
-	_ = l.send(&wire.PeerFrame{Messages: []*wire.PeerMessage{wire.EncodePeer(m)}})
+	_ = l.stream.SendMsg(&wire.Metered{Frame: &wire.PeerFrame{Messages: []*wire.PeerMessage{wire.EncodePeer(m)}}, Meter: &l.waiting})
 	return true
 }
 
@@ -267,6 +274,9 @@ func (s *sender) link(ctx context.Context, cc *grpc.ClientConn) (linked bool, er
 		}
 		broken <- err
 	})
+	if s.bulk {
+		reader.Go(func() { s.peer.server.tellPage(ctx, link) })
+	}
 	err = s.send(ctx, link, broken)
 	cancel()
 	reader.Wait()

@@ -12,6 +12,7 @@ import (
 	"parley/realnet/internal/contact"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
+	"parley/realnet/internal/pages"
 	"parley/realnet/internal/succession"
 )
 
@@ -156,7 +157,7 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 
 // serverFiles are what a server makes in its directory. All else there is the operator's, and stays.
 var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName, ballastName, witnessName, adminName,
-	contact.Name, succession.RecordName}
+	contact.Name, pages.Name, succession.RecordName}
 
 // appendMoves adds the moves of chosen files other than node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

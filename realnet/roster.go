@@ -109,6 +109,7 @@ func (r *roster) set(c *raft.Members) {
 			p.drop()
 		}
 	}
+	r.server.forgetPages(c)
 	select {
 	case r.changed <- struct{}{}:
 	default:

@@ -26,6 +26,7 @@ import (
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/heap"
 	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/pages"
 	"parley/realnet/internal/transport"
 	"parley/realnet/search"
 	"parley/realnet/sqlite"
@@ -138,7 +139,9 @@ type Server struct {
 	pushes    wire.PushEncoder         // the loop's
 	rollbacks map[string]time.Duration // the loop's: when each account last reported a rollback
 
-	page atomic.Value // string: see Gateway.Announce
+	page      atomic.Value // string: see Gateway.Announce
+	pageTaken atomic.Value // string: see Gateway.PortTaken
+	pages     *pages.Directory
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -203,6 +206,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		over: make(chan struct{}), ending: make(chan struct{}), hung: make(chan struct{}),
 	}
 	s.aborted, s.abort = context.WithCancel(context.Background())
+	s.pages = openPages(s)
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)
 	s.lineage = newLineage(s)
@@ -300,6 +304,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.runGateway(dialing) })
+	helpers.Go(func() { s.savePages(dialing) })
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}

@@ -345,13 +345,18 @@ func (c *chatSession) takeProbe(w *wire.Call) bool {
 			c.out.signal()
 		}
 	}
+	s.probe(answer)
+	return true
+}
+
+// probe has answer told whether this server has applied all that was acknowledged before. That takes a second at most.
+func (s *Server) probe(answer func(current bool)) {
 	if s.guests.freshness.Probe(s.now(), answer) {
 		s.streams.Go(func() {
 			r, err := s.askSelf(context.Background(), replica.Barrier{}) // ends with the server
 			s.guests.freshness.Answered(s.now(), err == nil && r.Class == session.Applied)
 		})
 	}
-	return true
 }
 
 func (c *chatSession) calls(list []*wire.Call) error {

@@ -42,6 +42,8 @@ func (l *loop) status() *wire.StatusReply {
 	reply.Warnings, reply.DateMs = l.warnings.list(), l.cfg.WallDate()
 	reply.RollbackReports = l.rollbackReports()
 	reply.Page, _ = l.page.Load().(string)
+	reply.PageTaken, _ = l.pageTaken.Load().(string)
+	reply.PageAddress = l.pages.View().Own().GetAddress()
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -98,6 +99,7 @@ type dialer struct {
 	names trust.Key
 	alter func(*wire.PeerHello)
 	as    raft.ID // instead of n2
+	page  *wire.PageNote
 }
 
 func showing(c tls.Certificate) dialer {
@@ -126,7 +128,7 @@ func (p *pair) link(d dialer, reason string) {
 		d.alter(h)
 	}
 	_ = stream.Send(&wire.PeerFrame{Hello: h})
-	_ = stream.Send(&wire.PeerFrame{Messages: []*wire.PeerMessage{{}}})
+	_ = stream.Send(&wire.PeerFrame{Messages: []*wire.PeerMessage{{}}, Page: d.page})
 	var err error
 	for err == nil {
 		_, err = stream.Recv()
@@ -182,6 +184,41 @@ func TestLinkInClearText(t *testing.T) {
 	p.link(dialer{names: fingerprint.Of(p.n2.Leaf)}, "made again with TLS")
 	p.link(dialer{}, "without TLS, though it has had a key")
 	p.link(showing(p.n2), accepted)
+}
+
+// clearStream is a link in clear text that counts what is sent on it.
+type clearStream struct {
+	peerStream
+	sent int
+}
+
+func (*clearStream) Context() context.Context {
+	return grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{})
+}
+
+func (s *clearStream) SendMsg(any) error {
+	s.sent++
+	return nil
+}
+
+// In clear text a server neither believes the address of a page, nor tells the key for its own tickets.
+func TestPageNotesNeedTLS(t *testing.T) {
+	p, note := newPair(t, true), &wire.PageNote{Address: "https://n2.chat.test"}
+	if p.link(dialer{page: note}, accepted); p.n1.pages.View().Notes[2] != nil {
+		t.Error("n1 believes clear text")
+	}
+	d := showing(p.n2)
+	d.page = note
+	if p.link(d, accepted); p.n1.pages.View().Notes[2].GetAddress() != note.Address {
+		t.Error("n1 does not believe n2")
+	}
+	p.n1.pages.Hear(1, &wire.PageNote{TicketKey: []byte("key")})
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	stream := &clearStream{}
+	if p.n1.tellPage(ended, &peerLink{stream: stream}); stream.sent > 0 {
+		t.Error("n1 tells its key in clear text")
+	}
 }
 
 // A server does not speak to whoever answers at a member's address with another key.

@@ -36,10 +36,12 @@ func newMembers(io stdio) *cobra.Command {
 		Long: "remove takes servers out of the cluster, dead or running. They end, and their directories never serve again.\n" +
 			"It is refused unless a majority of those that stay answers.",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			advice := dnsAdvice(data, args)
 			left, err := changeMembers(cmd.Context(), data, replica.Remove, args)
 			if err == nil {
 				fmt.Fprintf(io.out, "removed %s: %s from now on\n", strings.Join(args, ", "), needed(len(left.Voters)))
 				adviseOdd(io.out, len(left.Voters))
+				fmt.Fprint(io.out, advice)
 			}
 			return err
 		},

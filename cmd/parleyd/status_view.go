@@ -40,6 +40,8 @@ type view struct {
 
 	TLSErrors []string `json:"tls_errors,omitempty"` // those of the problems that are about encryption
 
+	Pages []pageView `json:"pages,omitempty"`
+
 	Rollbacks []rollbackView `json:"rollback_reports,omitempty"` // no problems: a device may lie
 	leading   time.Duration
 	ifNobody  string // what to do if no server answers; empty: nothing is known
@@ -120,6 +122,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
 	v.findKeys(replies)
 	v.findLinks(replies)
 	v.findRollbacks(replies)
+	v.findPages(replies)
 	v.compare()
 	v.weigh()
 	return v
@@ -368,6 +371,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	}
 	v.printKeys(w)
 	v.printRollbacks(w)
+	v.printPages(w)
 	if slices.ContainsFunc(v.Members, func(m memberView) bool { return m.DetailsHidden }) {
 		fmt.Fprintln(w, detailsHint)
 	}

@@ -29,6 +29,7 @@ func (f *webFlags) add(fl *pflag.FlagSet) {
 	fl.StringVar(&f.cfg.Key, "web-key", "", "the `FILE` with that certificate's key, unless --web-cert has it")
 	fl.StringSliceVar(&f.cfg.Proxies, "web-proxy", nil, "`addresses` or networks of proxies in front of the page, whose X-Forwarded-For is believed")
 	fl.StringVar(&f.cfg.URL, "web-url", "", "the `https://NAME` under which people open the page, for invites (default: from the certificate)")
+	fl.StringVar(&f.cfg.Name, "web-name", "", "this server's own `NAME[:PORT]` under that of --web-url, such as n1.chat.example.com; pages turn to it when their server fails")
 }
 
 func (f *webFlags) check() error {
@@ -44,6 +45,16 @@ func (f *webFlags) check() error {
 	}
 	f.serve = site.Serve
 	return nil
+}
+
+// dnsAdvice has a line for each of the servers that DNS records lead browsers to.
+func dnsAdvice(data string, servers []string) (lines string) {
+	for _, server := range servers {
+		if advice := web.DNSAdvice(data, server); advice != "" {
+			lines += advice + "\n"
+		}
+	}
+	return lines
 }
 
 // anyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty if none does in time.
@@ -81,8 +92,11 @@ func serveDevPage(members []realnet.Member, code []byte) (line string, _ io.Clos
 		servers = append(servers, m.Address)
 	}
 	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: &httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost" },
-		Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dialAnyPage(ctx, servers) }},
+		Rewrite: func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost" },
+		Transport: &http.Transport{
+			DisableKeepAlives: true, // a kept connection may lead to a frozen server
+			DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dialAnyPage(ctx, servers) },
+		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		},

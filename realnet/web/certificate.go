@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 )
@@ -15,6 +16,7 @@ import (
 // certificate is a key pair in two files that somebody else renews.
 type certificate struct {
 	certFile, keyFile string
+	names             []string // that it must cover
 
 	mu                sync.Mutex
 	certData, keyData []byte           // as read last
@@ -76,6 +78,12 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) {
 			invalid = cmp.Or(invalid, fmt.Sprintf("%s is not valid yet: check this server's clock, or wait until %s", what, date(cert.NotBefore)))
 		case cert.NotAfter.Sub(now) < min(endsSoon, cert.NotAfter.Sub(cert.NotBefore)/4):
 			ending = cmp.Or(ending, fmt.Sprintf("%s expires on %s: %s", what, date(cert.NotAfter), remedy))
+		}
+	}
+	for _, name := range c.names {
+		if pair.Leaf.VerifyHostname(name) != nil {
+			invalid = cmp.Or(invalid, fmt.Sprintf("the page's certificate in %s is not for %s, so browsers refuse that name: get one for %s",
+				c.certFile, name, strings.Join(c.names, " and ")))
 		}
 	}
 	warn("certificate files", unusable)

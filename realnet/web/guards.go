@@ -9,18 +9,34 @@ import (
 	"strings"
 )
 
-// contentPolicy allows nothing from elsewhere, and nothing inline but what files.go names by its hash. With Trusted Types, no string can become markup.
-const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types service-worker; worker-src 'self'"
+// contentPolicy allows nothing from elsewhere but connections to the other servers, and nothing inline but what files.go names by
+// its hash. With Trusted Types, no string can become markup, and only the policy that registers the service worker can name a script.
+const contentPolicy = "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; img-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types service-worker; " +
+	"connect-src 'self'"
 
-func setSecurityHeaders(h http.Header) {
-	h.Set("Content-Security-Policy", contentPolicy+"; "+thePage().scriptPolicy)
-	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("X-DNS-Prefetch-Control", "off")
-	h.Set("Cross-Origin-Opener-Policy", "same-origin")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	h.Set("Cache-Control", "no-store")
+func (h *handler) setSecurityHeaders(header http.Header, r *http.Request) {
+	header.Set("Content-Security-Policy", contentPolicy+h.connectSources(r)+"; "+thePage().scriptPolicy)
+	header.Set("Referrer-Policy", "no-referrer")
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("X-DNS-Prefetch-Control", "off")
+	header.Set("Cross-Origin-Opener-Policy", "same-origin")
+	header.Set("Cache-Control", "no-store")
+	if !isAPI(r) {
+		header.Set("Cross-Origin-Resource-Policy", "same-site")
+		return
+	}
+	header.Set("Cross-Origin-Resource-Policy", "same-origin") // other origins need CORS
+	header.Set("Vary", "Origin")
+	if h.fromOwnPage(r) {
+		header.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
+		header.Set("Access-Control-Allow-Credentials", "true")
+	}
+}
+
+func preflight(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Access-Control-Allow-Methods", "GET, POST, DELETE")
+	w.WriteHeader(http.StatusNoContent)
 }
 
 // checkTransport allows plain HTTP only from this machine, and only under a name for it. Another site could point its own name at
@@ -33,13 +49,9 @@ func (s *Site) checkTransport(r *http.Request) error {
 }
 
 // ownPageOnly refuses what pages of other origins ask for. SameSite does not: to it, all ports and subdomains are one site.
-func (s *Site) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
+func (h *handler) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		own, origin := "http://"+r.Host, r.Header.Get("Origin")
-		if s.encrypted(r) {
-			own = "https://" + r.Host
-		}
-		if origin == "" || !strings.EqualFold(origin, own) && origin != s.cfg.URL {
+		if !h.fromOwnPage(r) {
 			writeJSON(w, http.StatusForbidden, badRequest(errors.New("it comes from another site. A proxy must pass Host on, or --web-url must name it")))
 			return
 		}
@@ -47,9 +59,17 @@ func (s *Site) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// encrypted says whether the browser speaks TLS.
+// fromOwnPage says whether a request comes from a page of this cluster. Origins are compared whole.
+func (h *handler) fromOwnPage(r *http.Request) bool {
+	origin := strings.ToLower(r.Header.Get("Origin"))
+	return origin != "" && (origin == h.origin(r) || origin == h.cfg.URL || h.isMembersPage(r, origin))
+}
+
+// encrypted says whether the browser speaks TLS. For a WebSocket, Traefik says wss. Some proxies append to the header.
 func (s *Site) encrypted(r *http.Request) bool {
-	return r.TLS != nil || s.isProxy(parseAddr(r.RemoteAddr)) && r.Header.Get("X-Forwarded-Proto") == "https"
+	schemes := strings.Split(strings.ToLower(r.Header.Get("X-Forwarded-Proto")), ",")
+	plain := func(scheme string) bool { return !slices.Contains([]string{"https", "wss"}, strings.TrimSpace(scheme)) }
+	return r.TLS != nil || s.isProxy(parseAddr(r.RemoteAddr)) && !slices.ContainsFunc(schemes, plain)
 }
 
 // clientAddr is the address for which a request counts. Each proxy appends to X-Forwarded-For whom it has heard from. What

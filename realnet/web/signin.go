@@ -42,19 +42,36 @@ func (h *handler) cookieName(r *http.Request) string {
 	return fmt.Sprintf("parley-%.8x", cluster)
 }
 
-func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, value []byte, life time.Duration) {
+// setCookie stores a device in the browser; nil removes it.
+func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
+	value, life := []byte(nil), -time.Second
+	switch {
+	case d == nil:
+	case h.atOwnName(r):
+		value, life = seal(h.cookieKey, d), cookieLife
+	default:
+		value, life = d[:], cookieLife
+	}
 	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/", MaxAge: int(life.Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
 }
 
 // deviceOf reads the cookie of a request; nil: it has none.
 func (h *handler) deviceOf(r *http.Request) *device {
-	if c, err := r.Cookie(h.cookieName(r)); err == nil {
-		if b, err := hex.DecodeString(c.Value); err == nil && len(b) == len(device{}) {
-			return (*device)(b)
-		}
+	c, err := r.Cookie(h.cookieName(r))
+	if err != nil {
+		return nil
 	}
-	return nil
+	b, err := hex.DecodeString(c.Value)
+	if err == nil && len(b) == len(device{}) {
+		return (*device)(b)
+	}
+	return unseal(h.cookieKey, b)
+}
+
+// meansDevice says whether the page names the device of its cookie. Another tab may have signed in as somebody else.
+func meansDevice(r *http.Request, d *device) bool {
+	return d != nil && r.URL.Query().Get("device") == hex.EncodeToString(d.id())
 }
 
 // identify asks who has sent a request. This server's own knowledge comes first, so that the page and the cluster view open without
@@ -68,17 +85,25 @@ func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 	if who := h.decide(r, call); statusOf(who) != http.StatusForbidden {
 		return d, who
 	}
+	if !h.gateway.Ready(r.Context()) {
+		return d, &wire.Reply{Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.Unavailable)}
+	}
 	call.Stale = false
 	return d, h.decide(r, call)
 }
 
-// session tells a page about the cluster, and who is signed in.
+// session tells a page about the cluster, who is signed in, and whether this server is of use.
 func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
-	answer := object{"hello": jsonOf(h.gateway.Hello()), "code": who.GetCode(), "why": who.GetWhy(), "url": h.cfg.URL}
+	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
+	answer := object{"hello": jsonOf(h.gateway.Hello()), "code": who.GetCode(), "why": who.GetWhy(), "url": h.cfg.URL,
+		"ready": ready, "servers": h.servers(r, h.gateway.Pages().View())}
+	if d != nil {
+		answer["device"] = hex.EncodeToString(d.id())
+	}
 	if who.GetCode() == "" {
-		answer["device"], answer["identity"] = hex.EncodeToString(d.id()), jsonOf(who.GetIdentity())
-		h.setCookie(w, r, d[:], cookieLife)
+		answer["identity"] = jsonOf(who.GetIdentity())
+		h.setCookie(w, r, d)
 	}
 	writeJSON(w, http.StatusOK, answer)
 }
@@ -93,10 +118,12 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reply := h.decide(r, call)
+	answer := jsonOf(reply)
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
-		h.setCookie(w, r, d[:], cookieLife)
+		answer["device"] = hex.EncodeToString(d.id())
+		h.setCookie(w, r, &d)
 	}
-	writeJSON(w, statusOf(reply), jsonOf(reply))
+	writeJSON(w, statusOf(reply), answer)
 }
 
 func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
@@ -115,7 +142,7 @@ func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
 
 // forgetDevice removes the cookie. The page closes the device before, with a Logout.
 func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
-	h.setCookie(w, r, nil, -time.Second)
+	h.setCookie(w, r, nil)
 	writeJSON(w, http.StatusOK, object{})
 }
 

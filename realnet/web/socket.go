@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -17,7 +16,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// beatEvery is how often a page gets an empty frame. It keeps proxies from closing the connection, and the page notices silence.
+// beatEvery is how often a page gets an empty frame. It keeps proxies from closing the connection,
+// and a page of version 0.2 notices silence.
 const beatEvery = 20 * time.Second
 
 // relay joins the WebSocket of one page to its session.
@@ -29,10 +29,10 @@ type relay struct {
 	written atomic.Int64 // bytes of frames since the last ping
 }
 
-// socket serves an open page. The page names the device that it means: another tab may have signed in as somebody else.
+// socket serves an open page.
 func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	d := h.deviceOf(r)
-	if d == nil || r.URL.Query().Get("device") != hex.EncodeToString(d.id()) {
+	if !meansDevice(r, d) {
 		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
 		return
 	}
@@ -50,13 +50,19 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
 	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.written)) })
+	tellServers := sync.OnceFunc(func() { running.Go(func() { h.tellServers(ctx, r, p.write) }) })
 	running.Go(func() {
 		for pause(ctx, beatEvery) {
 			_ = p.write(object{}) // the reader notices an end, too
 		}
 	})
 	for err == nil {
-		err = p.session.Receive(func(f *wire.ServerFrame) error { return p.write(jsonOf(f)) })
+		err = p.session.Receive(func(f *wire.ServerFrame) error {
+			if len(f.GetAttached()) > 0 {
+				defer tellServers()
+			}
+			return p.write(jsonOf(f))
+		})
 	}
 	end(err)
 	_ = p.write(object{"error": context.Cause(ctx).Error()})

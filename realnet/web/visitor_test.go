@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -38,6 +39,7 @@ type visitor struct {
 	url    string
 	header http.Header
 	device string
+	client *http.Client // nil: the default one
 }
 
 func visit(t testing.TB, c *realnettest.Cluster, server int) *visitor {
@@ -64,7 +66,7 @@ func (v *visitor) request(method, path, body string) (*http.Response, string) {
 	r, err := http.NewRequest(method, v.url+path, strings.NewReader(body))
 	check(v.t, err)
 	r.Header, r.Host, r.Close = v.header.Clone(), v.header.Get("Host"), true
-	answer, err := http.DefaultClient.Do(r)
+	answer, err := cmp.Or(v.client, http.DefaultClient).Do(r)
 	check(v.t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)

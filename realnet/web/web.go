@@ -16,12 +16,14 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"parley/realnet"
+	"parley/realnet/internal/pages"
 )
 
 // Config says where and how the page is served. The zero value serves plain HTTP on a free port on loopback.
@@ -33,6 +35,10 @@ type Config struct {
 
 	// Cluster describes the given servers for administrators, as parleyd status --json does. nil: there is no such view.
 	Cluster func(context.Context, realnet.ClusterKeys) any
+
+	// Name is this server's own name under that of URL, such as n1.chat.example.com. It may have a port; the default is that of
+	// URL. Pages turn to these names when their server fails. Empty: they do not turn to this server.
+	Name string
 }
 
 // Site is a checked Config.
@@ -40,6 +46,7 @@ type Site struct {
 	cfg     Config
 	proxies []netip.Prefix
 	cert    *certificate // nil: plain HTTP
+	ownName string       // Config.Name as an origin
 }
 
 // New checks a configuration. Its errors name the flags of parleyd serve.
@@ -65,8 +72,14 @@ func New(cfg Config) (*Site, error) {
 	if cfg.URL != "" && cfg.Cert == "" && len(s.proxies) == 0 {
 		return nil, errors.New("--web-url needs --web-cert, or --web-proxy with the address of the proxy that ends TLS")
 	}
+	if err := s.takeName(); err != nil {
+		return nil, err
+	}
 	if cfg.Cert != "" {
 		s.cert = &certificate{certFile: cfg.Cert, keyFile: cmp.Or(cfg.Key, cfg.Cert)}
+		if s.ownName != "" {
+			s.cert.names = []string{pages.Host(s.cfg.URL), pages.Host(s.ownName)}
+		}
 		if _, err := s.cert.load(); err != nil && cfg.Key == "" {
 			return nil, fmt.Errorf("--web-cert and --web-key need each other, unless one file has both: %w", err)
 		} else if err != nil {
@@ -74,6 +87,30 @@ func New(cfg Config) (*Site, error) {
 		}
 	}
 	return s, s.checkListen()
+}
+
+var nameLabels = regexp.MustCompile(`^([a-z0-9-]+\.)+$`)
+
+func (s *Site) takeName() error {
+	switch {
+	case s.cfg.Name == "":
+		return nil
+	case len(s.proxies) > 0:
+		return errors.New("--web-name cannot go with --web-proxy: behind a proxy, the proxy chooses the server")
+	case s.shared() == "":
+		return errors.New("--web-name needs --web-url with the name that all servers share, such as https://chat.example.com")
+	}
+	domain := pages.Host(s.cfg.URL)
+	host, port, hasPort := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(s.cfg.Name), "https://"), "/"), ":")
+	labels, under := strings.CutSuffix(host, domain)
+	n, err := strconv.ParseUint(port, 10, 16)
+	if !under || !nameLabels.MatchString(labels) || hasPort && (err != nil || n == 0) {
+		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443", s.cfg.Name, domain)
+	}
+	if s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1); hasPort {
+		s.ownName = strings.TrimSuffix(fmt.Sprintf("https://%s:%d", host, n), ":443")
+	}
+	return nil
 }
 
 func parseNetwork(text string) (netip.Prefix, error) {
@@ -110,19 +147,21 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	if l == nil {
 		return
 	}
+	page := s.url(l.Addr(), g)
+	h := newHandler(s, g, page)
+	var watching sync.WaitGroup
+	defer watching.Wait()
 	if s.cert != nil {
-		var watching sync.WaitGroup
-		defer watching.Wait()
 		s.cert.warn(g.Warn, time.Now())
 		watching.Go(func() { s.cert.watch(ctx, g.Warn) })
 	}
-	page := s.url(l.Addr())
+	h.tellPeers()
+	watching.Go(func() { h.rotateTicketKeys(ctx) })
 	g.Announce(page)
 	g.Logger().Info("chat in a browser", "url", page, "listen", l.Addr().String())
 	if l = g.Limit(l, s.isProxy); s.cert != nil {
 		l = tls.NewListener(l, s.cert.config())
 	}
-	h := newHandler(s, g)
 	server := &http.Server{
 		Handler: h, ReadTimeout: requestWithin, WriteTimeout: answerWithin, IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
 		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug), // anybody can cause these
@@ -143,12 +182,23 @@ type handler struct {
 	routes  http.ServeMux
 	serving sync.RWMutex // read-locked by each request; http.Server does not wait for WebSockets
 
+	address   string // at which browsers reach this server alone; empty: there is none
+	cookieKey []byte // seals the cookie of Site.ownName
+	tickets   ticketKeys
+
 	matching sync.Mutex // so that finding matches takes one processor at most
 }
 
-func newHandler(s *Site, g *realnet.Gateway) *handler {
-	h := &handler{Site: s, gateway: g}
+func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
+	h := &handler{Site: s, gateway: g, address: s.ownName, cookieKey: g.Secret("page cookie")}
+	if len(s.proxies) == 0 && pages.IsLoopback(page) {
+		h.address = page
+	}
 	h.routes.HandleFunc("GET /", serveFile)
+	h.routes.HandleFunc("GET "+readyPath, h.ready)
+	h.routes.HandleFunc("OPTIONS /api/", h.ownPageOnly(preflight))
+	h.routes.HandleFunc("POST /api/tickets", h.ownPageOnly(h.issueTickets))
+	h.routes.HandleFunc("POST /api/cookie", h.ownPageOnly(h.redeemTicket))
 	h.routes.HandleFunc("GET /api/session", h.session)
 	h.routes.HandleFunc("POST /api/session", h.ownPageOnly(h.signIn))
 	h.routes.HandleFunc("DELETE /api/session", h.ownPageOnly(h.forgetDevice))
@@ -167,13 +217,22 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer h.serving.RUnlock()
-	setSecurityHeaders(w.Header())
-	if err := h.checkTransport(r); err != nil {
+	h.setSecurityHeaders(w.Header(), r)
+	switch err := h.checkTransport(r); {
+	case r.URL.Path == readyPath: // it tells nothing secret, and health checks send no X-Forwarded-Proto
+		h.routes.ServeHTTP(w, r)
+	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)
-		return
+	case h.atOwnName(r) && !isAPI(r): // a page here would have an outbox of its own
+		http.Redirect(w, r, h.cfg.URL+r.URL.EscapedPath(), http.StatusTemporaryRedirect)
+	default:
+		h.routes.ServeHTTP(w, r)
 	}
-	h.routes.ServeHTTP(w, r)
 }
+
+const readyPath = "/readyz"
+
+func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/api/") }
 
 // cluster shows administrators how the servers are.
 func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {

@@ -551,6 +551,7 @@ type PeerFrame struct {
 	Hello         *PeerHello             `protobuf:"bytes,2,opt,name=hello,proto3" json:"hello,omitempty"`
 	Welcome       *PeerWelcome           `protobuf:"bytes,3,opt,name=welcome,proto3" json:"welcome,omitempty"`
 	Messages      []*PeerMessage         `protobuf:"bytes,4,rep,name=messages,proto3" json:"messages,omitempty"`
+	Page          *PageNote              `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"` // on a bulk link with TLS, when it begins and when the note changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -613,6 +614,82 @@ func (x *PeerFrame) GetMessages() []*PeerMessage {
 	return nil
 }
 
+func (x *PeerFrame) GetPage() *PageNote {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+// PageNote is what a server tells the others about its page for browsers.
+type PageNote struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Address         string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`                                        // the origin at which browsers reach this server alone; empty: there is none
+	Shared          string                 `protobuf:"bytes,2,opt,name=shared,proto3" json:"shared,omitempty"`                                          // the origin whose DNS records point at all servers; empty: there is none
+	TicketKey       []byte                 `protobuf:"bytes,3,opt,name=ticket_key,json=ticketKey,proto3" json:"ticket_key,omitempty"`                   // seals tickets for this server: realnet/web/tickets.go
+	LoopbackOrigins []string               `protobuf:"bytes,4,rep,name=loopback_origins,json=loopbackOrigins,proto3" json:"loopback_origins,omitempty"` // of all pages that it has heard of, also of servers that were removed
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *PageNote) Reset() {
+	*x = PageNote{}
+	mi := &file_parley_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PageNote) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PageNote) ProtoMessage() {}
+
+func (x *PageNote) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PageNote.ProtoReflect.Descriptor instead.
+func (*PageNote) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *PageNote) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *PageNote) GetShared() string {
+	if x != nil {
+		return x.Shared
+	}
+	return ""
+}
+
+func (x *PageNote) GetTicketKey() []byte {
+	if x != nil {
+		return x.TicketKey
+	}
+	return nil
+}
+
+func (x *PageNote) GetLoopbackOrigins() []string {
+	if x != nil {
+		return x.LoopbackOrigins
+	}
+	return nil
+}
+
 // PeerChallenge opens a link, from the acceptor.
 type PeerChallenge struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -624,7 +701,7 @@ type PeerChallenge struct {
 
 func (x *PeerChallenge) Reset() {
 	*x = PeerChallenge{}
-	mi := &file_parley_proto_msgTypes[3]
+	mi := &file_parley_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +713,7 @@ func (x *PeerChallenge) String() string {
 func (*PeerChallenge) ProtoMessage() {}
 
 func (x *PeerChallenge) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[3]
+	mi := &file_parley_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +726,7 @@ func (x *PeerChallenge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerChallenge.ProtoReflect.Descriptor instead.
 func (*PeerChallenge) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{3}
+	return file_parley_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PeerChallenge) GetNonce() []byte {
@@ -688,7 +765,7 @@ type PeerHello struct {
 
 func (x *PeerHello) Reset() {
 	*x = PeerHello{}
-	mi := &file_parley_proto_msgTypes[4]
+	mi := &file_parley_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +777,7 @@ func (x *PeerHello) String() string {
 func (*PeerHello) ProtoMessage() {}
 
 func (x *PeerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[4]
+	mi := &file_parley_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +790,7 @@ func (x *PeerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHello.ProtoReflect.Descriptor instead.
 func (*PeerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{4}
+	return file_parley_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PeerHello) GetProtocol() uint32 {
@@ -818,7 +895,7 @@ type Roster struct {
 
 func (x *Roster) Reset() {
 	*x = Roster{}
-	mi := &file_parley_proto_msgTypes[5]
+	mi := &file_parley_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +907,7 @@ func (x *Roster) String() string {
 func (*Roster) ProtoMessage() {}
 
 func (x *Roster) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[5]
+	mi := &file_parley_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +920,7 @@ func (x *Roster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Roster.ProtoReflect.Descriptor instead.
 func (*Roster) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{5}
+	return file_parley_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Roster) GetMembers() []byte {
@@ -871,7 +948,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +960,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[6]
+	mi := &file_parley_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +973,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{6}
+	return file_parley_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JoinRequest) GetCode() []byte {
@@ -930,7 +1007,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +1019,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[7]
+	mi := &file_parley_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +1032,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{7}
+	return file_parley_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JoinReply) GetBirth() string {
@@ -993,7 +1070,7 @@ type ChangeRequest struct {
 
 func (x *ChangeRequest) Reset() {
 	*x = ChangeRequest{}
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1082,7 @@ func (x *ChangeRequest) String() string {
 func (*ChangeRequest) ProtoMessage() {}
 
 func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[8]
+	mi := &file_parley_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1095,7 @@ func (x *ChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{8}
+	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangeRequest) GetNonce() uint64 {
@@ -1118,7 +1195,7 @@ type ChangeAnswer struct {
 
 func (x *ChangeAnswer) Reset() {
 	*x = ChangeAnswer{}
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1207,7 @@ func (x *ChangeAnswer) String() string {
 func (*ChangeAnswer) ProtoMessage() {}
 
 func (x *ChangeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[9]
+	mi := &file_parley_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1220,7 @@ func (x *ChangeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeAnswer.ProtoReflect.Descriptor instead.
 func (*ChangeAnswer) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{9}
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ChangeAnswer) GetNonce() uint64 {
@@ -1192,7 +1269,7 @@ type PeerKey struct {
 
 func (x *PeerKey) Reset() {
 	*x = PeerKey{}
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1204,7 +1281,7 @@ func (x *PeerKey) String() string {
 func (*PeerKey) ProtoMessage() {}
 
 func (x *PeerKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[10]
+	mi := &file_parley_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1217,7 +1294,7 @@ func (x *PeerKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerKey.ProtoReflect.Descriptor instead.
 func (*PeerKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{10}
+	return file_parley_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PeerKey) GetKey() []byte {
@@ -1249,7 +1326,7 @@ type PeerSeen struct {
 
 func (x *PeerSeen) Reset() {
 	*x = PeerSeen{}
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1261,7 +1338,7 @@ func (x *PeerSeen) String() string {
 func (*PeerSeen) ProtoMessage() {}
 
 func (x *PeerSeen) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[11]
+	mi := &file_parley_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1274,7 +1351,7 @@ func (x *PeerSeen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSeen.ProtoReflect.Descriptor instead.
 func (*PeerSeen) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{11}
+	return file_parley_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PeerSeen) GetBoot() uint64 {
@@ -1335,7 +1412,7 @@ type PeerWelcome struct {
 
 func (x *PeerWelcome) Reset() {
 	*x = PeerWelcome{}
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1424,7 @@ func (x *PeerWelcome) String() string {
 func (*PeerWelcome) ProtoMessage() {}
 
 func (x *PeerWelcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[12]
+	mi := &file_parley_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1437,7 @@ func (x *PeerWelcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerWelcome.ProtoReflect.Descriptor instead.
 func (*PeerWelcome) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{12}
+	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PeerWelcome) GetBoot() uint64 {
@@ -1437,7 +1514,7 @@ type PeerMessage struct {
 
 func (x *PeerMessage) Reset() {
 	*x = PeerMessage{}
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1526,7 @@ func (x *PeerMessage) String() string {
 func (*PeerMessage) ProtoMessage() {}
 
 func (x *PeerMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[13]
+	mi := &file_parley_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1539,7 @@ func (x *PeerMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMessage.ProtoReflect.Descriptor instead.
 func (*PeerMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{13}
+	return file_parley_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PeerMessage) GetFrom() uint64 {
@@ -1666,7 +1743,7 @@ type OperatorCommand struct {
 
 func (x *OperatorCommand) Reset() {
 	*x = OperatorCommand{}
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1755,7 @@ func (x *OperatorCommand) String() string {
 func (*OperatorCommand) ProtoMessage() {}
 
 func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[14]
+	mi := &file_parley_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1768,7 @@ func (x *OperatorCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorCommand.ProtoReflect.Descriptor instead.
 func (*OperatorCommand) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{14}
+	return file_parley_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *OperatorCommand) GetCommand() []byte {
@@ -1716,7 +1793,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1728,7 +1805,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[15]
+	mi := &file_parley_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1741,7 +1818,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{15}
+	return file_parley_proto_rawDescGZIP(), []int{16}
 }
 
 type SettingsReply struct {
@@ -1753,7 +1830,7 @@ type SettingsReply struct {
 
 func (x *SettingsReply) Reset() {
 	*x = SettingsReply{}
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1842,7 @@ func (x *SettingsReply) String() string {
 func (*SettingsReply) ProtoMessage() {}
 
 func (x *SettingsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[16]
+	mi := &file_parley_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1855,7 @@ func (x *SettingsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsReply.ProtoReflect.Descriptor instead.
 func (*SettingsReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{16}
+	return file_parley_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SettingsReply) GetSettings() []*Setting {
@@ -1800,7 +1877,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1812,7 +1889,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[17]
+	mi := &file_parley_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1825,7 +1902,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{17}
+	return file_parley_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Setting) GetName() string {
@@ -1866,7 +1943,7 @@ type AccountsRequest struct {
 
 func (x *AccountsRequest) Reset() {
 	*x = AccountsRequest{}
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1878,7 +1955,7 @@ func (x *AccountsRequest) String() string {
 func (*AccountsRequest) ProtoMessage() {}
 
 func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[18]
+	mi := &file_parley_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1891,7 +1968,7 @@ func (x *AccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountsRequest.ProtoReflect.Descriptor instead.
 func (*AccountsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{18}
+	return file_parley_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AccountsRequest) GetFrom() string {
@@ -1911,7 +1988,7 @@ type AccountsReply struct {
 
 func (x *AccountsReply) Reset() {
 	*x = AccountsReply{}
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2000,7 @@ func (x *AccountsReply) String() string {
 func (*AccountsReply) ProtoMessage() {}
 
 func (x *AccountsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[19]
+	mi := &file_parley_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2013,7 @@ func (x *AccountsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountsReply.ProtoReflect.Descriptor instead.
 func (*AccountsReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{19}
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AccountsReply) GetAccounts() []*Account {
@@ -1969,7 +2046,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2058,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[20]
+	mi := &file_parley_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2071,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{20}
+	return file_parley_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Account) GetName() string {
@@ -2063,7 +2140,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2075,7 +2152,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[21]
+	mi := &file_parley_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2088,7 +2165,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{21}
+	return file_parley_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Missing) GetFrom() uint64 {
@@ -2110,7 +2187,7 @@ type Entries struct {
 
 func (x *Entries) Reset() {
 	*x = Entries{}
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2199,7 @@ func (x *Entries) String() string {
 func (*Entries) ProtoMessage() {}
 
 func (x *Entries) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[22]
+	mi := &file_parley_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2212,7 @@ func (x *Entries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entries.ProtoReflect.Descriptor instead.
 func (*Entries) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{22}
+	return file_parley_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Entries) GetFrom() uint64 {
@@ -2171,7 +2248,7 @@ type Digests struct {
 
 func (x *Digests) Reset() {
 	*x = Digests{}
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2260,7 @@ func (x *Digests) String() string {
 func (*Digests) ProtoMessage() {}
 
 func (x *Digests) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[23]
+	mi := &file_parley_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2196,7 +2273,7 @@ func (x *Digests) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digests.ProtoReflect.Descriptor instead.
 func (*Digests) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{23}
+	return file_parley_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Digests) GetIndex() uint64 {
@@ -2231,7 +2308,7 @@ type VoterDigest struct {
 
 func (x *VoterDigest) Reset() {
 	*x = VoterDigest{}
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2320,7 @@ func (x *VoterDigest) String() string {
 func (*VoterDigest) ProtoMessage() {}
 
 func (x *VoterDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[24]
+	mi := &file_parley_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2333,7 @@ func (x *VoterDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoterDigest.ProtoReflect.Descriptor instead.
 func (*VoterDigest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{24}
+	return file_parley_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *VoterDigest) GetVoter() uint64 {
@@ -2291,7 +2368,7 @@ type Refill struct {
 
 func (x *Refill) Reset() {
 	*x = Refill{}
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2303,7 +2380,7 @@ func (x *Refill) String() string {
 func (*Refill) ProtoMessage() {}
 
 func (x *Refill) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[25]
+	mi := &file_parley_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2316,7 +2393,7 @@ func (x *Refill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refill.ProtoReflect.Descriptor instead.
 func (*Refill) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{25}
+	return file_parley_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Refill) GetAt() uint64 {
@@ -2358,7 +2435,7 @@ type RaftMessage struct {
 
 func (x *RaftMessage) Reset() {
 	*x = RaftMessage{}
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2370,7 +2447,7 @@ func (x *RaftMessage) String() string {
 func (*RaftMessage) ProtoMessage() {}
 
 func (x *RaftMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[26]
+	mi := &file_parley_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2383,7 +2460,7 @@ func (x *RaftMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMessage.ProtoReflect.Descriptor instead.
 func (*RaftMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{26}
+	return file_parley_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RaftMessage) GetKind() RaftKind {
@@ -2490,7 +2567,7 @@ type RaftMark struct {
 
 func (x *RaftMark) Reset() {
 	*x = RaftMark{}
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +2579,7 @@ func (x *RaftMark) String() string {
 func (*RaftMark) ProtoMessage() {}
 
 func (x *RaftMark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[27]
+	mi := &file_parley_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +2592,7 @@ func (x *RaftMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftMark.ProtoReflect.Descriptor instead.
 func (*RaftMark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{27}
+	return file_parley_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RaftMark) GetIndex() uint64 {
@@ -2558,7 +2635,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2647,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[28]
+	mi := &file_parley_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2660,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{28}
+	return file_parley_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Presence) GetItems() []*HeardItem {
@@ -2619,7 +2696,7 @@ type HeardItem struct {
 
 func (x *HeardItem) Reset() {
 	*x = HeardItem{}
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2631,7 +2708,7 @@ func (x *HeardItem) String() string {
 func (*HeardItem) ProtoMessage() {}
 
 func (x *HeardItem) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[29]
+	mi := &file_parley_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +2721,7 @@ func (x *HeardItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardItem.ProtoReflect.Descriptor instead.
 func (*HeardItem) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{29}
+	return file_parley_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HeardItem) GetDevice() []byte {
@@ -2686,7 +2763,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +2775,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[30]
+	mi := &file_parley_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2788,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{30}
+	return file_parley_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Mark) GetConversation() uint64 {
@@ -2745,7 +2822,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2757,7 +2834,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[31]
+	mi := &file_parley_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2770,7 +2847,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{31}
+	return file_parley_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Chunk) GetMark() *RaftMark {
@@ -2843,7 +2920,7 @@ type ChunkAck struct {
 
 func (x *ChunkAck) Reset() {
 	*x = ChunkAck{}
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2855,7 +2932,7 @@ func (x *ChunkAck) String() string {
 func (*ChunkAck) ProtoMessage() {}
 
 func (x *ChunkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[32]
+	mi := &file_parley_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2868,7 +2945,7 @@ func (x *ChunkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChunkAck.ProtoReflect.Descriptor instead.
 func (*ChunkAck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{32}
+	return file_parley_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ChunkAck) GetMark() *RaftMark {
@@ -2928,7 +3005,7 @@ type ClientFrame struct {
 
 func (x *ClientFrame) Reset() {
 	*x = ClientFrame{}
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3017,7 @@ func (x *ClientFrame) String() string {
 func (*ClientFrame) ProtoMessage() {}
 
 func (x *ClientFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[33]
+	mi := &file_parley_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3030,7 @@ func (x *ClientFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientFrame.ProtoReflect.Descriptor instead.
 func (*ClientFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{33}
+	return file_parley_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ClientFrame) GetHello() *ClientHello {
@@ -3004,7 +3081,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3016,7 +3093,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[34]
+	mi := &file_parley_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3029,7 +3106,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{34}
+	return file_parley_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -3115,7 +3192,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +3204,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3217,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3714,7 +3791,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3726,7 +3803,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3739,7 +3816,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Signup) GetName() string {
@@ -3774,7 +3851,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3786,7 +3863,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3799,7 +3876,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Login) GetName() string {
@@ -3831,7 +3908,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +3920,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +3933,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 type Passwd struct {
@@ -3868,7 +3945,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3880,7 +3957,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3893,7 +3970,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -3911,7 +3988,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3923,7 +4000,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3936,7 +4013,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 type Send struct {
@@ -3951,7 +4028,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3963,7 +4040,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3976,7 +4053,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Send) GetTo() string {
@@ -4015,7 +4092,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4027,7 +4104,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4040,7 +4117,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 type List struct {
@@ -4054,7 +4131,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4143,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4156,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *List) GetPrefix() string {
@@ -4119,7 +4196,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4131,7 +4208,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4144,7 +4221,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *History) GetWith() string {
@@ -4211,7 +4288,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4223,7 +4300,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4236,7 +4313,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -4250,7 +4327,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4339,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4352,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Set) GetName() string {
@@ -4304,7 +4381,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4316,7 +4393,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4329,7 +4406,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Search) GetWords() string {
@@ -4372,7 +4449,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4384,7 +4461,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4397,7 +4474,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -4432,7 +4509,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4444,7 +4521,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4457,7 +4534,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -4491,7 +4568,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4503,7 +4580,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4516,7 +4593,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Block) GetName() string {
@@ -4535,7 +4612,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4547,7 +4624,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4560,7 +4637,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Unblock) GetName() string {
@@ -4578,7 +4655,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4590,7 +4667,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4603,7 +4680,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -4619,7 +4696,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4708,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4721,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -4685,7 +4762,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4697,7 +4774,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4710,7 +4787,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetRole) GetName() string {
@@ -4736,7 +4813,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4748,7 +4825,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4761,7 +4838,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Suspend) GetName() string {
@@ -4780,7 +4857,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4792,7 +4869,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4805,7 +4882,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Resume) GetName() string {
@@ -4824,7 +4901,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4836,7 +4913,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4849,7 +4926,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -4870,7 +4947,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4882,7 +4959,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4895,7 +4972,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -4921,7 +4998,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4933,7 +5010,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4946,7 +5023,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -4966,7 +5043,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5055,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5068,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -5009,7 +5086,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5098,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5034,7 +5111,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 type InviteList struct {
@@ -5046,7 +5123,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5058,7 +5135,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5071,7 +5148,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -5094,7 +5171,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5106,7 +5183,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5119,7 +5196,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -5169,7 +5246,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5181,7 +5258,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5194,7 +5271,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Where) GetName() string {
@@ -5225,7 +5302,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5237,7 +5314,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5250,7 +5327,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -5306,7 +5383,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +5395,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5331,7 +5408,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -5365,7 +5442,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5377,7 +5454,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5390,7 +5467,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -5418,7 +5495,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5430,7 +5507,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5443,7 +5520,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -5478,7 +5555,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5490,7 +5567,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5503,7 +5580,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -5537,7 +5614,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5549,7 +5626,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5562,7 +5639,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -5588,7 +5665,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5600,7 +5677,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5613,7 +5690,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -5646,7 +5723,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5658,7 +5735,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5671,7 +5748,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -5790,7 +5867,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5802,7 +5879,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5815,7 +5892,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -5850,7 +5927,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5862,7 +5939,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5875,7 +5952,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -5920,7 +5997,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5932,7 +6009,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5945,7 +6022,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -6045,7 +6122,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6057,7 +6134,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6070,7 +6147,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -6110,7 +6187,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6122,7 +6199,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6135,7 +6212,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -6159,7 +6236,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6171,7 +6248,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6184,7 +6261,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -6244,7 +6321,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6256,7 +6333,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6269,7 +6346,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -6367,7 +6444,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6379,7 +6456,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6392,7 +6469,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -6421,7 +6498,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6433,7 +6510,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6446,7 +6523,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Member) GetId() uint64 {
@@ -6485,7 +6562,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6497,7 +6574,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6510,7 +6587,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -6584,7 +6661,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6596,7 +6673,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6609,7 +6686,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -6777,7 +6854,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6789,7 +6866,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6802,7 +6879,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Result) GetCode() string {
@@ -6928,7 +7005,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6940,7 +7017,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6953,7 +7030,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Page) GetNames() []string {
@@ -6990,7 +7067,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7002,7 +7079,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7015,7 +7092,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -7110,7 +7187,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7122,7 +7199,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7135,7 +7212,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -7208,7 +7285,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7220,7 +7297,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7233,7 +7310,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -7337,7 +7414,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7349,7 +7426,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7362,7 +7439,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -7437,7 +7514,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7449,7 +7526,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7462,7 +7539,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -7537,7 +7614,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7549,7 +7626,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7562,7 +7639,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -7678,7 +7755,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7690,7 +7767,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7703,7 +7780,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -7757,7 +7834,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7769,7 +7846,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7782,7 +7859,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -7802,7 +7879,9 @@ type StatusReply struct {
 	Version         string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Boot            uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
 	UptimeMs        int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
-	Page            string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"` // the URL of its page for browsers; empty: it serves none
+	Page            string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"`                                  // the URL of its page for browsers; empty: it serves none
+	PageAddress     string                 `protobuf:"bytes,71,opt,name=page_address,json=pageAddress,proto3" json:"page_address,omitempty"` // as PageNote.address
+	PageTaken       string                 `protobuf:"bytes,72,opt,name=page_taken,json=pageTaken,proto3" json:"page_taken,omitempty"`       // the page's usual host:port, if that was in use at the start
 	Role            Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
 	Term            uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
 	Leader          uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
@@ -7844,7 +7923,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7856,7 +7935,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7869,7 +7948,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -7924,6 +8003,20 @@ func (x *StatusReply) GetUptimeMs() int64 {
 func (x *StatusReply) GetPage() string {
 	if x != nil {
 		return x.Page
+	}
+	return ""
+}
+
+func (x *StatusReply) GetPageAddress() string {
+	if x != nil {
+		return x.PageAddress
+	}
+	return ""
+}
+
+func (x *StatusReply) GetPageTaken() string {
+	if x != nil {
+		return x.PageTaken
 	}
 	return ""
 }
@@ -8184,7 +8277,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8196,7 +8289,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8209,7 +8302,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -8248,7 +8341,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8260,7 +8353,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8273,7 +8366,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -8380,7 +8473,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8392,7 +8485,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8405,7 +8498,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -8444,7 +8537,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8456,7 +8549,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8469,7 +8562,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 type UpgradeRequest struct {
@@ -8480,7 +8573,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8492,7 +8585,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8505,7 +8598,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 type UpgradeReply struct {
@@ -8517,7 +8610,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8529,7 +8622,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8542,7 +8635,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -8563,7 +8656,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8575,7 +8668,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8588,7 +8681,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -8618,7 +8711,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8630,7 +8723,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8643,7 +8736,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -8688,12 +8781,19 @@ const file_parley_proto_rawDesc = "" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12\x18\n" +
 	"\achecked\x18\x03 \x01(\bR\achecked\x12\x18\n" +
-	"\aobjects\x18\x04 \x01(\bR\aobjects\"\xd5\x01\n" +
+	"\aobjects\x18\x04 \x01(\bR\aobjects\"\xfe\x01\n" +
 	"\tPeerFrame\x126\n" +
 	"\tchallenge\x18\x01 \x01(\v2\x18.parley.v1.PeerChallengeR\tchallenge\x12*\n" +
 	"\x05hello\x18\x02 \x01(\v2\x14.parley.v1.PeerHelloR\x05hello\x120\n" +
 	"\awelcome\x18\x03 \x01(\v2\x16.parley.v1.PeerWelcomeR\awelcome\x122\n" +
-	"\bmessages\x18\x04 \x03(\v2\x16.parley.v1.PeerMessageR\bmessages\";\n" +
+	"\bmessages\x18\x04 \x03(\v2\x16.parley.v1.PeerMessageR\bmessages\x12'\n" +
+	"\x04page\x18F \x01(\v2\x13.parley.v1.PageNoteR\x04page\"\x86\x01\n" +
+	"\bPageNote\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
+	"\x06shared\x18\x02 \x01(\tR\x06shared\x12\x1d\n" +
+	"\n" +
+	"ticket_key\x18\x03 \x01(\fR\tticketKey\x12)\n" +
+	"\x10loopback_origins\x18\x04 \x03(\tR\x0floopbackOrigins\";\n" +
 	"\rPeerChallenge\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\"\xdd\x02\n" +
@@ -9250,7 +9350,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xf9\t\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xbb\n" +
+	"\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -9259,7 +9360,10 @@ const file_parley_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x12\n" +
 	"\x04boot\x18\x06 \x01(\x04R\x04boot\x12\x1b\n" +
 	"\tuptime_ms\x18\a \x01(\x03R\buptimeMs\x12\x12\n" +
-	"\x04page\x18F \x01(\tR\x04page\x12#\n" +
+	"\x04page\x18F \x01(\tR\x04page\x12!\n" +
+	"\fpage_address\x18G \x01(\tR\vpageAddress\x12\x1d\n" +
+	"\n" +
+	"page_taken\x18H \x01(\tR\tpageTaken\x12#\n" +
 	"\x04role\x18\b \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x12\n" +
 	"\x04term\x18\t \x01(\x04R\x04term\x12\x16\n" +
 	"\x06leader\x18\n" +
@@ -9424,7 +9528,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 103)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -9435,246 +9539,248 @@ var file_parley_proto_goTypes = []any{
 	(*MeetRequest)(nil),       // 6: parley.v1.MeetRequest
 	(*MeetReply)(nil),         // 7: parley.v1.MeetReply
 	(*PeerFrame)(nil),         // 8: parley.v1.PeerFrame
-	(*PeerChallenge)(nil),     // 9: parley.v1.PeerChallenge
-	(*PeerHello)(nil),         // 10: parley.v1.PeerHello
-	(*Roster)(nil),            // 11: parley.v1.Roster
-	(*JoinRequest)(nil),       // 12: parley.v1.JoinRequest
-	(*JoinReply)(nil),         // 13: parley.v1.JoinReply
-	(*ChangeRequest)(nil),     // 14: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),      // 15: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),           // 16: parley.v1.PeerKey
-	(*PeerSeen)(nil),          // 17: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),       // 18: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),       // 19: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),   // 20: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),   // 21: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),     // 22: parley.v1.SettingsReply
-	(*Setting)(nil),           // 23: parley.v1.Setting
-	(*AccountsRequest)(nil),   // 24: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),     // 25: parley.v1.AccountsReply
-	(*Account)(nil),           // 26: parley.v1.Account
-	(*Missing)(nil),           // 27: parley.v1.Missing
-	(*Entries)(nil),           // 28: parley.v1.Entries
-	(*Digests)(nil),           // 29: parley.v1.Digests
-	(*VoterDigest)(nil),       // 30: parley.v1.VoterDigest
-	(*Refill)(nil),            // 31: parley.v1.Refill
-	(*RaftMessage)(nil),       // 32: parley.v1.RaftMessage
-	(*RaftMark)(nil),          // 33: parley.v1.RaftMark
-	(*Presence)(nil),          // 34: parley.v1.Presence
-	(*HeardItem)(nil),         // 35: parley.v1.HeardItem
-	(*Mark)(nil),              // 36: parley.v1.Mark
-	(*Chunk)(nil),             // 37: parley.v1.Chunk
-	(*ChunkAck)(nil),          // 38: parley.v1.ChunkAck
-	(*ClientFrame)(nil),       // 39: parley.v1.ClientFrame
-	(*ClientHello)(nil),       // 40: parley.v1.ClientHello
-	(*Call)(nil),              // 41: parley.v1.Call
-	(*Signup)(nil),            // 42: parley.v1.Signup
-	(*Login)(nil),             // 43: parley.v1.Login
-	(*Logout)(nil),            // 44: parley.v1.Logout
-	(*Passwd)(nil),            // 45: parley.v1.Passwd
-	(*DeleteAccount)(nil),     // 46: parley.v1.DeleteAccount
-	(*Send)(nil),              // 47: parley.v1.Send
-	(*Void)(nil),              // 48: parley.v1.Void
-	(*List)(nil),              // 49: parley.v1.List
-	(*History)(nil),           // 50: parley.v1.History
-	(*Whoami)(nil),            // 51: parley.v1.Whoami
-	(*Set)(nil),               // 52: parley.v1.Set
-	(*Search)(nil),            // 53: parley.v1.Search
-	(*Found)(nil),             // 54: parley.v1.Found
-	(*Hit)(nil),               // 55: parley.v1.Hit
-	(*Block)(nil),             // 56: parley.v1.Block
-	(*Unblock)(nil),           // 57: parley.v1.Unblock
-	(*ListBlocked)(nil),       // 58: parley.v1.ListBlocked
-	(*CreateInvite)(nil),      // 59: parley.v1.CreateInvite
-	(*SetRole)(nil),           // 60: parley.v1.SetRole
-	(*Suspend)(nil),           // 61: parley.v1.Suspend
-	(*Resume)(nil),            // 62: parley.v1.Resume
-	(*ResetPassword)(nil),     // 63: parley.v1.ResetPassword
-	(*CleanRooms)(nil),        // 64: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),        // 65: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),      // 66: parley.v1.RevokeInvite
-	(*ListInvites)(nil),       // 67: parley.v1.ListInvites
-	(*InviteList)(nil),        // 68: parley.v1.InviteList
-	(*OpenInvite)(nil),        // 69: parley.v1.OpenInvite
-	(*Where)(nil),             // 70: parley.v1.Where
-	(*ChangeRoom)(nil),        // 71: parley.v1.ChangeRoom
-	(*Edit)(nil),              // 72: parley.v1.Edit
-	(*Unsend)(nil),            // 73: parley.v1.Unsend
-	(*MarkRead)(nil),          // 74: parley.v1.MarkRead
-	(*ListConversations)(nil), // 75: parley.v1.ListConversations
-	(*ListRooms)(nil),         // 76: parley.v1.ListRooms
-	(*ListMembers)(nil),       // 77: parley.v1.ListMembers
-	(*Summary)(nil),           // 78: parley.v1.Summary
-	(*RoomMember)(nil),        // 79: parley.v1.RoomMember
-	(*Listing)(nil),           // 80: parley.v1.Listing
-	(*Attach)(nil),            // 81: parley.v1.Attach
-	(*Ack)(nil),               // 82: parley.v1.Ack
-	(*Detach)(nil),            // 83: parley.v1.Detach
-	(*ServerFrame)(nil),       // 84: parley.v1.ServerFrame
-	(*ServerHello)(nil),       // 85: parley.v1.ServerHello
-	(*Ancestor)(nil),          // 86: parley.v1.Ancestor
-	(*Member)(nil),            // 87: parley.v1.Member
-	(*Policy)(nil),            // 88: parley.v1.Policy
-	(*Reply)(nil),             // 89: parley.v1.Reply
-	(*Result)(nil),            // 90: parley.v1.Result
-	(*Page)(nil),              // 91: parley.v1.Page
-	(*Thread)(nil),            // 92: parley.v1.Thread
-	(*Identity)(nil),          // 93: parley.v1.Identity
-	(*Message)(nil),           // 94: parley.v1.Message
-	(*Event)(nil),             // 95: parley.v1.Event
-	(*Attached)(nil),          // 96: parley.v1.Attached
-	(*Push)(nil),              // 97: parley.v1.Push
-	(*Closing)(nil),           // 98: parley.v1.Closing
-	(*StatusRequest)(nil),     // 99: parley.v1.StatusRequest
-	(*StatusReply)(nil),       // 100: parley.v1.StatusReply
-	(*RollbackReport)(nil),    // 101: parley.v1.RollbackReport
-	(*MemberStatus)(nil),      // 102: parley.v1.MemberStatus
-	(*BackupStatus)(nil),      // 103: parley.v1.BackupStatus
-	(*BackupRequest)(nil),     // 104: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 105: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 106: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 107: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 108: parley.v1.BackupHead
+	(*PageNote)(nil),          // 9: parley.v1.PageNote
+	(*PeerChallenge)(nil),     // 10: parley.v1.PeerChallenge
+	(*PeerHello)(nil),         // 11: parley.v1.PeerHello
+	(*Roster)(nil),            // 12: parley.v1.Roster
+	(*JoinRequest)(nil),       // 13: parley.v1.JoinRequest
+	(*JoinReply)(nil),         // 14: parley.v1.JoinReply
+	(*ChangeRequest)(nil),     // 15: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),      // 16: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),           // 17: parley.v1.PeerKey
+	(*PeerSeen)(nil),          // 18: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),       // 19: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),       // 20: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),   // 21: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),   // 22: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),     // 23: parley.v1.SettingsReply
+	(*Setting)(nil),           // 24: parley.v1.Setting
+	(*AccountsRequest)(nil),   // 25: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),     // 26: parley.v1.AccountsReply
+	(*Account)(nil),           // 27: parley.v1.Account
+	(*Missing)(nil),           // 28: parley.v1.Missing
+	(*Entries)(nil),           // 29: parley.v1.Entries
+	(*Digests)(nil),           // 30: parley.v1.Digests
+	(*VoterDigest)(nil),       // 31: parley.v1.VoterDigest
+	(*Refill)(nil),            // 32: parley.v1.Refill
+	(*RaftMessage)(nil),       // 33: parley.v1.RaftMessage
+	(*RaftMark)(nil),          // 34: parley.v1.RaftMark
+	(*Presence)(nil),          // 35: parley.v1.Presence
+	(*HeardItem)(nil),         // 36: parley.v1.HeardItem
+	(*Mark)(nil),              // 37: parley.v1.Mark
+	(*Chunk)(nil),             // 38: parley.v1.Chunk
+	(*ChunkAck)(nil),          // 39: parley.v1.ChunkAck
+	(*ClientFrame)(nil),       // 40: parley.v1.ClientFrame
+	(*ClientHello)(nil),       // 41: parley.v1.ClientHello
+	(*Call)(nil),              // 42: parley.v1.Call
+	(*Signup)(nil),            // 43: parley.v1.Signup
+	(*Login)(nil),             // 44: parley.v1.Login
+	(*Logout)(nil),            // 45: parley.v1.Logout
+	(*Passwd)(nil),            // 46: parley.v1.Passwd
+	(*DeleteAccount)(nil),     // 47: parley.v1.DeleteAccount
+	(*Send)(nil),              // 48: parley.v1.Send
+	(*Void)(nil),              // 49: parley.v1.Void
+	(*List)(nil),              // 50: parley.v1.List
+	(*History)(nil),           // 51: parley.v1.History
+	(*Whoami)(nil),            // 52: parley.v1.Whoami
+	(*Set)(nil),               // 53: parley.v1.Set
+	(*Search)(nil),            // 54: parley.v1.Search
+	(*Found)(nil),             // 55: parley.v1.Found
+	(*Hit)(nil),               // 56: parley.v1.Hit
+	(*Block)(nil),             // 57: parley.v1.Block
+	(*Unblock)(nil),           // 58: parley.v1.Unblock
+	(*ListBlocked)(nil),       // 59: parley.v1.ListBlocked
+	(*CreateInvite)(nil),      // 60: parley.v1.CreateInvite
+	(*SetRole)(nil),           // 61: parley.v1.SetRole
+	(*Suspend)(nil),           // 62: parley.v1.Suspend
+	(*Resume)(nil),            // 63: parley.v1.Resume
+	(*ResetPassword)(nil),     // 64: parley.v1.ResetPassword
+	(*CleanRooms)(nil),        // 65: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),        // 66: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),      // 67: parley.v1.RevokeInvite
+	(*ListInvites)(nil),       // 68: parley.v1.ListInvites
+	(*InviteList)(nil),        // 69: parley.v1.InviteList
+	(*OpenInvite)(nil),        // 70: parley.v1.OpenInvite
+	(*Where)(nil),             // 71: parley.v1.Where
+	(*ChangeRoom)(nil),        // 72: parley.v1.ChangeRoom
+	(*Edit)(nil),              // 73: parley.v1.Edit
+	(*Unsend)(nil),            // 74: parley.v1.Unsend
+	(*MarkRead)(nil),          // 75: parley.v1.MarkRead
+	(*ListConversations)(nil), // 76: parley.v1.ListConversations
+	(*ListRooms)(nil),         // 77: parley.v1.ListRooms
+	(*ListMembers)(nil),       // 78: parley.v1.ListMembers
+	(*Summary)(nil),           // 79: parley.v1.Summary
+	(*RoomMember)(nil),        // 80: parley.v1.RoomMember
+	(*Listing)(nil),           // 81: parley.v1.Listing
+	(*Attach)(nil),            // 82: parley.v1.Attach
+	(*Ack)(nil),               // 83: parley.v1.Ack
+	(*Detach)(nil),            // 84: parley.v1.Detach
+	(*ServerFrame)(nil),       // 85: parley.v1.ServerFrame
+	(*ServerHello)(nil),       // 86: parley.v1.ServerHello
+	(*Ancestor)(nil),          // 87: parley.v1.Ancestor
+	(*Member)(nil),            // 88: parley.v1.Member
+	(*Policy)(nil),            // 89: parley.v1.Policy
+	(*Reply)(nil),             // 90: parley.v1.Reply
+	(*Result)(nil),            // 91: parley.v1.Result
+	(*Page)(nil),              // 92: parley.v1.Page
+	(*Thread)(nil),            // 93: parley.v1.Thread
+	(*Identity)(nil),          // 94: parley.v1.Identity
+	(*Message)(nil),           // 95: parley.v1.Message
+	(*Event)(nil),             // 96: parley.v1.Event
+	(*Attached)(nil),          // 97: parley.v1.Attached
+	(*Push)(nil),              // 98: parley.v1.Push
+	(*Closing)(nil),           // 99: parley.v1.Closing
+	(*StatusRequest)(nil),     // 100: parley.v1.StatusRequest
+	(*StatusReply)(nil),       // 101: parley.v1.StatusReply
+	(*RollbackReport)(nil),    // 102: parley.v1.RollbackReport
+	(*MemberStatus)(nil),      // 103: parley.v1.MemberStatus
+	(*BackupStatus)(nil),      // 104: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 105: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 106: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 107: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 108: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 109: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
-	9,   // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	10,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	18,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	19,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	17,  // 4: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	16,  // 5: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	11,  // 6: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	11,  // 7: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
-	2,   // 8: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	17,  // 9: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	16,  // 10: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	11,  // 11: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	32,  // 12: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	34,  // 13: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	37,  // 14: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	38,  // 15: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	29,  // 16: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	31,  // 17: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	27,  // 18: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	28,  // 19: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	20,  // 20: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	14,  // 21: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	15,  // 22: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	23,  // 23: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	26,  // 24: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	30,  // 25: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,   // 26: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	35,  // 27: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	36,  // 28: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	33,  // 29: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	33,  // 30: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	40,  // 31: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	41,  // 32: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	81,  // 33: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	82,  // 34: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	83,  // 35: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	42,  // 36: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	43,  // 37: parley.v1.Call.login:type_name -> parley.v1.Login
-	44,  // 38: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	45,  // 39: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	46,  // 40: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	47,  // 41: parley.v1.Call.send:type_name -> parley.v1.Send
-	48,  // 42: parley.v1.Call.void:type_name -> parley.v1.Void
-	56,  // 43: parley.v1.Call.block:type_name -> parley.v1.Block
-	57,  // 44: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	59,  // 45: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	60,  // 46: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	61,  // 47: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	62,  // 48: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	63,  // 49: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	71,  // 50: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	72,  // 51: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	73,  // 52: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	74,  // 53: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	75,  // 54: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	76,  // 55: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	77,  // 56: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	64,  // 57: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	65,  // 58: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	49,  // 59: parley.v1.Call.list:type_name -> parley.v1.List
-	50,  // 60: parley.v1.Call.history:type_name -> parley.v1.History
-	51,  // 61: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	58,  // 62: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	52,  // 63: parley.v1.Call.set:type_name -> parley.v1.Set
-	53,  // 64: parley.v1.Call.search:type_name -> parley.v1.Search
-	66,  // 65: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	67,  // 66: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	55,  // 67: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	94,  // 68: parley.v1.Hit.message:type_name -> parley.v1.Message
-	69,  // 69: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	1,   // 70: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	70,  // 71: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	70,  // 72: parley.v1.Edit.in:type_name -> parley.v1.Where
-	70,  // 73: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	70,  // 74: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	70,  // 75: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	70,  // 76: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	78,  // 77: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	79,  // 78: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	36,  // 79: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	85,  // 80: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	96,  // 81: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	97,  // 82: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	89,  // 83: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	98,  // 84: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	87,  // 85: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	88,  // 86: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	86,  // 87: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	2,   // 88: parley.v1.Reply.class:type_name -> parley.v1.Class
-	90,  // 89: parley.v1.Reply.result:type_name -> parley.v1.Result
-	91,  // 90: parley.v1.Reply.page:type_name -> parley.v1.Page
-	92,  // 91: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	93,  // 92: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	54,  // 93: parley.v1.Reply.found:type_name -> parley.v1.Found
-	80,  // 94: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	68,  // 95: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	94,  // 96: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	3,   // 97: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	95,  // 98: parley.v1.Push.event:type_name -> parley.v1.Event
-	94,  // 99: parley.v1.Push.message:type_name -> parley.v1.Message
-	78,  // 100: parley.v1.Push.read:type_name -> parley.v1.Summary
-	4,   // 101: parley.v1.Closing.why:type_name -> parley.v1.Why
-	5,   // 102: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	102, // 103: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	88,  // 104: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	103, // 105: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	101, // 106: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	108, // 107: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	33,  // 108: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	8,   // 109: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	12,  // 110: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	6,   // 111: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	39,  // 112: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	99,  // 113: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	104, // 114: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	21,  // 115: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	24,  // 116: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	67,  // 117: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	105, // 118: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	20,  // 119: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	14,  // 120: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	8,   // 121: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	13,  // 122: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	7,   // 123: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	84,  // 124: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	100, // 125: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	107, // 126: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	22,  // 127: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	25,  // 128: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	68,  // 129: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	106, // 130: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	89,  // 131: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	11,  // 132: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	121, // [121:133] is the sub-list for method output_type
-	109, // [109:121] is the sub-list for method input_type
-	109, // [109:109] is the sub-list for extension type_name
-	109, // [109:109] is the sub-list for extension extendee
-	0,   // [0:109] is the sub-list for field type_name
+	10,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	11,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	19,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	20,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	9,   // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	18,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	17,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	12,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	12,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	2,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
+	18,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	17,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	12,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	33,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	35,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	38,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	39,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	30,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	32,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	28,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	29,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	21,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	15,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	16,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	24,  // 24: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	27,  // 25: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	31,  // 26: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,   // 27: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	36,  // 28: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	37,  // 29: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	34,  // 30: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	34,  // 31: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	41,  // 32: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	42,  // 33: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	82,  // 34: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	83,  // 35: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	84,  // 36: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	43,  // 37: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	44,  // 38: parley.v1.Call.login:type_name -> parley.v1.Login
+	45,  // 39: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	46,  // 40: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	47,  // 41: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	48,  // 42: parley.v1.Call.send:type_name -> parley.v1.Send
+	49,  // 43: parley.v1.Call.void:type_name -> parley.v1.Void
+	57,  // 44: parley.v1.Call.block:type_name -> parley.v1.Block
+	58,  // 45: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	60,  // 46: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	61,  // 47: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	62,  // 48: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	63,  // 49: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	64,  // 50: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	72,  // 51: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	73,  // 52: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	74,  // 53: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	75,  // 54: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	76,  // 55: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	77,  // 56: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	78,  // 57: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	65,  // 58: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	66,  // 59: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	50,  // 60: parley.v1.Call.list:type_name -> parley.v1.List
+	51,  // 61: parley.v1.Call.history:type_name -> parley.v1.History
+	52,  // 62: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	59,  // 63: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	53,  // 64: parley.v1.Call.set:type_name -> parley.v1.Set
+	54,  // 65: parley.v1.Call.search:type_name -> parley.v1.Search
+	67,  // 66: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	68,  // 67: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	56,  // 68: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	95,  // 69: parley.v1.Hit.message:type_name -> parley.v1.Message
+	70,  // 70: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	1,   // 71: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	71,  // 72: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	71,  // 73: parley.v1.Edit.in:type_name -> parley.v1.Where
+	71,  // 74: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	71,  // 75: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	71,  // 76: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	71,  // 77: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	79,  // 78: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	80,  // 79: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	37,  // 80: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	86,  // 81: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	97,  // 82: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	98,  // 83: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	90,  // 84: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	99,  // 85: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	88,  // 86: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	89,  // 87: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	87,  // 88: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	2,   // 89: parley.v1.Reply.class:type_name -> parley.v1.Class
+	91,  // 90: parley.v1.Reply.result:type_name -> parley.v1.Result
+	92,  // 91: parley.v1.Reply.page:type_name -> parley.v1.Page
+	93,  // 92: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	94,  // 93: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	55,  // 94: parley.v1.Reply.found:type_name -> parley.v1.Found
+	81,  // 95: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	69,  // 96: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	95,  // 97: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	3,   // 98: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	96,  // 99: parley.v1.Push.event:type_name -> parley.v1.Event
+	95,  // 100: parley.v1.Push.message:type_name -> parley.v1.Message
+	79,  // 101: parley.v1.Push.read:type_name -> parley.v1.Summary
+	4,   // 102: parley.v1.Closing.why:type_name -> parley.v1.Why
+	5,   // 103: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	103, // 104: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	89,  // 105: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	104, // 106: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	102, // 107: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	109, // 108: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	34,  // 109: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	8,   // 110: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	13,  // 111: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	6,   // 112: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	40,  // 113: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	100, // 114: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	105, // 115: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	22,  // 116: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	25,  // 117: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	68,  // 118: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	106, // 119: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	21,  // 120: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	15,  // 121: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	8,   // 122: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	14,  // 123: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	7,   // 124: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	85,  // 125: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	101, // 126: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	108, // 127: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	23,  // 128: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	26,  // 129: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	69,  // 130: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	107, // 131: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	90,  // 132: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	12,  // 133: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	122, // [122:134] is the sub-list for method output_type
+	110, // [110:122] is the sub-list for method input_type
+	110, // [110:110] is the sub-list for extension type_name
+	110, // [110:110] is the sub-list for extension extendee
+	0,   // [0:110] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -9682,7 +9788,7 @@ func file_parley_proto_init() {
 	if File_parley_proto != nil {
 		return
 	}
-	file_parley_proto_msgTypes[13].OneofWrappers = []any{
+	file_parley_proto_msgTypes[14].OneofWrappers = []any{
 		(*PeerMessage_Raft)(nil),
 		(*PeerMessage_Presence)(nil),
 		(*PeerMessage_Chunk)(nil),
@@ -9695,7 +9801,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Change)(nil),
 		(*PeerMessage_Changed)(nil),
 	}
-	file_parley_proto_msgTypes[35].OneofWrappers = []any{
+	file_parley_proto_msgTypes[36].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -9734,7 +9840,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   103,
+			NumMessages:   104,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

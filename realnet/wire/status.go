@@ -36,6 +36,7 @@ func PublicStatus(r *StatusReply) *StatusReply {
 		DetailsHidden: true, Version: Hidden,
 
 		ClusterName: r.ClusterName, Cluster: r.Cluster, Epoch: r.Epoch, Id: r.Id, Address: r.Address, Page: r.Page,
+		PageAddress: r.PageAddress, PageTaken: r.PageTaken,
 		Members: r.Members, MembersIndex: r.MembersIndex, Policy: r.Policy, Level: r.Level, Behind: r.Behind,
 
 		Role: r.Role, Term: r.Term, Leader: r.Leader, LeaderForMs: r.LeaderForMs, Resigning: r.Resigning,

@@ -52,7 +52,7 @@ func (w *writer) clientFrame(f *ClientFrame) {
 }
 
 func (w *writer) peerFrame(f *PeerFrame) {
-	if f.Challenge != nil || f.Hello != nil || f.Welcome != nil {
+	if f.Challenge != nil || f.Hello != nil || f.Welcome != nil || f.Page != nil {
 		w.odd = true
 		return
 	}

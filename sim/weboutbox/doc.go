@@ -2,4 +2,6 @@
 //
 // Tabs share a box and die. Calls and replies are lost, late and out of order. Depending on the seed, a world also has lost
 // storage, a second box for the same device, devices that are fenced or closed, restores from a backup, and cancelled commands.
+//
+// failover_test.go runs realnet/web/page/failover.js the same way, against servers that die, freeze or lose their majority.
 package weboutbox

@@ -1,11 +1,11 @@
 // The dialog about one's own account.
 
 import { allowSeveralDevices } from './admin.js';
-import { ask, request } from './connection.js';
+import { askNow, request } from './connection.js';
 import { notifies } from './conversations.js';
 import { button, checkbox, confirm, dialog, el, field, formDialog, inputOf, toast } from './dom.js';
 import { personLink } from './rooms.js';
-import { forgetOutbox, run, unsentTexts } from './sender.js';
+import { forgetOutbox, run, runNow, unsentTexts } from './sender.js';
 import { forgetDrafts, on, sleep, state, store } from './state.js';
 import { count } from './text.js';
 
@@ -40,7 +40,7 @@ async function setNotifications(event) {
 }
 
 async function showBlocked() {
-  const { names } = (await ask({ listBlocked: {} })).page;
+  const { names } = (await askNow({ listBlocked: {} })).page;
   dialog('Blocked people', el('p.hint', names.length ? 'To unblock somebody, open the conversation and its Details.' : 'You have blocked nobody.'),
     el('ul.rows', names.map((name) => el('li', personLink(name)))));
 }
@@ -49,14 +49,14 @@ function changePassword() {
   const fields = [passwordField(), field('New password', 'newPassword', { type: 'password', autocomplete: 'new-password' }),
     checkbox('Sign out my other devices', 'others')];
   formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
-    await run({ passwd: { closeOthers: Boolean(others) } }, passwords);
+    await runNow({ passwd: { closeOthers: Boolean(others) } }, passwords);
     toast('Your password is changed.');
   });
 }
 
 function deleteAccount() {
   const fields = [el('p', 'This cannot be undone. What you wrote stays, and your name becomes free.'), !state.hello.policy.openAuth && passwordField()];
-  formDialog('Delete your account?', fields, 'Delete account', (passwords) => leave(run({ deleteAccount: {} }, passwords)), '.danger');
+  formDialog('Delete your account?', fields, 'Delete account', (passwords) => leave(runNow({ deleteAccount: {} }, passwords)), '.danger');
 }
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.

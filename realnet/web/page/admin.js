@@ -4,7 +4,7 @@ import { request } from './connection.js';
 import { button, checkbox, confirm, dialog, el, field, fill, form, formDialog, inputOf, reconcile, theDialog, toast } from './dom.js';
 import { grant } from './namesake.js';
 import { Refusal } from './refusals.js';
-import { run } from './sender.js';
+import { run, runNow } from './sender.js';
 import { sleep, state } from './state.js';
 import { base64, count } from './text.js';
 
@@ -75,7 +75,8 @@ export function showInvite() {
   dialog('Invite people', form(fields, 'Create a link', async ({ uses, days, admin }) => {
     const code = crypto.getRandomValues(new Uint8Array(16));
     const hash = base64(new Uint8Array(await crypto.subtle.digest('SHA-256', code)));
-    await run({ createInvite: { hash, uses: Number(uses), lifeNs: `${BigInt(Number(days) * 86400) * 1_000_000_000n}`, admin: Boolean(admin) } });
+    await runNow({ createInvite: { hash, uses: Number(uses), lifeNs: `${BigInt(Number(days) * 86400) * 1_000_000_000n}`, admin: Boolean(admin) } });
+    if (!fields[0].isConnected || !theDialog().open) return; // the user has gone on, and nobody has the code
     const link = `${state.url}/join#${base64(code).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
     const copy = button('Copy', () => navigator.clipboard.writeText(link).then(() => fill(copy, 'Copied')), '.primary');
     dialog('Invite people', field('Link', 'link', { value: link, readOnly: true, onfocus: (event) => inputOf(event).select() },
@@ -87,10 +88,10 @@ export function showInvite() {
 export function manageAccount(name) {
   const done = () => toast(`The account of ${name} is changed.`);
   /** @param {string} label @param {string} text @param {Command} command */
-  const action = (label, text, command) => button(label, () => confirm(`${label}?`, text, label, () => run(command).then(done)));
+  const action = (label, text, command) => button(label, () => confirm(`${label}?`, text, label, () => runNow(command).then(done)));
   const reset = () => formDialog(`New password for ${name}`,
     field('New password', 'newPassword', { type: 'password', autocomplete: 'new-password' }, 'All their devices are signed out.'),
-    'Set password', (passwords) => run({ resetPassword: { name } }, passwords).then(done));
+    'Set password', (passwords) => runNow({ resetPassword: { name } }, passwords).then(done));
   return [el('h3', 'As an administrator'), el('div.buttons',
     action('Suspend', `${name} is signed out, and cannot sign in.`, { suspend: { name } }),
     action('Resume', `${name} can sign in again.`, { resume: { name } }),

@@ -1,19 +1,17 @@
-// The WebSocket and its feed. After any trouble it begins anew, as a proxy may then choose another server.
+// The WebSocket and its feed. After any trouble it begins anew, at the server that failover.js chooses.
 
+/** @import { Watch } from './failover.js' */
 /** @import { EventPush, Hello } from './state.js' */
+import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
 import { Refusal, explain } from './refusals.js';
+import { NO_ANSWER, chosenServer, findServer, learnServers } from './servers.js';
 import { emit, sleep, state } from './state.js';
 import { base64, utf8 } from './text.js';
 
-/** @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string}>} Frame socket.go also sends empty ones, and errors */
-/** @typedef {{code: string, why: string, hello: Hello, url: string, device: string, identity: Received.Identity}} SignIn the last two if code is empty */
+export { isSignedOut };
+export { request } from './servers.js';
 
-/**
- * @typedef {object} Routes the answers to HTTP requests
- * @property {{GET: SignIn, POST: Received.Reply, DELETE: {}}} session
- * @property {{GET: import('./admin.js').Cluster | Received.Reply}} cluster
- * @property {{POST: {matches?: [number, number][][]}}} matches
- */
+/** @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[]}>} Frame socket.go adds the last two */
 
 /**
  * @typedef {object} Answers the field of a reply that answers each query
@@ -28,7 +26,8 @@ import { base64, utf8 } from './text.js';
 /** @template {keyof Answers} Q @typedef {Received.Reply & Required<Pick<Received.Reply, Answers[Q]>>} AnswerTo */
 
 const ANSWER_MS = 20000;
-const SILENCE_MS = 50000; // servers send a frame every 20 seconds
+const ACTION_MS = 3000; // so long askNow repeats a query that a server cannot answer yet
+const PROBE = 0; // the id of a whoami that only asks whether the server is of use
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
@@ -49,36 +48,38 @@ const ENDINGS = {
 let socket = null;
 let over = false; // the device is signed out
 let failures = 0;
-let timer = 0; // with a socket: gives it up; without: connects
-let connecting = false;
+let timer = 0; // with a socket: watches it; without: connects
+/** @type {Watch | null} of the socket, or of the last one */
+let watch = null;
+/** @type {AbortController | null} the search for a server that is under way */
+let search = null;
+let leaving = false; // the last server was silent or of no use, so the others are asked first
 let lastID = 0;
 let feed = { n: 0, since: 0 }; // the last event, and the position at which the feed was attached
-/** @type {Map<number, (reply: Received.Reply) => void>} by id: who waits for the reply */
+/** @type {Map<number, {since: number, answer(reply: Received.Reply): void}>} the open calls by id, oldest first */
 const calls = new Map();
 
-/** @param {string} code */
-export const isSignedOut = (code) => code === 'E_NO_SESSION' || code === 'E_FENCED';
-
-/**
- * request is for the few things that are HTTP. Refusals are answers, too.
- * @template {keyof Routes} R @template {keyof Routes[R] & string} M
- * @param {M} method @param {`/api/${R}`} path @param {Sent.Call | {words: string, texts: string[]}} [body] @returns {Promise<Routes[R][M]>}
- */
-export async function request(method, path, body) {
-  try {
-    return await (await fetch(path, { method, body: JSON.stringify(body), signal: AbortSignal.timeout(45000) })).json();
-  } catch {
-    throw new Error('The server does not answer.');
-  }
-}
-
+// connect opens a socket to the server that has last answered a search.
 export function connect() {
-  socket = new WebSocket(`${location.origin.replace('http', 'ws')}/api/socket?device=${state.device}`);
+  const { address, tripMs } = chosenServer();
+  const mine = newWatch(performance.now(), tripMs, watch);
+  watch = mine;
+  leaving = true; // until the feed is attached
+  socket = new WebSocket(`${address.replace('http', 'ws')}/api/socket?device=${state.device}`);
   state.connection = crypto.randomUUID();
-  socket.onopen = attach;
-  socket.onmessage = (event) => receive(JSON.parse(event.data));
+  socket.onopen = () => {
+    opened(mine, performance.now());
+    endSearch();
+    attach();
+  };
+  socket.onmessage = (event) => {
+    heard(mine, performance.now());
+    endSearch();
+    receive(JSON.parse(event.data));
+    keepWatch();
+  };
   socket.onclose = () => drop();
-  after(ANSWER_MS, drop);
+  keepWatch();
 }
 
 /** @param {number} ms @param {() => unknown} action */
@@ -87,17 +88,44 @@ function after(ms, action) {
   timer = setTimeout(action, ms);
 }
 
-// reconnect first asks who is signed in: a script cannot see why a WebSocket is refused.
+// keepWatch sets the timer for the socket's next check.
+function keepWatch() {
+  if (!socket || !watch) return;
+  const [oldest] = calls.values();
+  after(watchDue(watch, { busySince: oldest?.since ?? Infinity, visible: !document.hidden }) - performance.now(), checkSocket);
+}
+
+function checkSocket() {
+  const step = watch && watchStep(watch, performance.now());
+  if (step === 'probe') send({ calls: [{ whoami: {}, id: PROBE }] });
+  if (step === 'search') reconnect();
+  if (step === 'leave') abandon(NO_ANSWER);
+  keepWatch();
+}
+
+// reconnect first asks who is signed in: a script cannot see why a WebSocket is refused. A suspected socket stays open meanwhile.
 async function reconnect() {
-  if (connecting || socket || over) return;
-  connecting = true;
-  const session = await request('GET', '/api/session').catch(() => null);
-  connecting = false;
-  if (!session) drop();
+  if (search || over) return;
+  search = new AbortController();
+  const { signal } = search;
+  const found = await findServer(leaving || Boolean(socket), signal);
+  if (signal.aborted) return;
+  search = null;
+  if (!found) return socket ? undefined : drop(NO_ANSWER);
+  const { answer: session, ready, trusted } = found;
+  if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : explain('E_UNAVAILABLE'));
   else if (isSignedOut(session.code)) end(session.code);
-  else if (session.code) drop(explain(session.code, session));
+  else if (session.code || !ready) drop(explain(session.code || 'E_UNAVAILABLE', session));
   else if (session.device !== state.device) location.reload();
-  else connect();
+  else {
+    if (socket) drop(NO_ANSWER);
+    connect();
+  }
+}
+
+function endSearch() {
+  search?.abort();
+  search = null;
 }
 
 function drop(why = 'The connection is lost.') {
@@ -107,15 +135,25 @@ function drop(why = 'The connection is lost.') {
   }
   socket = null;
   state.online = false;
-  for (const answer of calls.values()) answer(LOST);
+  for (const { answer } of calls.values()) answer(LOST);
   if (over) return;
-  after(Math.min(100 * 2 ** failures++, 4000) * (0.5 + Math.random()), reconnect);
+  after(Math.min(100 * 2 ** failures++, 2000) * (0.5 + Math.random()), reconnect);
   emit('offline', why);
+}
+
+/**
+ * abandon is drop for a server that would probably fail again.
+ * @param {string} why
+ */
+function abandon(why) {
+  leaving = true;
+  drop(why);
 }
 
 /** @param {string} code @param {string} [by] */
 function end(code, by) {
   over = true;
+  endSearch();
   drop();
   emit('ended', code, by);
 }
@@ -123,12 +161,13 @@ function end(code, by) {
 // check is for a page that wakes up: its socket may be dead without having closed.
 export function check() {
   if (!socket) reconnect();
-  else if (state.online) call({ whoami: {}, stale: true }, 5000);
+  else if (watch?.phase === 'well') checkSocket();
 }
 
 async function attach() {
+  const { connection } = state;
   const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
-  if (!socket) return;
+  if (!socket || state.connection !== connection) return;
   if (who.code === 'E_OTHER_HISTORY' && who.epoch === state.hello.epoch) return emit('wentBack');
   if (who.code || !who.identity) return drop(who.why || explain(who.code));
   state.me = who.identity;
@@ -142,31 +181,35 @@ async function attach() {
 function send(frame) {
   const text = JSON.stringify(frame, (key, value) => {
     if (typeof value !== 'string') return value;
-    return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.toWellFormed();
+    return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.replace(/\p{Surrogate}/gu, '\ufffd'); // servers refuse half a pair
   });
   socket?.send(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (string) => string.replaceAll('{', '\\u007b')));
 }
 
 /** @param {Frame} frame */
-function receive({ error, hello, attached = [], pushes = [], replies = [], closings = [] }) {
-  after(SILENCE_MS, drop);
+function receive({ error, hello, servers, attached = [], pushes = [], replies = [], closings = [] }) {
   if (error) return drop(`The connection has ended: ${error}.`);
   if (hello && hello.epoch !== state.hello.epoch) {
     if (Outbox.supersedes(hello.epoch, state.hello, Date.now())) return location.reload(); // nothing on the screen can be relied on
     return drop('This server is from before the cluster was restored.');
   }
   if (hello) state.hello = hello;
+  if (servers) learnServers(servers);
   for (const { index, check } of [...attached, ...pushes, ...replies]) {
     if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
   }
   for (const a of attached) {
     feed = { n: a.after, since: a.index };
     failures = 0;
+    leaving = false;
     state.online = true;
     emit('online');
   }
   takePushes(pushes);
-  for (const reply of replies) calls.get(reply.id)?.(reply);
+  for (const reply of replies) {
+    if (reply.id !== PROBE) calls.get(reply.id)?.answer(reply);
+    else if (watch && !probeAnswered(watch, performance.now(), reply.code, calls.size > 0)) abandon(explain('E_UNAVAILABLE'));
+  }
   for (const c of closings) {
     const code = ENDINGS[c.why];
     if (code) end(code, c.by);
@@ -202,17 +245,20 @@ function takePushes(pushes) {
  * call makes one attempt, and always gives a reply.
  * @param {Sent.Call} fields @returns {Promise<Received.Reply>}
  */
-export function call(fields, withinMs = ANSWER_MS) {
+export function call(fields) {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
   return new Promise((resolve) => {
     const id = ++lastID;
-    const late = setTimeout(drop, withinMs);
-    calls.set(id, (reply) => {
+    const late = setTimeout(abandon, ANSWER_MS, NO_ANSWER);
+    /** @param {Received.Reply} reply */
+    function answer(reply) {
       clearTimeout(late);
       calls.delete(id);
       resolve(reply);
-    });
+    }
+    calls.set(id, { since: performance.now(), answer });
     send({ calls: [{ ...fields, id }] });
+    keepWatch();
   });
 }
 
@@ -220,11 +266,24 @@ export function call(fields, withinMs = ANSWER_MS) {
  * ask repeats a query until it is answered, however long the connection is away.
  * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
  */
-export async function ask(query) {
+export const ask = (query) => repeat(query, () => true);
+
+/**
+ * askNow is for what the user has just asked for: a late answer would come as a surprise. While the page is offline, it throws a
+ * Refusal of E_UNAVAILABLE at once.
+ * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
+ */
+export function askNow(query) {
+  const until = performance.now() + ACTION_MS;
+  return repeat(query, () => state.online && performance.now() < until);
+}
+
+/** @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @param {() => boolean} goOn @returns {Promise<AnswerTo<Q>>} */
+async function repeat(query, goOn) {
   for (;;) {
     const reply = state.online ? await call(/** @type {Sent.Call} */ (query)) : LOST;
     if (!reply.code) return /** @type {AnswerTo<Q>} */ (reply);
-    if (!TEMPORARY.includes(reply.code)) throw new Refusal(reply.code, reply);
+    if (!TEMPORARY.includes(reply.code) || !goOn()) throw new Refusal(reply.code, reply);
     await sleep(reply.afterMs || 250);
   }
 }

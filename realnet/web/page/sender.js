@@ -145,6 +145,12 @@ export function run(command, passwords, about) {
   });
 }
 
+/**
+ * runNow is run for a dialog that waits for the reply. While the page is offline, it throws a Refusal at once.
+ * @param {Command} command @param {Passwords | null} [passwords]
+ */
+export const runNow = (command, passwords) => (state.online ? run(command, passwords) : Promise.reject(new Refusal('E_UNAVAILABLE')));
+
 /** @param {string} id */
 export const cancel = (id) => update((box) => Outbox.cancel(box, id));
 /** @param {string} id */

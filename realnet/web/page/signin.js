@@ -40,8 +40,9 @@ export function signIn(why = '', unsent = []) {
   const { policy, clusterName } = state.hello;
   const invite = location.pathname === '/join' && location.hash ? `/join${location.hash}` : '';
   const lastName = localStorage.getItem('name') ?? '';
-  /** @type {PromiseWithResolvers<void>} */
-  const { promise, resolve } = Promise.withResolvers();
+  let resolve = () => {};
+  /** @type {Promise<void>} */
+  const promise = new Promise((done) => { resolve = done; });
 
   /** @param {boolean} isNew */
   const fields = (isNew) => [
@@ -56,7 +57,8 @@ export function signIn(why = '', unsent = []) {
     const who = { name: name.trim(), label: deviceLabel(), ...more };
     const reply = await request('POST', '/api/session', kind === 'signup' ? { signup: who, password } : { login: who, password });
     if (reply.code === 'E_LOGGED_IN_ELSEWHERE' && reply.result) return showTakeover({ name, password }, reply.result);
-    if (reply.class === 'CLASS_UNKNOWN' && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
+    const inDoubt = reply.class === 'CLASS_UNKNOWN' || (reply.repeated && reply.code);
+    if (inDoubt && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
     if (reply.code) throw new Refusal(reply.code, reply);
     localStorage.setItem('name', name.trim());
     resolve();

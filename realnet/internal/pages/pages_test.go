@@ -1,0 +1,52 @@
+package pages
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/realnet/wire"
+)
+
+// Addresses outlast a restart, and keys do not. Of a removed server only an origin on loopback stays, and its late notes are dropped.
+func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
+	dir := t.TempDir()
+	d, _ := Open(dir, 1)
+	d.Hear(1, &wire.PageNote{Address: "https://n1.chat.test", TicketKey: []byte("key")})
+	d.Hear(2, &wire.PageNote{Address: "http://127.0.0.1:2", LoopbackOrigins: []string{"http://[::1]:9", "https://localhost.evil.test"}})
+	d.Hear(3, &wire.PageNote{Address: "https://n3.chat.test"})
+	if dropped := d.Forget(func(id uint64) bool { return id > 1 }); len(dropped) != 2 {
+		t.Errorf("dropped %v", dropped)
+	}
+	d.Hear(3, &wire.PageNote{Address: "https://n3.chat.test"})
+	if err := d.Save(d.View()); err != nil {
+		t.Fatal(err)
+	}
+	d, err := Open(dir, 1)
+	v := d.View()
+	if err != nil || len(v.Notes) != 1 || v.Own().GetAddress() != "https://n1.chat.test" || v.Own().GetTicketKey() != nil ||
+		!slices.Equal(v.LoopbackOrigins, []string{"http://[::1]:9", "http://127.0.0.1:2"}) {
+		t.Errorf("got %+v, %v", v, err)
+	}
+}
+
+// A damaged file is named, and stops nothing.
+func TestDamagedFile(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, Name), []byte(`{"members":[`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d, err := Open(dir, 1)
+	if err == nil || !strings.Contains(err.Error(), Name) {
+		t.Errorf("got %v", err)
+	}
+	d.Hear(1, &wire.PageNote{Address: "http://127.0.0.1:1"})
+	if err := d.Save(d.View()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(dir, 1); err != nil {
+		t.Error(err)
+	}
+}

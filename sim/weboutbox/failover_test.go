@@ -1,0 +1,385 @@
+package weboutbox
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dop251/goja"
+)
+
+func failoverSource() string {
+	return strings.ReplaceAll(string(must(os.ReadFile("../../realnet/web/page/failover.js"))), "\nexport ", "\n")
+}
+
+// outage is what happens to the page's server, or to its line.
+type outage int
+
+const (
+	nothing    outage = iota
+	killed            // connections are refused
+	frozen            // nothing is answered; dropped packets look the same
+	noMajority        // it says so within a second, and does not hear of new members
+	longFrame         // an answer takes 12 s on the line, and holds up what follows it
+	outages
+)
+
+const (
+	sharedName = "https://chat"
+	never      = math.MaxInt32
+	failsAtMs  = 6000
+)
+
+// page does with failover.js what connection.js and servers.js do. Times are milliseconds.
+type page struct {
+	vm     *goja.Runtime
+	random *rand.Rand
+	now    int
+	events []event
+
+	outage          outage
+	tripMs          int
+	writes, visible bool
+	proxy           bool              // sharedName is the only address, and leads to any server; else it leads to n1
+	cookies         map[string]string // the device of each address
+	failed          bool              // the outage has hit n1
+
+	memory, watch, search goja.Value // search is nil while there is none
+	current               string
+	leaving               bool
+	socket                int // its number; 0: there is none
+	server                int // of the socket
+	open                  bool
+	lineFreeAt            int // frames on the socket arrive in order
+	busySince             int
+	retryAt               int
+
+	sockets, probes int
+	workedAt        int // when a server first answered a call that was made after the outage began
+	wrong           error
+}
+
+type event struct {
+	at int
+	do func()
+}
+
+var ownNames = []string{"https://n1.chat", "https://n2.chat", "https://n3.chat"}
+
+// newPage has every combination of outage, line and use in each 60 seeds.
+func newPage(script *goja.Program, seed uint64) *page {
+	p := &page{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), current: sharedName, busySince: never, workedAt: never,
+		outage: outage(seed % uint64(outages)), tripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0, visible: seed/10%3 != 2,
+		proxy: seed/30%2 == 1, cookies: map[string]string{sharedName: "ada", ownNames[0]: "ada", ownNames[1]: "ada", ownNames[2]: "ada"}}
+	must(p.vm.RunProgram(script))
+	p.watch, p.memory = goja.Null(), must(p.vm.RunString("({servers: [], device: '', outdated: []})"))
+	return p
+}
+
+func (p *page) call(name string, args ...any) goja.Value {
+	f, _ := goja.AssertFunction(p.vm.Get(name))
+	values := make([]goja.Value, len(args))
+	for i, a := range args {
+		values[i] = p.vm.ToValue(a)
+	}
+	return must(f(nil, values...))
+}
+
+func (p *page) field(v goja.Value, name string) goja.Value { return v.ToObject(p.vm).Get(name) }
+func (p *page) after(ms int, do func())                    { p.events = append(p.events, event{p.now + ms, do}) }
+
+// trips is the time of n round trips, each up to half longer than the usual one.
+func (p *page) trips(n int) int { return n * (p.tripMs + p.random.IntN(p.tripMs/2)) }
+
+func (p *page) serverAt(address string) int {
+	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 { // its health check has not noticed yet
+		return 0
+	} else if p.proxy && p.failed && p.outage != longFrame {
+		return 1
+	}
+	return max(0, slices.Index(ownNames, address))
+}
+
+func (p *page) outageOf(server int) outage {
+	if server == 0 && p.failed {
+		return p.outage
+	}
+	return nothing
+}
+
+func (p *page) runUntil(end int) {
+	for p.wrong == nil {
+		next := event{end, nil}
+		consider := func(at int, do func()) {
+			if at < next.at {
+				next = event{at, do}
+			}
+		}
+		for i, e := range p.events {
+			consider(e.at, func() { p.events = slices.Delete(p.events, i, i+1); e.do() })
+		}
+		if p.socket != 0 {
+			consider(p.due("watchDue", p.watch, map[string]any{"busySince": p.busySince, "visible": p.visible}), p.checkSocket)
+		} else if p.search == nil {
+			consider(p.retryAt, p.reconnect)
+		}
+		if p.search != nil {
+			consider(p.due("searchDue", p.search), p.stepSearch)
+		}
+		if p.now = max(p.now, next.at); next.do == nil {
+			return
+		}
+		next.do()
+	}
+}
+
+func (p *page) due(name string, args ...any) int { return int(p.call(name, args...).ToInteger()) }
+
+func (p *page) reconnect() {
+	if p.search == nil {
+		p.search = p.call("newSearch", p.memory, sharedName, p.current, p.leaving || p.socket != 0, p.now)
+	}
+}
+
+func (p *page) stepSearch() {
+	search, asked := p.search, p.now
+	if p.now >= p.due("searchEnd", search) {
+		p.search = nil
+		p.take(p.field(search, "best"))
+		return
+	}
+	for _, a := range p.call("toAsk", search, p.now).Export().([]any) {
+		address := a.(string)
+		answer, ms := any(nil), p.trips(1+p.random.IntN(3)) // the connection may be a new one
+		said := map[string]any{"code": "", "ready": true, "device": p.cookies[address], "servers": p.vm.NewArray(ownNames[0], ownNames[1], ownNames[2])}
+		if p.proxy {
+			said["servers"] = p.vm.NewArray()
+		}
+		if p.cookies[address] == "" {
+			said["code"] = "E_NO_SESSION"
+		}
+		switch p.outageOf(p.serverAt(address)) {
+		case frozen:
+			continue
+		case noMajority:
+			said["ready"], said["servers"], answer, ms = false, p.vm.NewArray(ownNames[0]), said, ms+1000*p.random.IntN(2)
+		case nothing, longFrame:
+			answer = said
+		}
+		p.after(ms, func() { p.call("answered", search, address, answer, asked, p.now) })
+	}
+}
+
+func (p *page) take(found goja.Value) {
+	if goja.IsNull(found) {
+		p.retryAt = p.now + 100
+		return
+	}
+	p.current = p.field(found, "address").String()
+	if !p.proxy && !p.field(found, "ready").ToBoolean() {
+		p.wrong = fmt.Errorf("the page settles for %s, which has no majority", p.current)
+	}
+	p.call("learn", p.memory, sharedName, found)
+	if p.drop(); !p.field(found, "ready").ToBoolean() || !p.field(found, "trusted").ToBoolean() {
+		return
+	}
+	if device := p.cookies[p.current]; device != "ada" {
+		p.wrong = fmt.Errorf("the page takes the cookie %q of %s", device, p.current)
+	}
+	p.sockets++
+	p.socket, p.server, p.leaving, p.lineFreeAt = p.sockets, p.serverAt(p.current), true, 0
+	p.watch = p.call("newWatch", p.now, p.field(found, "tripMs"), p.watch)
+	p.arrive(p.trips(3), func() {
+		p.call("opened", p.watch, p.now)
+		p.open, p.search, p.leaving = true, nil, false
+		p.ask()
+	})
+}
+
+func (p *page) drop() { p.socket, p.open, p.busySince, p.retryAt = 0, false, never, p.now+100 }
+
+// arrive delivers something on the socket, unless that or its server has failed by then.
+func (p *page) arrive(ms int, do func()) {
+	socket := p.socket
+	p.lineFreeAt = max(p.lineFreeAt, p.now+ms)
+	p.after(p.lineFreeAt-p.now, func() {
+		if p.socket != socket {
+			return
+		}
+		switch p.outageOf(p.server) {
+		case killed:
+			p.drop()
+		case frozen:
+		default:
+			do()
+		}
+	})
+}
+
+func (p *page) frame(ms int, do func()) {
+	p.arrive(ms, func() {
+		p.call("heard", p.watch, p.now)
+		p.search = nil
+		do()
+	})
+}
+
+// ask makes a call. A server without a majority leaves it open.
+func (p *page) ask() {
+	ms, late := p.trips(1), p.failed
+	if p.busySince = p.now; late && p.outage == longFrame {
+		ms += 12000
+	}
+	if p.outageOf(p.server) != noMajority {
+		p.frame(ms, func() {
+			if p.busySince = never; late {
+				p.workedAt = min(p.workedAt, p.now)
+			}
+		})
+	}
+}
+
+func (p *page) checkSocket() {
+	switch p.call("watchStep", p.watch, p.now).String() {
+	case "search":
+		p.reconnect()
+	case "leave":
+		p.leaving = true
+		p.drop()
+	case "probe":
+		p.probes++
+		code, ms := "E_NO_SESSION", p.trips(1)
+		if p.outageOf(p.server) == noMajority {
+			code, ms = "E_UNAVAILABLE", ms+1000
+		}
+		p.frame(ms, func() {
+			if !p.call("probeAnswered", p.watch, p.now, code, p.busySince != never).ToBoolean() {
+				p.leaving = true
+				p.drop()
+			}
+		})
+	}
+}
+
+// survive gives what is wrong with how the page gets through its outage.
+func (p *page) survive() error {
+	p.runUntil(failsAtMs + p.random.IntN(2000))
+	for !p.open || p.busySince != never {
+		if p.runUntil(p.now + 1000); p.now > 2*failsAtMs || p.wrong != nil {
+			return fmt.Errorf("the page never connects: %v", p.wrong)
+		}
+	}
+	if !p.proxy { // n2 was away when Ada signed in, or when somebody else signed out
+		p.cookies[ownNames[1]] = []string{"ada", "", "eve"}[p.random.IntN(3)]
+	}
+	began := p.now
+	if p.failed = true; p.outage == killed {
+		p.arrive(p.trips(1), nil)
+	}
+	if p.writes || p.outage == longFrame {
+		p.ask()
+	}
+	for p.workedAt == never && p.now < began+90_000 && p.wrong == nil && (p.outage != nothing || p.now < began+20_000) {
+		p.runUntil(p.now + 5000)
+	}
+	return p.judge(p.workedAt - began)
+}
+
+func (p *page) judge(tookMs int) error {
+	within := 32_000
+	if p.writes {
+		within = 2000
+	} else if p.visible {
+		within = 3600
+	}
+	if within += 15 * p.tripMs; p.proxy {
+		within += 1600
+	}
+	switch servers := p.field(p.memory, "servers").Export().([]any); {
+	case p.wrong != nil:
+		return p.wrong
+	case !p.proxy && len(servers) != 3:
+		return fmt.Errorf("the page has forgotten servers: %v", servers)
+	case p.outage == nothing && p.sockets > 1:
+		return fmt.Errorf("the page flaps: %d sockets", p.sockets)
+	case p.outage == nothing && !p.visible && p.probes > 3:
+		return fmt.Errorf("a hidden page has sent %d probes", p.probes)
+	case p.outage != nothing && p.workedAt == never:
+		return fmt.Errorf("the page never works again, after %d sockets", p.sockets)
+	case p.outage != nothing && p.outage != longFrame && tookMs > within:
+		return fmt.Errorf("too slow: %d ms, want %d", tookMs, within)
+	}
+	return nil
+}
+
+// A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an outdated cookie.
+func TestPageFollowsTheCluster(t *testing.T) {
+	t.Parallel()
+	script := compile(failoverSource())
+	for seed := range *seeds {
+		p := newPage(script, seed)
+		if err := p.survive(); err != nil {
+			t.Fatalf("seed %d, outage %d, round trip %d ms, proxy %t: %v", seed, p.outage, p.tripMs, p.proxy, err)
+		}
+	}
+}
+
+// The shared name was away while Ada signed in elsewhere. Its cookie is still Eve's, and the page does not take it.
+func (p *page) signInElsewhere() error {
+	p.runUntil(failsAtMs)
+	p.call("setDevice", p.memory, sharedName, ownNames[1], "ada")
+	p.cookies[sharedName] = "eve"
+	p.drop()
+	if p.runUntil(2 * failsAtMs); p.wrong == nil && !p.open {
+		return fmt.Errorf("the page never connects")
+	}
+	return p.wrong
+}
+
+func TestOutdatedCookieAtTheSharedName(t *testing.T) {
+	right := failoverSource()
+	for text, fails := range map[string]bool{right: false, strings.Replace(right, " && !memory.outdated.includes(hostOf(home))", "", 1): true} {
+		if err := newPage(compile(text), 0).signInElsewhere(); (err != nil) != fails {
+			t.Errorf("with the bug %t: %v", fails, err)
+		}
+	}
+}
+
+// The worlds notice each of these changes to failover.js.
+func TestFailoverPlantedBugs(t *testing.T) {
+	t.Parallel()
+	for _, bug := range []struct {
+		name, right, wrong, noticed string
+		seed                        uint64 // of the first world with the outage that shows it
+	}{
+		{"an open call brings no probe", "Math.max(busySince, watch.heard) + BUSY_MS", "Infinity", "too slow", 2},
+		{"a reader asks rarely", "visible ? VISIBLE_MS : HIDDEN_MS", "HIDDEN_MS", "too slow", 12},
+		{"a hidden page asks often", "visible ? VISIBLE_MS : HIDDEN_MS", "VISIBLE_MS", "hidden page", 20},
+		{"patience ignores the line", "PATIENCE_MS + trips * watch.tripMs", "PATIENCE_MS", "flaps", 5},
+		{"patience never grows", " * 2 ** watch.strikes", "", "never works", 4},
+		{"any answer to a probe will do", "return code !== 'E_UNAVAILABLE' && ", "return ", "never works", 3},
+		{"a server without a majority will do", "if (ready && (trusted", "if ((trusted", "settles", 8},
+		{"every cookie is trusted", "trusted: atHome || ", "trusted: true || ", "takes the cookie", 2},
+		{"the search waits for all servers", "(best && rank(best, memory) === GOOD) || ", "", "too slow", 2},
+		{"a silent proxy is asked once", "SILENT_MS * 2 ** c.tries++", "GIVE_UP_MS * 2 ** c.tries++", "too slow", 32},
+		{"servers are not remembered", "memory.servers = answer.servers", ";", "forgotten", 1},
+	} {
+		if strings.Count(failoverSource(), bug.right) != 1 {
+			t.Fatalf("%s: failover.js does not have %q once", bug.name, bug.right)
+		}
+		script, found := compile(strings.Replace(failoverSource(), bug.right, bug.wrong, 1)), false
+		for n := uint64(0); n < 50 && !found; n++ {
+			if err := newPage(script, 60*n+bug.seed).survive(); err != nil && strings.Contains(err.Error(), bug.noticed) {
+				t.Logf("%s: world %d: %v", bug.name, n+1, err)
+				found = true
+			}
+		}
+		if !found {
+			t.Errorf("%s: not noticed", bug.name)
+		}
+	}
+}
