@@ -42,18 +42,22 @@ func run(t testing.TB, name string, args ...string) string {
 	return string(out)
 }
 
-// process is a parleyd that runs until the test ends, or until stop.
+// process is a program that runs until the test ends, or until stop.
 type process struct {
 	t    testing.TB
 	log  string
 	stop func()
+	pid  int
 }
 
 func startProcess(t testing.TB, args ...string) *process {
+	return startCommand(t, exec.Command(program(t, "parleyd"), args...))
+}
+
+func startCommand(t testing.TB, cmd *exec.Cmd) *process {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	check(t, err)
 	defer log.Close()
-	cmd := exec.Command(program(t, "parleyd"), args...)
 	cmd.Stdout, cmd.Stderr = log, log
 	check(t, cmd.Start())
 	p := &process{t, log.Name(), sync.OnceFunc(func() {
@@ -62,9 +66,9 @@ func startProcess(t testing.TB, args ...string) *process {
 		}
 		_ = cmd.Wait()
 		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("parleyd %s:\n%s", args[0], text[max(0, len(text)-1500):])
+			t.Logf("%s %s:\n%s", filepath.Base(cmd.Path), cmd.Args[1], text[max(0, len(text)-1500):])
 		}
-	})}
+	}), cmd.Process.Pid}
 	t.Cleanup(p.stop)
 	return p
 }

@@ -7,24 +7,20 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 	"time"
-
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/input"
-	"github.com/chromedp/cdproto/runtime"
-	"github.com/chromedp/chromedp"
 
 	"parley/realnet/realnettest"
 )
 
 var (
-	all      = flag.Bool("all", false, "run all browser tests, and fail without a browser")
-	patience = flag.Duration("patience", 2*realnettest.Patience, "how long a page may take to show a fact")
+	all         = flag.Bool("all", false, "run all browser tests, and fail without a browser")
+	browserName = flag.String("browser", "chromium", "chromium or firefox; in Firefox a test is skipped where it needs the DevTools protocol")
+	patience    = flag.Duration("patience", 2*realnettest.Patience, "how long a page may take to show a fact")
 
-	scratch     string
-	chromium    context.Context // one for all tests; nil: not started yet
-	stopBrowser = func() {}
+	scratch string
 )
 
 func TestMain(m *testing.M) {
@@ -34,7 +30,9 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(scratch)
 	m.Run()
-	stopBrowser()
+	for _, b := range browsers {
+		b.quit()
+	}
 }
 
 func onlyWithAll(t *testing.T) {
@@ -43,75 +41,108 @@ func onlyWithAll(t *testing.T) {
 	}
 }
 
-func findBrowser() string {
-	if path := os.Getenv("PARLEY_CHROMIUM"); path != "" {
-		return path
-	}
-	for _, name := range []string{"chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"} {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	return ""
+// browser is Chromium or Firefox. Each is started once, for all tests.
+type browser struct {
+	name     string
+	variable string   // of the environment, which may name the program
+	programs []string // else the first of these on PATH
+	start    func(t testing.TB, path string) (newProfile func(testing.TB) profile, stop func())
+
+	newProfile func(testing.TB) profile // nil: not started yet
+	stop       func()
 }
 
-func needBrowser(t testing.TB) {
-	const missing = "no Chromium: install it, or name it in PARLEY_CHROMIUM"
-	switch path := findBrowser(); {
+// profile opens a window. Its windows share cookies and storage. An exception in one fails the test.
+type profile func(testing.TB) *tab
+
+// window is what the two browsers do in different ways.
+type window interface {
+	evaluate(expression string) (string, error) // awaits the promise of a string
+	navigate(url string) error
+	press(key rune) error
+	resize(width, height int64) error
+	screenshot() (png []byte, err error)
+}
+
+var browsers = []*browser{
+	{name: "Chromium", variable: "PARLEY_CHROMIUM", start: startChromium,
+		programs: []string{"chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"}},
+	{name: "Firefox", variable: "PARLEY_FIREFOX", start: startFirefox, programs: []string{"firefox-esr", "firefox"}},
+}
+
+// chosenBrowser is the one that -browser names.
+func chosenBrowser(t testing.TB) *browser {
+	i := slices.IndexFunc(browsers, func(b *browser) bool { return strings.EqualFold(b.name, *browserName) })
+	if i < 0 {
+		t.Fatalf("-browser is %q, want chromium or firefox", *browserName)
+	}
+	return browsers[i]
+}
+
+func needBrowser(t testing.TB) { chosenBrowser(t).need(t) }
+
+// need starts the browser, unless it runs.
+func (b *browser) need(t testing.TB) {
+	if b.newProfile != nil {
+		return
+	}
+	path := os.Getenv(b.variable)
+	for _, name := range b.programs {
+		if path == "" {
+			path, _ = exec.LookPath(name)
+		}
+	}
+	missing := fmt.Sprintf("no %s: install it, or name it in %s", b.name, b.variable)
+	switch {
 	case path == "" && *all:
 		t.Fatal(missing)
 	case path == "":
 		t.Skip(missing)
-	case chromium == nil:
-		allocator, stop := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
-			chromedp.ExecPath(path), chromedp.StartTimeout(2*realnettest.Patience), chromedp.DisableGPU, chromedp.Flag("no-sandbox", os.Geteuid() == 0),
-			chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true),
-			chromedp.Flag("lang", "en-US"), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"))...)
-		chromium, _ = chromedp.NewContext(allocator)
-		stopBrowser = stop
-		check(t, chromedp.Do(chromium))
 	}
+	b.newProfile, b.stop = b.start(t, path)
+}
+
+// quit ends the browser. It starts again when a test needs it.
+func (b *browser) quit() {
+	if b.stop != nil {
+		b.stop()
+	}
+	b.newProfile, b.stop = nil, nil
 }
 
 // tab is an open page.
 type tab struct {
-	t   testing.TB
-	ctx context.Context
+	t       testing.TB
+	ctx     context.Context // for chromedp; nil in Firefox
+	window  window
+	profile profile
 }
 
 // open shows url in a browser that has no cookies yet.
-func open(t testing.TB, url string) *tab {
-	return (&tab{t, chromium}).another(url, chromedp.WithNewBrowserContext())
+func open(t testing.TB, url string) *tab { return chosenBrowser(t).open(t, url) }
+
+func (b *browser) open(t testing.TB, url string) *tab {
+	b.need(t)
+	return (&tab{t: t, profile: b.newProfile(t)}).another(url)
 }
 
-// another opens a further tab with the same cookies and storage. An exception in it fails the test.
-func (p *tab) another(url string, options ...chromedp.ContextOption) *tab {
-	ctx, cancel := chromedp.NewContext(p.ctx, append(options, chromedp.WithNewWindow(true), chromedp.WithListener(func(event any) {
-		if e, ok := event.(*runtime.EventExceptionThrown); ok && p.t.Context().Err() == nil {
-			text, _ := json.Marshal(e.ExceptionDetails)
-			p.t.Errorf("the page has thrown: %.900s", text)
-		}
-	}))...)
-	p.t.Cleanup(cancel)
-	q := &tab{p.t, ctx}
-	q.do(chromedp.EmulateViewport(1280, 760), chromedp.Navigate(url))
+// another opens a further tab with the same cookies and storage.
+func (p *tab) another(url string) *tab {
+	p.t.Helper()
+	q := p.profile(p.t)
+	q.profile = p.profile
+	check(p.t, q.window.resize(1280, 760))
+	check(p.t, q.window.navigate(url))
 	return q
 }
 
-func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
+// beginReload reloads the page, and does not wait. hasReloaded is then false until the new document is there.
+func (p *tab) beginReload() {
 	p.t.Helper()
-	check(p.t, chromedp.Do(p.ctx, actions...))
+	value[bool](p, "window.isOld = true, setTimeout(() => location.reload()), true")
 }
 
-// devtools gives a command of the DevTools protocol, with its parameters as JSON.
-func devtools[P, R any](p *tab, command cdp.Command[P, R], format string, args ...any) R {
-	p.t.Helper()
-	var params P
-	check(p.t, json.Unmarshal(fmt.Appendf(nil, format, args...), &params))
-	result, err := chromedp.Call(p.ctx, command, params)
-	check(p.t, err)
-	return result
-}
+const hasReloaded = "!window.isOld"
 
 // prelude is known to the expressions of tests. all finds what a user can see and reach.
 const prelude = `const all = (css) => [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(css)].filter((e) => e.checkVisibility());
@@ -119,10 +150,13 @@ const prelude = `const all = (css) => [...(document.querySelector('dialog[open]'
 
 // evaluate runs an expression in which $ is args.
 func evaluate[T any](p *tab, expression string, args ...any) (T, error) {
+	var v T
 	list, _ := json.Marshal(args)
-	ctx, cancel := context.WithTimeout(p.ctx, *patience)
-	defer cancel()
-	return chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf("(async ($) => { %s return (%s); })(%s)", prelude, expression, list), chromedp.EvalAwaitPromise))
+	text, err := p.window.evaluate(fmt.Sprintf("(async ($) => { %s return JSON.stringify(await (%s) ?? null); })(%s)", prelude, expression, list))
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &v)
+	}
+	return v, err
 }
 
 func value[T any](p *tab, expression string, args ...any) T {
@@ -183,14 +217,11 @@ func (p *tab) write(css, text string) {
 	p.until("all($[0])[0].focus(), document.activeElement.select(), document.execCommand('insertText', false, $[1])", css, text)
 }
 
-// keys types a text. Enter is one event, as on a keyboard: chromedp would add a character that no page can prevent.
+// keys types a text. "\r" is Enter.
 func (p *tab) keys(text string) {
+	p.t.Helper()
 	for _, key := range text {
-		if key == '\r' {
-			devtools(p, input.DispatchKeyEvent, `{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13}`)
-		} else {
-			p.do(chromedp.KeyEvent(string(key)))
-		}
+		check(p.t, p.window.press(key))
 	}
 }
 

@@ -1,0 +1,77 @@
+//go:build unix
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/realnet/realnettest"
+)
+
+var layouts = []layout{onPorts, onNames}
+
+// eachFailover goes through all faults, browsers and layouts.
+func eachFailover(visit func(names []string, scenario func(testing.TB) outageTimes)) {
+	for _, f := range []fault{killed, frozen, cutFromBrowser, cutFromServers} {
+		for _, b := range browsers {
+			for _, l := range layouts {
+				visit([]string{f.name, b.name, l.name}, func(t testing.TB) outageTimes {
+					return beginOutage(startSite(t, l, f.relays), b).survive(f)
+				})
+			}
+		}
+	}
+}
+
+// Without a proxy, pages go on when their server fails. They can be reloaded meanwhile, and nothing is lost or doubled.
+func TestFailover(t *testing.T) {
+	onlyIsolated(t)
+	eachFailover(func(names []string, scenario func(testing.TB) outageTimes) {
+		t.Run(strings.Join(names, "/"), func(t *testing.T) { scenario(t) })
+	})
+}
+
+// The times of TestFailover, as a table for docs/performance.md.
+func BenchmarkFailover(b *testing.B) {
+	onlyIsolated(b)
+	var table outageTable
+	eachFailover(func(names []string, scenario func(testing.TB) outageTimes) { table.measure(b, names, scenario) })
+	table.print("the page's server is", "browser", "on")
+}
+
+// Pages stay open, and go on without a reload, while all three servers are replaced. The shared name keeps the old addresses.
+func TestAllServersReplaced(t *testing.T) {
+	onlyIsolated(t)
+	for _, b := range browsers {
+		for _, l := range layouts {
+			t.Run(b.name+"/"+l.name, func(t *testing.T) {
+				o := beginOutage(startSite(t, l, false), b)
+				for _, p := range []*tab{o.ada, o.cleo} {
+					value[bool](p, "window.stayedOpen = true")
+				}
+				for old := 1; old <= 3; old++ {
+					o.replace(old)
+					o.talk(fmt.Sprint("without n", old))
+				}
+				for _, p := range []*tab{o.ada, o.cleo} {
+					p.until("window.stayedOpen")
+				}
+				o.ada.beginReload()
+				o.ada.until(hasReloaded)
+				o.talk("after a reload")
+			})
+		}
+	}
+}
+
+// replace lets a new server take the place of an old one, and waits until that has ended.
+func (s *site) replace(old int) {
+	invite := joinToken.FindString(s.parleyd(old, "invite", "server", "--instead-of", fmt.Sprint("n", old)))
+	s.addresses = append(s.addresses, realnettest.FreeAddresses(s.t, 1)...)
+	node := len(s.addresses)
+	s.serve(node, "join", invite, "--advertise", s.addresses[node-1])
+	s.servers[old].says(`(was removed)`)
+	s.servers[old].stop()
+}
