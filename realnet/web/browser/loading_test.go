@@ -152,7 +152,7 @@ func TestFileFailsToLoad(t *testing.T) {
 			f.edited(func(body []byte) []byte { return body })(wrongType{w}, r)
 		}},
 		{"page.css", "still waiting for page.css", hang},
-		{"join", "waiting for the rest", f.edited(func(body []byte) []byte { return body[:bytes.Index(body, []byte(`<div id="app"`))] })},
+		{"join", "waiting for the rest", f.edited(func(body []byte) []byte { return body[:bytes.Index(body, []byte(`<main id="app"`))] })},
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			f.loads.Store(0)

@@ -236,7 +236,7 @@ func TestDraftsAreKept(t *testing.T) {
 	ada.click("Sign out")
 	for _, p := range []pane{ada, second} {
 		p.sees("h1", "Sign in")
-		p.until("![localStorage, sessionStorage].flatMap(Object.keys).some((key) => key.includes(':ada/'))")
+		p.until("![localStorage, sessionStorage].flatMap(Object.keys).some((key) => key.includes(':ada/') && !key.endsWith('/open'))")
 	}
 	second.click("Create an account")
 	second.signUp("eve") // its address names ada's conversation with bob

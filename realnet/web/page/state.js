@@ -78,7 +78,7 @@ function forget(storage, prefix) {
 
 // forgetDrafts is for signing out. Only the choices about notifications stay.
 export function forgetDrafts() {
-  for (const prefix of ['draft ', 'target ', 'open']) forget(localStorage, prefix);
+  for (const prefix of ['draft ', 'target ']) forget(localStorage, prefix);
   forget(sessionStorage, '');
 }
 

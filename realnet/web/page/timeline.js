@@ -164,6 +164,7 @@ export class Timeline {
   showLatest() {
     const v = this.#view;
     v.atEnd = true;
+    v.endTop = 0;
     v.keepUnread = false;
     v.readUpTo = Infinity;
     if (this.#conversation.last - this.#lastHeld() > 5 || v.opening) this.#open(this.#conversation, Infinity);
@@ -251,6 +252,7 @@ export class Timeline {
   #render() {
     const v = this.#view;
     if (v.opening) return;
+    if (this.#hasLeftEnd()) v.atEnd = false; // the event of that scrolling is still to come
     const anchor = this.#lastVisible();
     const position = () => this.#nodeOf(anchor?.seq)?.getBoundingClientRect().bottom ?? NaN;
     const before = position();
@@ -372,13 +374,19 @@ export class Timeline {
     else this.#cameBack();
   }
 
+  #isLaidOut() {
+    const { clientWidth, clientHeight } = this.#scroller;
+    return clientHeight > 0 && clientHeight === this.#size.height && clientWidth === this.#size.width;
+  }
+
   // Only the user's scrolling up leaves the end. A new size scrolls too, and its event comes before resized is called.
+  #hasLeftEnd = () => this.#isLaidOut() && this.#below() >= 30 && this.#scroller.scrollTop < this.#view.endTop;
+
   #scrolled() {
     const v = this.#view;
-    const { clientWidth, clientHeight, scrollTop } = this.#scroller;
-    if (v.opening || !clientHeight || clientHeight !== this.#size.height || clientWidth !== this.#size.width) return;
+    if (v.opening || !this.#isLaidOut()) return;
     if (this.#below() < 30 && this.#lastHeld() >= this.#conversation.last) this.#reachedEnd();
-    else if (this.#below() >= 30 && scrollTop < v.endTop) v.atEnd = false;
+    else if (this.#hasLeftEnd()) v.atEnd = false;
     v.place = this.#currentPlace();
     this.#offerLatest();
     this.#extend();
