@@ -127,6 +127,13 @@ func (s *script) keep(command string, r result) {
 			s.firstUID = cmp.Or(s.firstUID, uid)
 			object["uid after the first"] = uid - s.firstUID
 		}
+		if list, ok := object["settings"].([]any); ok { // new settings come last, as new fields do
+			byPlace := map[string]any{}
+			for i, setting := range list {
+				byPlace[fmt.Sprint(i)] = setting
+			}
+			object["settings"] = byPlace
+		}
 		if id, ok := object["id"].(float64); ok {
 			s.rooms[id] = cmp.Or(s.rooms[id], float64(len(s.rooms)+1))
 			object["id"] = s.rooms[id]
