@@ -16,6 +16,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/pages"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -70,14 +71,25 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 			}
 		}
 		p.heard.Store(int64(s.now()))
-		if f.GetPage() != nil && fingerprint.Known(connOf(stream.Context()).shown()) { // in clear text anybody may have written it
-			s.pages.Hear(uint64(p.id), f.GetPage())
+		if f.GetPage() != nil {
+			s.hearPage(p.id, connOf(stream.Context()), f.GetPage())
 		}
 		if err := s.takeFrame(p, hello.GetLife(), f); err != nil {
 			s.log.Warn("a link to a peer ends", "peer", NodeName(p.id), "why", err)
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
+}
+
+// hearPage takes what a peer says of its page.
+func (s *Server) hearPage(id raft.ID, c *guestConn, note *wire.PageNote) {
+	if !fingerprint.Known(c.shown()) {
+		return // in clear text anybody may have written it
+	}
+	if !pages.OneMachine(c.LocalAddr(), c.RemoteAddr()) {
+		note = pages.FromAfar(note)
+	}
+	s.pages.Hear(uint64(id), note)
 }
 
 // linkEnded tells the machine that a peer may be gone, unless it has linked again since. Our own link to it may have

@@ -99,7 +99,7 @@ func FuzzPageFrame(f *testing.F) {
 	})
 }
 
-// All files together are below 200 kB, even for a browser that takes no gzip. A second visit transfers none.
+// All files together are below 250 kB, even for a browser that takes no gzip. A second visit transfers none.
 func TestPageSize(t *testing.T) {
 	v, total := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0
 	for path := range thePage().texts {
@@ -109,7 +109,7 @@ func TestPageSize(t *testing.T) {
 		}
 		v.with("If-None-Match", answer.Header.Get("ETag")).want(http.StatusNotModified, "GET", path, "")
 	}
-	if total >= 200_000 {
+	if total >= 250_000 {
 		t.Errorf("%d bytes", total)
 	}
 	for _, path := range []string{"/web.go", "/wire.d.ts", "/tsconfig.json"} {

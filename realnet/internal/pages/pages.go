@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"iter"
 	"maps"
+	"net"
 	"net/netip"
 	"net/url"
 	"os"
@@ -165,6 +166,23 @@ func (v *View) Tell() *wire.PageNote {
 	return &wire.PageNote{Address: own.GetAddress(), Shared: own.GetShared(), TicketKey: own.GetTicketKey(), LoopbackOrigins: v.LoopbackOrigins}
 }
 
+// FromAfar is what counts of the note of a server on another machine. Its loopback is not that of this machine's browsers: here,
+// any program may listen on those ports.
+func FromAfar(note *wire.PageNote) *wire.PageNote {
+	kept := &wire.PageNote{Shared: note.GetShared(), TicketKey: note.GetTicketKey()}
+	if !IsLoopback(note.GetAddress()) {
+		kept.Address = note.GetAddress()
+	}
+	return kept
+}
+
+// OneMachine says whether both ends of a connection are on this machine.
+func OneMachine(local, remote net.Addr) bool {
+	here, _ := netip.ParseAddrPort(fmt.Sprint(local))
+	there, err := netip.ParseAddrPort(fmt.Sprint(remote))
+	return err == nil && (there.Addr().IsLoopback() || there.Addr().Unmap() == here.Addr().Unmap())
+}
+
 // IsLoopback says whether an origin names the machine that the browser runs on.
 func IsLoopback(origin string) bool {
 	ip, _ := netip.ParseAddr(strings.Trim(Host(origin), "[]"))
@@ -192,5 +210,5 @@ func DNSAdvice(server string, note *wire.PageNote) string {
 	if note.GetAddress() != "" {
 		records += ", and all of " + Host(note.GetAddress())
 	}
-	return "delete " + records + ": whoever gets its IP address next could pass for the page"
+	return "delete " + records + ": whoever gets its IP address next could pass for the page. Keep those that a new server uses"
 }

@@ -1,6 +1,8 @@
 package pages
 
 import (
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,5 +50,20 @@ func TestDamagedFile(t *testing.T) {
 	}
 	if _, err := Open(dir, 1); err != nil {
 		t.Error(err)
+	}
+}
+
+// A server on another machine cannot make this one trust ports of its own loopback.
+func TestLoopbackOfAnotherMachine(t *testing.T) {
+	at := func(address string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)) }
+	if !OneMachine(at("127.0.0.2:1"), at("127.0.0.1:2")) || !OneMachine(at("10.0.0.1:1"), at("10.0.0.1:2")) || OneMachine(at("10.0.0.1:1"), at("10.0.0.2:2")) {
+		t.Error("machines are mistaken for each other")
+	}
+	d, _ := Open(t.TempDir(), 1)
+	d.Hear(2, FromAfar(&wire.PageNote{Address: "http://127.0.0.1:2", LoopbackOrigins: []string{"http://localhost:9"}}))
+	d.Hear(3, FromAfar(&wire.PageNote{Address: "https://n3.chat.test", Shared: "https://chat.test", TicketKey: []byte("key")}))
+	v := d.View()
+	if n3 := v.Notes[3]; len(v.LoopbackOrigins) > 0 || v.Notes[2].GetAddress() != "" || n3.GetAddress() == "" || n3.GetShared() == "" || n3.GetTicketKey() == nil {
+		t.Errorf("got %+v", v)
 	}
 }

@@ -2,6 +2,7 @@ package browser
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -140,7 +141,7 @@ func TestMarkupStaysText(t *testing.T) {
 	}
 	ada.sees(".body", "**so** [a](javascript:alert(3))")
 	ada.until("all('.body a').map((a) => a.href + ' ' + a.rel).join() === 'https://a.example/?b=c noopener noreferrer'")
-	if _, err := evaluate[string](ada, "document.body.innerHTML = 'x'"); !strings.Contains(fmt.Sprint(err), "TrustedHTML") {
+	if _, err := evaluate[string](ada, "document.body.innerHTML = 'x'"); !regexp.MustCompile("TrustedHTML|Sink type mismatch").MatchString(fmt.Sprint(err)) {
 		t.Errorf("a script can write markup: %v", err)
 	}
 	ada.until("document.cookie === ''")

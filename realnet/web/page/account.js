@@ -5,7 +5,7 @@ import { askNow, request } from './connection.js';
 import { notifies } from './conversations.js';
 import { button, checkbox, confirm, dialog, el, field, formDialog, inputOf, toast } from './dom.js';
 import { personLink } from './rooms.js';
-import { forgetOutbox, run, runNow, unsentTexts } from './sender.js';
+import { forgetOutbox, runNow, unsentTexts } from './sender.js';
 import { forgetDrafts, on, sleep, state, store } from './state.js';
 import { count } from './text.js';
 
@@ -61,7 +61,7 @@ function deleteAccount() {
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.
 async function signOut() {
-  const go = () => leave(Promise.race([run({ logout: {} }).catch(() => {}), sleep(5000)]));
+  const go = () => leave(Promise.race([runNow({ logout: {} }).catch(() => {}), sleep(5000)]));
   const { length } = await unsentTexts();
   return length ? confirm('Sign out?', `This browser will forget ${count(length, 'unsent message')}.`, 'Sign out', go) : go();
 }

@@ -1,10 +1,10 @@
 // For administrators: the cluster, invites, and other people's accounts.
 
 import { request } from './connection.js';
-import { button, checkbox, confirm, dialog, el, field, fill, form, formDialog, inputOf, reconcile, theDialog, toast } from './dom.js';
+import { button, checkbox, confirm, dialog, el, field, fill, form, formDialog, inputOf, reconcile, theDialog, thisDialog, toast } from './dom.js';
 import { grant } from './namesake.js';
 import { Refusal } from './refusals.js';
-import { run, runNow } from './sender.js';
+import { runNow } from './sender.js';
 import { sleep, state } from './state.js';
 import { base64, count } from './text.js';
 
@@ -60,9 +60,10 @@ export async function allowSeveralDevices() {
   if (!state.me.admin) {
     return dialog('One device at a time', el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'), el('pre', SEVERAL_DEVICES));
   }
-  await run({ set: { name: 'login-policy', value: 'multi' } });
+  const stillShown = thisDialog();
+  await runNow({ set: { name: 'login-policy', value: 'multi' } });
   state.hello.policy.multiLogin = true;
-  dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
+  if (stillShown()) dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
 }
 
 // showInvite draws the code here. Servers get only its hash.
@@ -96,7 +97,7 @@ export function manageAccount(name) {
     action('Suspend', `${name} is signed out, and cannot sign in.`, { suspend: { name } }),
     action('Resume', `${name} can sign in again.`, { resume: { name } }),
     button('Make administrator', () => confirm('Make administrator?', `${name} can invite, suspend, and reset any password.`, 'Make administrator',
-      () => grant(name, 'Make administrator', () => run({ setRole: { name, admin: true } }).then(done)))),
+      () => grant(name, 'Make administrator', () => runNow({ setRole: { name, admin: true } }).then(done)))),
     action('Make member', `${name} is no administrator any more.`, { setRole: { name } }),
     !state.hello.policy.openAuth && button('Reset password', reset))];
 }

@@ -2,7 +2,7 @@
 
 import { loadConversations } from './conversations.js';
 import { el, field, formDialog, toast } from './dom.js';
-import { run } from './sender.js';
+import { runNow } from './sender.js';
 import { count } from './text.js';
 
 /**
@@ -12,7 +12,7 @@ import { count } from './text.js';
 async function repeat(command) {
   const did = { rooms: 0, memberships: 0 };
   for (;;) {
-    const { result } = await run(command);
+    const { result } = await runNow(command);
     if (!result?.seq && !result?.discarded) break;
     did.rooms += result.seq;
     did.memberships += result.discarded;

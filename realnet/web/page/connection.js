@@ -270,10 +270,11 @@ export const ask = (query) => repeat(query, () => true);
 
 /**
  * askNow is for what the user has just asked for: a late answer would come as a surprise. While the page is offline, it throws a
- * Refusal of E_UNAVAILABLE at once.
+ * Refusal of E_OFFLINE at once.
  * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
  */
 export function askNow(query) {
+  if (!state.online) return Promise.reject(new Refusal('E_OFFLINE'));
   const until = performance.now() + ACTION_MS;
   return repeat(query, () => state.online && performance.now() < until);
 }

@@ -125,6 +125,7 @@ async function catchUp() {
     return setTimeout(catchUp, 5000);
   }
   banner();
+  emit('listed');
   if (state.open) emit('reconnected');
   else await route();
 }

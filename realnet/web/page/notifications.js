@@ -104,7 +104,7 @@ on('online', () => {
   heard = state.index;
 });
 
-on('reconnected', closeGap);
+on('listed', closeGap);
 
 on('push', async (push, live) => {
   if (!live) return;

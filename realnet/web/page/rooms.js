@@ -20,9 +20,6 @@ import { count } from './text.js';
 /** online makes an action fail at once while there is no connection. @template T @param {() => Promise<T>} action */
 const online = (action) => () => (state.online ? action() : Promise.reject(new Refusal('E_OFFLINE')));
 
-/** @type {typeof askNow} */
-const query = (what) => online(() => askNow(what))();
-
 /** @param {Op} op @param {Sent.Where} room @param {Sent.ChangeRoom} [fields] */
 export function changeRoom(op, { id, name }, fields) {
   return online(() => run({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } }))();
@@ -55,7 +52,7 @@ export function browseRooms() {
   const more = el('div');
   /** @param {string} after @returns {Promise<void>} */
   const loadPage = (after) => load(more, async () => {
-    const { listing } = await query({ listRooms: { after, limit: 100 } });
+    const { listing } = await askNow({ listRooms: { after, limit: 100 } });
     list.append(...listing.conversations.map((c) => el('li', el('a.stack', { href: linkTo(c.id) }, el('b', c.name),
       el('small', [c.member && 'joined', c.private && 'private', count(c.members, 'member')].filter(Boolean).join(' · '),
         c.topic && [' · ', el('bdi', c.topic)])))));
@@ -88,7 +85,7 @@ export function choosePerson(title = 'Write to somebody', row = personLink) {
     const part = el('div'); // the answer to an earlier text goes into a part that is not shown
     /** @type {Promise<unknown>} */
     const shown = loaded = load(part, async () => {
-      const { page } = await query({ list: { prefix: typed.trim().replace('@', ''), limit: 50 } });
+      const { page } = await askNow({ list: { prefix: typed.trim().replace('@', ''), limit: 50 } });
       return el('ul.rows', page.names.map((name) => el('li', row(name))),
         page.more && el('li.hint', 'There are more. Type the beginning of a name.'),
         page.names.length === 0 && el('li.hint', 'No name begins like that.'));
@@ -122,7 +119,7 @@ function roomDetails(room) {
   const rest = el('div.parts');
   dialog(room.name, topic, room.member && alertChoice(room), rest);
   return load(rest, async () => {
-    const { listing: { conversations: [c], members } } = await query({ listMembers: { room: { id: room.id } } });
+    const { listing: { conversations: [c], members } } = await askNow({ listMembers: { room: { id: room.id } } });
     fill(topic, c.topic);
     return renderMembers(c, members);
   });
@@ -170,7 +167,7 @@ function personDetails(c) {
   if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
   const isShown = thisDialog();
   return load(rest, async () => {
-    const blocked = (await query({ listBlocked: {} })).page.names.includes(c.name);
+    const blocked = (await askNow({ listBlocked: {} })).page.names.includes(c.name);
     const toggle = async () => {
       await run(blocked ? { unblock: { name: c.name } } : { block: { name: c.name } });
       await Promise.all([loadConversations(), isShown() && personDetails(c)]);

@@ -147,9 +147,9 @@ export function run(command, passwords, about) {
 
 /**
  * runNow is run for a dialog that waits for the reply. While the page is offline, it throws a Refusal at once.
- * @param {Command} command @param {Passwords | null} [passwords]
+ * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
  */
-export const runNow = (command, passwords) => (state.online ? run(command, passwords) : Promise.reject(new Refusal('E_UNAVAILABLE')));
+export const runNow = (command, passwords, about) => (state.online ? run(command, passwords, about) : Promise.reject(new Refusal('E_OFFLINE')));
 
 /** @param {string} id */
 export const cancel = (id) => update((box) => Outbox.cancel(box, id));

@@ -27,12 +27,13 @@ export const state = {
  * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while the page was away
  * @property {[summary: Received.Summary, index: number]} summary a server tells how a conversation stands
  * @property {[c: Conversation]} changed the page has taken a new summary of c
- * @property {[]} reconnected the summaries are fresh again after a time offline
+ * @property {[]} listed the summaries are fresh: at the start, and after a time offline
+ * @property {[]} reconnected the same, while a conversation is open
  * @property {[box: Box]} outbox
  */
 
 /** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
-const listeners = { online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], reconnected: [], outbox: [] };
+const listeners = { online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [] };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
 export const on = (event, listener) => listeners[event].push(listener);

@@ -10,7 +10,7 @@ import { NO_CONVERSATION, findConversation, isNewsOf, linkTo, pushedMessage, thr
 import { confirm, dialog, el, field, fill, reconcile, speak, textFields, theDialog, toast } from './dom.js';
 import { keepPlace, placeFor } from './places.js';
 import { describeRow, isEditable, isMine, renderRow } from './row.js';
-import { aboutMessage, run } from './sender.js';
+import { aboutMessage, run, runNow } from './sender.js';
 import { isRoom, on, sleep, state } from './state.js';
 
 const PAGE = 50;
@@ -300,7 +300,7 @@ export class Timeline {
     if (action === 'copyLink') return copyLink(m);
     if (action !== 'unsend') return this.composer?.compose(action, m);
     confirm('Take this message back?', 'Its text is removed for everybody. It may remain in the servers’ logs and backups.',
-      'Take back', () => run({ unsend: { in: { id: m.conversation }, seq } }, null, aboutMessage(m)));
+      'Take back', () => runNow({ unsend: { in: { id: m.conversation }, seq } }, null, aboutMessage(m)));
   }
 
   #lastVisible() {

@@ -89,7 +89,7 @@ async function check(opened) {
 function isQuiet() {
   const idleMs = performance.now() - lastInput;
   if (document.querySelector('#signin:not([hidden])')) return idleMs === Infinity;
-  if (document.querySelector('dialog[open], .composer .context:not(:empty)')) return false;
+  if (document.querySelector('dialog[open]')) return false;
   return document.hidden || (idleMs >= IDLE_MS && !getSelection()?.toString());
 }
 
