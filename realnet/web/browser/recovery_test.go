@@ -92,7 +92,7 @@ func TestPageNoticesARollback(t *testing.T) {
 	serveAgain()
 	for _, tab := range []*tab{ada, bob} {
 		tab.sees("#notice", "went back in time")
-		tab.shows("kept", "new")
+		tab.until("texts('.body').join() === 'kept,new'") // below them, ada is offered her lost text
 	}
 	ada.sees(".failed", "older copy")
 	ada.click("Send again")

@@ -4,7 +4,7 @@ import { request } from './connection.js';
 import { button, checkbox, confirm, dialog, el, field, fill, form, formDialog, inputOf, reconcile, theDialog, thisDialog, toast } from './dom.js';
 import { grant } from './namesake.js';
 import { Refusal } from './refusals.js';
-import { runNow } from './sender.js';
+import { run, runNow } from './sender.js';
 import { sleep, state } from './state.js';
 import { base64, count } from './text.js';
 
@@ -61,7 +61,7 @@ export async function allowSeveralDevices() {
     return dialog('One device at a time', el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'), el('pre', SEVERAL_DEVICES));
   }
   const stillShown = thisDialog();
-  await runNow({ set: { name: 'login-policy', value: 'multi' } });
+  await run({ set: { name: 'login-policy', value: 'multi' } }); // after a sign-in, the page is not online yet
   state.hello.policy.multiLogin = true;
   if (stillShown()) dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
 }
