@@ -120,7 +120,7 @@ func (f *backupFolder) list() error {
 		}
 		f.files = append(f.files, b)
 	}
-	slices.SortFunc(f.files, func(a, b *backupFile) int { return cmp.Or(b.at.Compare(a.at), cmp.Compare(a.name, b.name)) })
+	slices.SortFunc(f.files, f.newestFirst)
 	return err
 }
 
@@ -257,6 +257,18 @@ func (f *backupFolder) notes(now time.Time) (notes []string) {
 		notes = append(notes, "--backup-keep does not delete these from before a restore, recover or rollback: "+f.path(stay[0])+andMore(len(stay)-1))
 	}
 	return notes
+}
+
+// newestFirst orders backups. Within one second, the present cluster's is newer than one from before a recover.
+func (f *backupFolder) newestFirst(a, b *backupFile) int {
+	byCluster := cmp.Compare(a.name, b.name)
+	switch f.prefix {
+	case a.prefix:
+		byCluster = -1
+	case b.prefix:
+		byCluster = 1
+	}
+	return cmp.Or(b.at.Compare(a.at), byCluster)
 }
 
 func andMore(n int) string { return either(n == 0, "", fmt.Sprintf(" (and %d more)", n)) }

@@ -107,3 +107,14 @@ func TestStatusWithoutMajorityNamesBackups(t *testing.T) {
 		t.Errorf("it prints %q, and ends with %q", out.String(), err)
 	}
 }
+
+// Of two backups of one second, that from after a recover is the newer, whichever name comes first.
+func TestBackupsOfOneSecond(t *testing.T) {
+	a, b := &backupFile{name: "a-1", prefix: "a-"}, &backupFile{name: "b-1", prefix: "b-"}
+	for present, earlier := range map[*backupFile]*backupFile{a: b, b: a} {
+		f := &backupFolder{prefix: present.prefix}
+		if f.newestFirst(present, earlier) >= 0 || f.newestFirst(earlier, present) <= 0 {
+			t.Errorf("%s counts as older than %s", present.name, earlier.name)
+		}
+	}
+}
