@@ -24,7 +24,8 @@ func TestOneWayLinkIsAWarning(t *testing.T) {
 	at := func(now time.Duration, want string) {
 		t.Helper()
 		since = s.noteLinks(since, now)
-		if got := strings.Join(s.warnings.list(), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		_, texts := s.warnings.list()
+		if got := strings.Join(texts, "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("at %v: %q, want %q", now, got, want)
 		}
 	}

@@ -39,7 +39,11 @@ func (l *loop) status() *wire.StatusReply {
 	if l.cfg.Backups != nil {
 		reply.Backups = l.cfg.Backups()
 	}
-	reply.Warnings, reply.DateMs = l.warnings.list(), l.cfg.WallDate()
+	reply.WarningTopics, reply.Warnings = l.warnings.list()
+	if st.Mending == "" {
+		reply.ToldWarnings = l.machine.Chat().Warnings()
+	}
+	reply.DateMs = l.cfg.WallDate()
 	reply.RollbackReports = l.rollbackReports()
 	reply.Page, _ = l.page.Load().(string)
 	reply.PageTaken, _ = l.pageTaken.Load().(string)

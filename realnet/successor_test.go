@@ -112,9 +112,10 @@ func TestStaleLimitOutlastsARestart(t *testing.T) {
 		if err := end(); err != nil {
 			t.Fatal(err)
 		}
-		warns := slices.ContainsFunc(s.warnings.list(), func(w string) bool { return strings.Contains(w, "stale reads are refused") })
+		_, texts := s.warnings.list()
+		warns := slices.ContainsFunc(texts, func(w string) bool { return strings.Contains(w, "stale reads are refused") })
 		if warns != c.refuses {
-			t.Errorf("on day %d it warns of %q", c.day, s.warnings.list())
+			t.Errorf("on day %d it warns of %q", c.day, texts)
 		}
 	}
 }

@@ -32,14 +32,15 @@ func (w *warnings) set(topic, text string) (begins bool) {
 	return !had
 }
 
-// list gives the texts in the order of their topics.
-func (w *warnings) list() (texts []string) {
+// list gives the topics in order, and their texts.
+func (w *warnings) list() (topics, texts []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, topic := range slices.Sorted(maps.Keys(w.byTopic)) {
+	topics = slices.Sorted(maps.Keys(w.byTopic))
+	for _, topic := range topics {
 		texts = append(texts, w.byTopic[topic])
 	}
-	return texts
+	return topics, texts
 }
 
 // warn puts text into the server's status, and logs it if the topic had no warning. An empty text ends the topic's warning.

@@ -26,7 +26,7 @@ type serveFlags struct {
 	limits                          realnet.Limits
 	progress                        *progress.Line
 	password                        int
-	staleFor                        time.Duration
+	staleFor, warnAfter             time.Duration
 	web                             webFlags
 	monitoring                      monitoring
 	backups                         schedule
@@ -72,6 +72,7 @@ func newServe(io stdio) *cobra.Command {
 	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
 	fl.IntVar(&f.limits.Calls, "calls-before-login", 100, "calls per second on a connection without a login, after the first 4096 calls")
 	fl.DurationVar(&f.staleFor, "stale-for", 0, "answer stale reads for so long after the last contact with a majority (default 240h)")
+	fl.DurationVar(&f.warnAfter, "warn-after", 10*time.Minute, "tell administrators of a problem that lasts so long; 0: never")
 	f.web.add(fl)
 	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
@@ -97,6 +98,9 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 	}
 	if f.staleFor < 0 {
 		return usage("--stale-for is %v: want a time above 0", f.staleFor)
+	}
+	if f.warnAfter != 0 && f.warnAfter < time.Second {
+		return usage("--warn-after is %v: want at least 1s, or 0 for never", f.warnAfter)
 	}
 	for _, address := range []string{f.advertise, f.peer} {
 		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
@@ -173,6 +177,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, logger) })()
+	defer background(func(ctx context.Context) { warnAdministrators(ctx, f.data, f.warnAfter, logger) })()
 	fmt.Fprintln(io.out, "Starting server. Listening...")
 	defer announce(ctx, server, f.progress, logger)()
 	return server.Serve(ctx)

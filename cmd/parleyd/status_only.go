@@ -43,7 +43,10 @@ func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *s
 	}
 	v := &serverView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
-	v.Wrong = append([]string{}, v.Server.problems(v.Server.State == "leader")...)
+	v.Wrong = []string{}
+	for _, p := range v.Server.problems(v.Server.State == "leader") {
+		v.Wrong = append(v.Wrong, p.text)
+	}
 	if r.GetLeader() == 0 {
 		v.Health, v.Wrong = "no leader", append(v.Wrong, v.Server.ID+" knows no leader")
 	} else {

@@ -42,7 +42,8 @@ type view struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
-	Rollbacks []rollbackView `json:"rollback_reports,omitempty"` // no problems: a device may lie
+	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
+	topics    map[string]string // of the members' problems, by text
 	leading   time.Duration
 	ifNobody  string // what to do if no server answers; empty: nothing is known
 }
@@ -86,6 +87,8 @@ type memberView struct {
 
 	ClockAheadMs  int64 `json:"clock_ahead_ms,omitempty"` // of this machine's, beyond what the round trip explains
 	DetailsHidden bool  `json:"details_hidden,omitempty"` // version, feeds, accounts, sessions and free_bytes are not told
+
+	warningTopics, toldWarnings []string
 
 	unlinked bool // the leader has no link to it
 	leader   uint64
@@ -163,6 +166,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
 	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
+	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
 	d.FsyncUs, d.Build, d.Boot, d.UptimeMs = r.GetFsyncP99Us(), r.GetVersion(), r.GetBoot(), r.GetUptimeMs()
 	d.Feeds, d.Accounts, d.Sessions, d.leader = r.GetFeeds(), r.GetAccounts(), r.GetSessions(), r.GetLeader()
@@ -239,37 +243,45 @@ func (v *view) compare() {
 }
 
 // problems lists what is wrong with one server.
-func (m *memberView) problems(leads bool) (list []string) {
+func (m *memberView) problems(leads bool) (list []problem) {
+	add := func(topic, text string) { list = append(list, problem{m.ID + " " + topic, text}) }
 	if m.State == "down" {
-		list = append(list, m.ID+" does not answer at "+m.Address)
+		add("down", m.ID+" does not answer at "+m.Address)
 	}
 	switch m.Space {
 	case "short":
-		list = append(list, "the disk of "+m.ID+" is filling up: as leader it refuses messages. Make room there")
+		add("disk", "the disk of "+m.ID+" is filling up: as leader it refuses messages. Make room there")
 	case "full":
-		list = append(list, "the disk of "+m.ID+" is full: it takes nothing new. Make room there")
+		add("disk", "the disk of "+m.ID+" is full: it takes nothing new. Make room there")
 	}
 	if m.Mending != "" {
-		list = append(list, fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
+		add("repair", fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
 	}
 	if m.State == "joining" {
-		list = append(list, m.ID+" is new, and still fetches the data")
+		add("joining", m.ID+" is new, and still fetches the data")
 	} else if m.Quarantine != "" {
-		list = append(list, fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
+		add("repair", fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
 	}
 	if m.Aside && m.Mending+m.Quarantine == "" {
-		list = append(list, m.ID+" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
+		add("repair", m.ID+" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
 	}
 	if m.differ && leads {
-		list = append(list, "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
+		add("data", "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
 	}
 	if m.Agrees == "differs" {
-		list = append(list, fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
+		add("data", fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
 	}
-	for _, warning := range m.Warnings {
-		list = append(list, m.ID+": "+warning)
+	for i, warning := range m.Warnings {
+		topic := subject(warning)
+		if i < len(m.warningTopics) {
+			topic = m.warningTopics[i]
+		}
+		add(topic, m.ID+": "+warning)
 	}
-	return append(list, m.backupProblems()...)
+	for _, text := range m.backupProblems() {
+		add("backups", text)
+	}
+	return list
 }
 
 // margin says how many more servers may fail. Only voters that can store a message count.
@@ -292,8 +304,11 @@ func (v *view) margin() string {
 }
 
 func (v *view) weigh() {
+	v.topics = map[string]string{}
 	for _, m := range v.Members {
-		v.Wrong = append(v.Wrong, m.problems(m.ID == v.Leader)...)
+		for _, p := range m.problems(m.ID == v.Leader) {
+			v.Wrong, v.topics[p.text] = append(v.Wrong, p.text), p.topic
+		}
 	}
 	switch {
 	case v.Leader == "":

@@ -25,6 +25,7 @@ var commands = []Command{
 	ChangeRoom{}, Edit{}, Unsend{}, MarkRead{},
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
 	CleanRooms{}, LeaveRooms{}, RevokeInvite{},
+	Warn{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

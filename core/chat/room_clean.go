@@ -111,7 +111,7 @@ func (s *State) bearers(name string) (list []*account) {
 func (r *room) createdBy(bearers []*account) bool {
 	t := &r.thread
 	i, _ := slices.BinarySearchFunc(bearers, UID(t.id), compareUID)
-	if i == 0 || r.key == General {
+	if i == 0 || r.isClusters() {
 		return false
 	}
 	uid := bearers[i-1].uid // who had the name last before the room was made

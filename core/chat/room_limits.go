@@ -97,7 +97,7 @@ func (m *membership) hasWritten() bool { return m.own != "" }
 // chosen says that a membership counts against the member's own limit. Where no row says who made it, it counts once the member
 // has written in the room, as every creator has.
 func (m *membership) chosen() bool {
-	return !m.room.archived && (m.by == m.account.uid || m.by == 0 && m.room.key != General && m.hasWritten())
+	return !m.room.archived && (m.by == m.account.uid || m.by == 0 && !m.room.isClusters() && m.hasWritten())
 }
 
 // A room's creator is the member who joined before its first message. So a room needs a row only once its creator has left, and
@@ -105,11 +105,14 @@ func (m *membership) chosen() bool {
 
 // findCreator follows a change of the members who joined before the first message.
 func (s *State) findCreator(r *room) {
-	if r.creatorLeft || r.key == General {
+	if r.creatorLeft || r.isClusters() {
 		return
 	}
 	s.setCreator(r, r.firstMember())
 }
+
+// isClusters says that the room belongs to the cluster, so it counts against no account.
+func (r *room) isClusters() bool { return r.key == General || r.key == WarningRoom }
 
 func (r *room) firstMember() UID {
 	if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.joined == 0 }); i >= 0 {
@@ -154,7 +157,7 @@ func (s *State) noteLeft(at Stamp, m *membership) {
 func (s *State) checkTallies() error {
 	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
 	for _, r := range s.rooms.all {
-		if !r.creatorLeft && r.key != General && r.creator != r.firstMember() {
+		if !r.creatorLeft && !r.isClusters() && r.creator != r.firstMember() {
 			return fmt.Errorf("room %d has the creator %d, and the first member %d", r.thread.id, r.creator, r.firstMember())
 		}
 		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})

@@ -144,7 +144,7 @@ func (s *State) checkRooms() error {
 func (r *room) check() error {
 	t := &r.thread
 	switch {
-	case !validRoomName(r.name) || refuseTopic(r.topic) != OK:
+	case !validRoomName(r.name) && r.name != WarningRoom || refuseTopic(r.topic) != OK:
 		return errors.New("bad name or topic")
 	case (t.last == 0) != (t.chain == Chain{}):
 		return fmt.Errorf("last %d, chain %x", t.last, t.chain)

@@ -11,7 +11,7 @@
 //
 // command.go lists the commands, and tables.go the kinds of stored state. Each command stands with its bytes and rules in the file of
 // its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room,
-// room_clean, edit, unread. read and view say what may be asked.
+// room_clean, edit, unread, warning. read and view say what may be asked.
 package chat
 
 import "parley/core/row"
@@ -44,6 +44,7 @@ type State struct {
 
 	stretches []stretch          // by their first entries
 	days      map[UID]writingDay // of living accounts; looked up only
+	warnings  []warning          // in the order in which they were told
 
 	invites     []invite // in the order in which they expire
 	operatorSeq uint64   // see ByOperator

@@ -15,6 +15,7 @@ var tables = []*table{
 	roomState, membershipState, readMarkState, unsentState, editState, editLogState, editedState,
 	stretchState,
 	limitState, writingDayState, roomCreatorState, membershipMakerState,
+	warningState,
 }
 
 // Tables lists the row kinds of the chat.

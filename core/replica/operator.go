@@ -91,7 +91,9 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 	if m.outcome.Result.Code == chat.Retry { // a late copy
 		return
 	}
-	if did := chat.Audit(cmd.Command, &m.outcome); did != "" {
+	if did := chat.Audit(cmd.Command, &m.outcome); did != "" && chat.InfoOf(cmd.Command).Background {
+		m.noteAdministered("a server", did, out)
+	} else if did != "" {
 		m.noteAdministered("an operator", did, out)
 	}
 	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {

@@ -207,6 +207,9 @@ func Push(sub uint64, p *replica.Push) lin.Event {
 
 // PushKind returns the kind that an event has in a history.
 func PushKind(p *replica.Push) string {
+	if p.Room == chat.WarningRoom { // no recorded call causes these, so the judge only counts them
+		return "warning"
+	}
 	switch inRoom := p.Room != ""; p.Event.Kind {
 	case chat.MessageEvent:
 		if p.Event.Conversation == 0 && slices.ContainsFunc(p.Names[:], func(name string) bool { return chat.IsRoom(name) || name == "system" }) {

@@ -7917,6 +7917,8 @@ type StatusReply struct {
 	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                           // its wall clock, in Unix milliseconds; 0: it does not say
 	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"` // newest first
 	DetailsHidden   bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`      // the request had no valid proof
+	WarningTopics   []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`      // one for each of warnings; it stays the same while the text changes
+	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`         // the topics of the problems that administrators know of
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -8264,6 +8266,20 @@ func (x *StatusReply) GetDetailsHidden() bool {
 		return x.DetailsHidden
 	}
 	return false
+}
+
+func (x *StatusReply) GetWarningTopics() []string {
+	if x != nil {
+		return x.WarningTopics
+	}
+	return nil
+}
+
+func (x *StatusReply) GetToldWarnings() []string {
+	if x != nil {
+		return x.ToldWarnings
+	}
+	return nil
 }
 
 // RollbackReport says that a device of an account has seen a history that the cluster lacks. The device may lie.
@@ -9350,8 +9366,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xbb\n" +
-	"\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x89\v\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -9402,7 +9417,9 @@ const file_parley_proto_rawDesc = "" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
 	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\x12%\n" +
-	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\"A\n" +
+	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\x12&\n" +
+	"\x0ewarning_topics\x18\xbe\x01 \x03(\tR\rwarningTopics\x12$\n" +
+	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\"A\n" +
 	"\x0eRollbackReport\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\"\xd0\x02\n" +

@@ -1,0 +1,175 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// The servers tell administrators of lasting trouble in a private room. The state keeps what they were told, so they hear of a
+// warning once, and once of its end, however often servers repeat it. WarningWatch decides when to tell.
+
+// WarningRoom is where administrators are warned. Nobody can create a room of this name, because the name is reserved.
+const WarningRoom = "#parley"
+
+// MaxWarning is the length of a warning's text, and of its topic, in bytes.
+const MaxWarning = 1000
+
+const (
+	maxWarnings      = 100 // that are open at once
+	warningRoomTopic = "Warnings of the servers, for administrators"
+)
+
+// warning is one that administrators were told of, and that has not ended.
+type warning struct {
+	index       uint64 // of the entry that told it
+	topic, text string
+}
+
+// Warn tells administrators of a warning, unless they know of one with that topic. Without a Text it tells them that the warning
+// has ended, if they know of it. With no administrator to tell, it is refused with E_NO_SUCH_USER.
+type Warn struct {
+	Topic string // what the warning is about. It stays the same while numbers in the text change
+	Text  string
+	Date  int64 // the server's: a leader that no client calls does not know the date
+}
+
+func (Warn) info() Info {
+	return Info{Kind: 50, Name: "warn", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true}
+}
+
+func (c Warn) appendTo(b []byte) []byte {
+	return appendNumber(appendText(appendText(b, c.Topic), c.Text), zigzag(c.Date))
+}
+
+func (Warn) decode(r *reader) Command {
+	return Warn{Topic: r.text(), Text: r.text(), Date: unzigzag(r.number())}
+}
+
+func (c Warn) apply(s *State, x execution) {
+	x.at.Date = c.Date
+	switch i := s.findWarning(c.Topic); {
+	case c.Text == "" && i >= 0:
+		s.endWarning(x.at, i, x.out)
+	case c.Text != "" && i < 0:
+		s.beginWarning(x.at, warning{x.at.Index, strings.Clone(c.Topic), strings.Clone(c.Text)}, x.out)
+	}
+}
+
+func (c Warn) audit(*Outcome) string {
+	if c.Text == "" {
+		return fmt.Sprintf("ended the warning %q", c.Topic)
+	}
+	return fmt.Sprintf("warned the administrators: %q", c.Text)
+}
+
+// Warnings lists the topics of the warnings that administrators know of, and that have not ended.
+func (s *State) Warnings() (topics []string) {
+	for _, w := range s.warnings {
+		topics = append(topics, w.topic)
+	}
+	return topics
+}
+
+func (s *State) findWarning(topic string) int {
+	return slices.IndexFunc(s.warnings, func(w warning) bool { return w.topic == topic })
+}
+
+func (s *State) refuseWarning(w warning) Code {
+	switch {
+	case w.text == "" || !validText(w.topic) || !validText(w.text):
+		return BadText
+	case max(len(w.topic), len(w.text)) > MaxWarning || len(s.warnings) >= maxWarnings:
+		return TooLarge
+	}
+	return OK
+}
+
+func (s *State) beginWarning(at Stamp, w warning, out *Outcome) {
+	if out.Result.Code = s.refuseWarning(w); out.Result.Code != OK {
+		return
+	}
+	if !s.tellAdministrators(at, "Warning: "+w.text, out) {
+		out.Result.Code = NoSuchUser
+		return
+	}
+	s.warnings = append(s.warnings, w)
+	s.touchRow(warningTable, rowKey{w.index})
+}
+
+func (s *State) endWarning(at Stamp, i int, out *Outcome) {
+	w := s.warnings[i]
+	s.warnings = slices.Delete(s.warnings, i, i+1)
+	s.touchRow(warningTable, rowKey{w.index})
+	s.tellAdministrators(at, "Resolved: "+w.text, out)
+}
+
+func (a *account) isWarned() bool { return a.admin && !a.suspended }
+
+// tellAdministrators writes into the WarningRoom, and reports whether anybody is there to read it. It first makes the administrators
+// its only members, so no other rule needs to know of the room: whoever was demoted or invited meanwhile is out before the text comes.
+func (s *State) tellAdministrators(at Stamp, text string, out *Outcome) bool {
+	if !slices.ContainsFunc(s.byKey, (*account).isWarned) {
+		return false
+	}
+	r := s.room(Where{Name: WarningRoom})
+	if r == nil { // this is the first warning, or the room was archived
+		r = s.openRoom(at, WarningRoom)
+		r.private, r.topic = true, warningRoomTopic
+	}
+	for _, a := range s.byKey { // before others leave: a private room without members is archived
+		if a.isWarned() && r.member(a) == nil && len(r.members) < mostMembers {
+			s.tellJoined(at, s.join(r, a), out)
+		}
+	}
+	for _, m := range slices.Clone(r.members) {
+		if !m.account.isWarned() {
+			s.tellLeft(at, m, true, out)
+			s.leave(at, m)
+		}
+	}
+	if r.archived { // others had filled it
+		return s.tellAdministrators(at, text, out)
+	}
+	s.post(at, r, &account{}, Message{Body: text}, out) // no account has the uid 0: it is shown as "system"
+	return true
+}
+
+var warningTable = &row.Table{
+	Name: "warning", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("told"), row.Column{Name: "topic", Kind: row.Text}, row.Column{Name: "text", Kind: row.Text}),
+}
+
+var warningState = &table{
+	Table: warningTable, check: checkedElsewhere, // when they are loaded
+	forget:  outlivesAccounts,
+	loadRow: (*State).loadWarning, salvage: salvagedAtTeams((*State).loadWarning),
+	rows: func(s *State, each func(row.Row)) {
+		for _, w := range s.warnings {
+			each(w.row())
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		i, found := slices.BinarySearchFunc(s.warnings, key[0], func(w warning, index uint64) int { return cmp.Compare(w.index, index) })
+		if !found {
+			return row.Row{}, false
+		}
+		return s.warnings[i].row(), true
+	},
+}
+
+func (w warning) row() row.Row {
+	return row.Row{Table: warningTable, Values: []row.Value{row.I(int64(w.index)), row.S(w.topic), row.S(w.text)}}
+}
+
+func (s *State) loadWarning(v []row.Value) error {
+	w := warning{uint64(v[0].Int), strings.Clone(v[1].Str), strings.Clone(v[2].Str)}
+	if s.refuseWarning(w) != OK || s.findWarning(w.topic) >= 0 {
+		return fmt.Errorf("the warning of entry %d has a bad text or another's topic, or is one too many", w.index)
+	}
+	s.warnings = append(s.warnings, w)
+	return nil
+}

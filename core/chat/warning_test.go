@@ -1,0 +1,97 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// warned gives a warning, and says who got which message.
+func (w *world) warned(topic, text string) string {
+	w.t.Helper()
+	if code := w.operate(Warn{Topic: topic, Text: text, Date: 7}).Code; code != OK {
+		return string(code)
+	}
+	var told []string
+	for _, e := range w.out.Events {
+		if e.Kind == MessageEvent {
+			told = append(told, w.s.ShownName(e.Account))
+		}
+	}
+	if m := w.out.Message; m != nil {
+		return fmt.Sprintf("%s to %s: %s", w.s.ShownName(m.Author), strings.Join(told, " "), m.Body)
+	}
+	return ""
+}
+
+// Administrators hear once of a warning and once of its end. Only those who have the role at that moment do.
+func TestWarningsReachAdministratorsOnce(t *testing.T) {
+	w, room := withRooms(t), Where{Name: WarningRoom}
+	w.raiseToTeams()
+	w.refused(dev("ada"), ChangeRoom{Op: CreateRoom, Room: room}, BadName)
+	w.operate(SetRole{"eve", false})
+	equal(t, "without an administrator", w.warned("n3 down", "n3 is down"), string(NoSuchUser))
+	w.operate(SetRole{"ada", true})
+	w.operate(SetRole{"bob", true})
+	equal(t, "first", w.warned("n3 down", "n3 is down"), "system to ada bob: Warning: n3 is down")
+	equal(t, "unread", w.summary("ada", room).Unread, 1)
+	equal(t, "again", w.warned("n3 down", "n3 is still down"), "")
+	w.refused(dev("eve"), ChangeRoom{Op: JoinRoom, Room: room}, NoSuchRoom)
+
+	w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: room, User: "eve"})
+	w.must(dev("ada"), ChangeRoom{Op: LeaveRoom, Room: room})
+	w.operate(SetRole{"bob", false})
+	equal(t, "end", w.warned("n3 down", ""), "system to ada: Resolved: n3 is down")
+	equal(t, "end again", w.warned("n3 down", ""), "")
+
+	w.must(dev("ada"), ChangeRoom{Op: ArchiveRoom, Room: room})
+	equal(t, "in a new room", w.warned("n3 down", "n3 is down"), "system to ada: Warning: n3 is down")
+	equal(t, "too long", w.warned("n1 disk", strings.Repeat("x", MaxWarning+1)), string(TooLarge))
+	equal(t, "no text", w.warned("n1 disk", "\xff"), string(BadText))
+	w.operate(Suspend{"ada"})
+	equal(t, "an end that nobody hears", w.warned("n3 down", ""), "")
+	equal(t, "open", len(w.s.Warnings()), 0)
+}
+
+// A warning is told when it has lasted ten minutes, and its end after one. Each letter of a script is a minute of looks: w has the
+// warning, a dot does not, s is its server's silence, capitals are seen by a follower, - has no looks, and r restarts the watch.
+func TestWarningWatch(t *testing.T) {
+	for script, want := range map[string]string{
+		"wwwwwwwww..wwwwwwwww":     "",
+		"wwwwwwwwwwwwwwwwwwwwww..": "10m15s begins; 23m0s ends; ",
+		"WWWWWWWWWWWWw":            "12m15s begins; ",
+		"wwwwwwwwwwwsssss..":       "10m15s begins; 17m0s ends; ",
+		"wwwwwwwwwwwr..":           "10m15s begins; 12m15s ends; ",
+		"wwwwwwwwwww--..":          "10m15s begins; 14m15s ends; ",
+		"wwwww-----wwwww":          "",
+	} {
+		watch, got := WarningWatch{After: 10 * time.Minute}, ""
+		var l WarningLook
+		for _, minute := range script {
+			if minute == 'r' {
+				watch = WarningWatch{After: watch.After}
+				continue
+			}
+			for range time.Minute / watch.Interval() {
+				l.Now, l.Leads, l.Seen, l.Silent = l.Now+watch.Interval(), minute != 'W', nil, nil
+				switch minute {
+				case '-':
+					continue
+				case 'w', 'W':
+					l.Seen = []Warn{{Topic: "n3 disk", Text: "full"}}
+				case 's':
+					l.Silent = []string{"n3"}
+				}
+				for _, warn := range watch.Look(l) {
+					if l.Told = nil; warn.Text == "" {
+						got += fmt.Sprint(l.Now, " ends; ")
+					} else {
+						l.Told, got = []string{warn.Topic}, got+fmt.Sprint(l.Now, " begins; ")
+					}
+				}
+			}
+		}
+		equal(t, script, got, want)
+	}
+}
