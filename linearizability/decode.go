@@ -25,7 +25,7 @@ func (e *FormatError) Error() string {
 }
 
 // Read reads a history and refuses, with a *FormatError, what is none: it is strict about fields,
-// types and the order of events. Gzip, UTF-16, a byte-order mark and empty lines are no part of it. A last line
+// types, Unicode and the order of events. Gzip, UTF-16, a byte-order mark and empty lines are no part of it. A last line
 // that is cut is dropped, for that is how a killed recorder stops; that the end is missing is for Check to say.
 func Read(r io.Reader) (*History, error) { return ReadWith(r, ReadOptions{}) }
 
@@ -132,10 +132,14 @@ func (d *decoder) decode(line int, b []byte) error {
 	d.pairs = d.pairs[:0]
 	var p problem
 	switch {
+	case bytes.Contains(b, []byte(halfAPair)):
+		p = problem{"", "not Unicode: it has half of a surrogate pair, and the other half is missing"}
 	case !utf8.Valid(b):
 		p = problem{"", "not UTF-8"}
 	case !json.Valid(b):
 		p = problem{"", notJSON(b)}
+	case loneSurrogate(b) != nil:
+		p = problem{"", fmt.Sprintf("not Unicode: the escape %s is half of a surrogate pair, and the other half is missing", loneSurrogate(b))}
 	case !d.begun:
 		p = d.meta(b)
 	default:

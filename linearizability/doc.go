@@ -34,6 +34,7 @@
 //	history.go, shape.go   what can be recorded; each line of the file has one shape
 //	decode.go, encode.go   the file; strict in reading, one Write per event in writing
 //	unwrap.go              what others put around it: gzip, UTF-16
+//	unicode.go             texts that are not valid Unicode
 //	scan.go                lines as our encoder writes them, read fast
 //	pack.go, words.go,
 //	blocks.go, numbering.go   a history as it is kept: fifteen bytes an event

@@ -4,10 +4,11 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"encoding/binary"
 	"fmt"
 	"io"
 
-	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // unwrap takes off what editors, shells and mail put around a file: gzip, UTF-16, a byte-order mark.
@@ -30,18 +31,24 @@ func unwrap(r io.Reader) (*bufio.Reader, error) {
 			return nil, &FormatError{1, "", "it is packed with " + name + ": unpack it first"}
 		}
 	}
-	order := unicode.LittleEndian
+	var order binary.ByteOrder = binary.LittleEndian
 	switch {
 	case bytes.HasPrefix(head, byteOrderMark):
-		_, err := in.Discard(len(byteOrderMark))
-		return in, err
+		return withoutMark(in), nil
 	case bytes.HasPrefix(head, []byte("\xfe\xff")), bytes.HasPrefix(head, []byte("\x00{")):
-		order = unicode.BigEndian
+		order = binary.BigEndian
 	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("{\x00")):
 	default:
 		return in, nil
 	}
-	return bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in), 1<<16), nil
+	return withoutMark(bufio.NewReaderSize(transform.NewReader(in, fromUTF16{order: order}), 1<<16)), nil
+}
+
+func withoutMark(in *bufio.Reader) *bufio.Reader {
+	if head, _ := in.Peek(len(byteOrderMark)); bytes.Equal(head, byteOrderMark) {
+		_, _ = in.Discard(len(head)) // they are in the buffer
+	}
+	return in
 }
 
 // gzipped says of its errors where they come from.
