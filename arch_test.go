@@ -66,7 +66,7 @@ var rooms = []room{
 	{name: "sim/explore", ours: "core/raft", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session " + goja},
 	// The judge shares no code with what it judges.
-	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/encoding/unicode", tests: goCmp + " " + rapid},
+	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	// What people type, paste and save, for both programs and the page.
