@@ -133,12 +133,18 @@ const tokenPrefix = "parley1-"
 // inviteOnlyPrefix is refused by programs that would overlook InviteOnly, and found an open cluster with the token.
 const inviteOnlyPrefix = "parley2-"
 
+// teamPrefix is refused by programs that would overlook the settings of level Teams, and begin with other rows.
+const teamPrefix = "parley3-"
+
 // Token is the birth as one word, to be given to the other founders. Whoever has it can pose as one.
 func (b *Birth) Token() string {
 	text, _ := json.Marshal(b.file()) // plain data
 	sum := sha256.Sum256(text)
 	prefix := tokenPrefix
-	if b.Settings.InviteOnly {
+	switch s := b.Settings; {
+	case s.MinPassword != 0 || s.BackupEverySec != 0 || s.BackupKeep != 0:
+		prefix = teamPrefix
+	case s.InviteOnly:
 		prefix = inviteOnlyPrefix
 	}
 	return prefix + base64.RawURLEncoding.EncodeToString(append(text, sum[:4]...))
@@ -147,8 +153,10 @@ func (b *Birth) Token() string {
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
 	rest, ok := strings.CutPrefix(pasted.Token(token), tokenPrefix)
-	if !ok {
-		rest, ok = strings.CutPrefix(rest, inviteOnlyPrefix)
+	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix} {
+		if !ok {
+			rest, ok = strings.CutPrefix(rest, prefix)
+		}
 	}
 	if !ok {
 		return Birth{}, fmt.Errorf("not a cluster token: those begin with %q", tokenPrefix)

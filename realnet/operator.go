@@ -98,8 +98,8 @@ func (s *Server) complete(cmd chat.Command, password string) (chat.Command, erro
 			return nil, errors.New("this cluster has no passwords: its auth is open")
 		case password == "":
 			return nil, errors.New("it is empty")
-		case tooShort(c, &wire.Secrets{NewPassword: password}, s.cfg.Password):
-			return nil, fmt.Errorf("it needs at least %d characters", s.cfg.Password)
+		case tooShort(c, &wire.Secrets{NewPassword: password}, s.minPassword()):
+			return nil, fmt.Errorf("it needs at least %d characters", s.minPassword())
 		}
 		return chat.SetPassword{Name: c.Name, Hash: s.cfg.Argon.hash(password)}, nil
 	}

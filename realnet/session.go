@@ -287,7 +287,7 @@ func (s *Server) policy() *wire.Policy {
 	return &wire.Policy{
 		OpenAuth: set.OpenAuth, MultiLogin: set.MultiLogin,
 		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody),
-		MinPassword: uint32(s.cfg.Password), InviteOnly: set.InviteOnly,
+		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly,
 	}
 }
 
@@ -370,7 +370,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 		call.Conn, call.Origin = c.conn, c.origin
-		call.Short = tooShort(call.Command, &secrets, c.server.cfg.Password)
+		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
 		if call.Secret {
 			h.keep = append(h.keep, keptSecret{call.ID, secrets})
 		}

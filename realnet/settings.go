@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -14,6 +15,14 @@ func (s *Server) noteSettings() {
 	if now := s.machine.Settings(); now != *s.settings.Load() && now != (chat.Settings{}) {
 		s.settings.Store(new(now))
 	}
+}
+
+// Settings are the cluster's, as far as this server has applied the log.
+func (s *Server) Settings() chat.Settings { return *s.settings.Load() }
+
+// minPassword is how many characters a new password has at least. The server's own configuration wins over the cluster's setting.
+func (s *Server) minPassword() int {
+	return max(0, cmp.Or(s.cfg.Password, s.settings.Load().MinPassword))
 }
 
 // logIgnored says what in node.json has no effect. The server starts all the same: a later version may have written the file.

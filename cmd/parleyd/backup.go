@@ -397,7 +397,9 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 					return notMade(dir, err, "restore never touches existing data; nothing was changed")
 				}
 				fmt.Fprintf(io.err, "restored index %d of %s\n", b.Head.Index, file)
-				fmt.Fprintln(io.err, "a backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
+				if h.Settings.BackupEverySec == 0 {
+					fmt.Fprintln(io.err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
+				}
 				if f.token == "" && !cmd.Flags().Changed("peers") {
 					fmt.Fprintf(io.err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
 						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, shell.Path(dir), f.name)

@@ -7,58 +7,108 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"parley/core/chat"
 	"parley/realnet"
 )
 
-// backupPlan says where and how often a server makes backups. The server remembers it.
+// backupPlan says where and how often a server makes backups. It comes from the server's own flags and from the cluster's
+// settings, and the flags win. The server remembers both.
 type backupPlan struct {
 	dir   string // absolute; empty: it makes none
 	every realnet.Lifetime
 	keep  int
+
+	own, cluster backupChoice
+	formerDir    string // own.dir before this start; it stays remembered while the new folder fails
 
 	// These two show that the folder has lost something, also after a restart.
 	last  string // the name of the latest backup
 	mount string // the mount point of the disk that has it
 }
 
-var defaultPlan = backupPlan{every: realnet.Lifetime(24 * time.Hour), keep: 7}
+// backupChoice is what a server or its cluster asks for, as a command line has it. Empty: nothing.
+type backupChoice struct{ dir, every, keep string }
 
-// recallPlan gives the plan of the server in data, after the changes that its flags ask for.
-func recallPlan(data string, flags remembered) (backupPlan, error) {
-	old, err := recall(data)
-	dir, named := flags["backups"]
-	if !named {
-		dir = old["backups"]
+var defaultPlan = backupPlan{every: realnet.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
+
+// defaultBackupFolder is for a server that was given none. Only the data directory is sure to be writable, and to outlast a
+// container. The service has a folder of its own.
+func defaultBackupFolder(data string) string {
+	if whole, err := absolute(data); err == nil {
+		data = whole
 	}
+	return either(dirOf(data).service, serviceBackups, filepath.Join(data, "backups"))
+}
+
+// clusterBackups is the cluster's schedule, as changes for recallPlan.
+func clusterBackups(s chat.Settings) remembered {
+	return remembered{
+		"cluster-backup-every": either(s.BackupEverySec == 0, "", fmt.Sprint(s.BackupEverySec, "s")),
+		"cluster-backup-keep":  either(s.BackupKeep == 0, "", fmt.Sprint(s.BackupKeep)),
+	}
+}
+
+// recallPlan gives the plan of the server in data, after some changes.
+func recallPlan(data string, changes remembered) (backupPlan, error) {
+	old, err := recall(data)
+	r := old.with(changes)
 	p := defaultPlan
-	if p.dir = dir; dir == old["backups"] {
+	p.own, p.formerDir = backupChoice{r["backups"], r["backup-every"], r["backup-keep"]}, old["backups"]
+	p.cluster = backupChoice{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
+	switch {
+	case p.own.dir == off:
+	case p.own.dir != "":
+		p.dir = p.own.dir
+	case p.cluster.every != "":
+		p.dir = defaultBackupFolder(data)
+	}
+	if p.dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
 		p.last, p.mount = old["last-backup"], old["backup-mount"]
 	}
-	if text := cmp.Or(flags["backup-every"], old["backup-every"]); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
-		p.every, err = defaultPlan.every, fmt.Errorf("%s is damaged: backup-every is %q", rememberedFile(data), text)
+	if text := cmp.Or(p.own.every, p.cluster.every); text != "" && (p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
+		p.every, p.own.every, err = defaultPlan.every, "", fmt.Errorf("%s is damaged: backup-every is %q", rememberedFile(data), text)
 	}
-	if text := cmp.Or(flags["backup-keep"], old["backup-keep"]); text != "" {
+	if text := cmp.Or(p.own.keep, p.cluster.keep); text != "" {
 		if p.keep, _ = strconv.Atoi(text); p.keep < 1 {
-			p.keep, err = defaultPlan.keep, fmt.Errorf("%s is damaged: backup-keep is %q", rememberedFile(data), text)
+			p.keep, p.own.keep, err = defaultPlan.keep, "", fmt.Errorf("%s is damaged: backup-keep is %q", rememberedFile(data), text)
 		}
 	}
-	if err != nil && !named {
-		return defaultPlan, fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, or with --backups off", err)
+	if _, named := changes["backups"]; err != nil && !named {
+		return defaultPlan, fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, --backups default or --backups off", err)
 	}
 	return p, nil
 }
 
 func (p backupPlan) save(data string) error {
-	return remember(data, remembered{"backups": p.dir, "backup-every": p.every.String(), "backup-keep": strconv.Itoa(p.keep),
-		"last-backup": p.last, "backup-mount": p.mount})
+	return remember(data, remembered{
+		"backups": p.own.dir, "backup-every": p.own.every, "backup-keep": p.own.keep,
+		"cluster-backup-every": p.cluster.every, "cluster-backup-keep": p.cluster.keep,
+		"last-backup": p.last, "last-backup-folder": either(p.last == "", "", p.dir), "backup-mount": p.mount,
+	})
+}
+
+// origin says who has asked for the plan, and how to end it.
+func (p backupPlan) origin() string {
+	switch {
+	case p.own.dir == off:
+		return "--backups off is remembered; --backups DIR schedules them, and --backups default follows the cluster"
+	case p.dir == "":
+		return "--backups DIR schedules them, and parleyd set backup-every 1d does for all servers"
+	case p.own == backupChoice{}:
+		return "the cluster's settings say so; --backups off ends them here, and parleyd set backup-every off everywhere"
+	}
+	return "this server remembers its flags; --backups off ends them, and --backups default follows the cluster"
 }
 
 // schedule is the part of serve that makes backups.
@@ -70,54 +120,67 @@ type schedule struct {
 
 func (s *schedule) add(cmd *cobra.Command) {
 	s.given = defaultPlan
-	cmd.Flags().StringVar(&s.given.dir, "backups", "", "make verified backups in `DIR`, best on another disk; remembered until --backups off")
-	cmd.Flags().Var(&s.given.every, "backup-every", "time between scheduled backups, such as 6h; remembered")
+	cmd.Flags().StringVar(&s.given.dir, "backups", "", "make verified backups in `DIR`, best on another disk; off: none; default: as the cluster's settings say; remembered")
+	cmd.Flags().Var(&s.given.every, "backup-every", "time between this server's backups, such as 6h; remembered")
 	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups; remembered")
-	cmd.PostRunE = func(cmd *cobra.Command, _ []string) error { // join --no-serve leaves the flags to the first start
-		if noServe, _ := cmd.Flags().GetBool("no-serve"); !noServe {
-			return nil
-		}
-		if err := s.check(cmd); err != nil || len(s.flags) == 0 {
-			return err
-		}
-		data := cmd.Flag("data").Value.String()
-		plan, err := recallPlan(data, s.flags)
-		if err != nil {
-			return err
-		}
-		return refuse(data, plan.save(data))
-	}
 }
 
 // check takes the flags that were given. Each changes its own part of the plan.
-func (s *schedule) check(cmd *cobra.Command) error {
+func (s *schedule) check(flags *pflag.FlagSet) error {
 	s.flags = remembered{}
-	for _, name := range []string{"backup-every", "backup-keep"} {
-		if flag := cmd.Flag(name); flag.Changed {
-			s.flags[name] = flag.Value.String()
-		}
-	}
-	needsFolder, dir := len(s.flags) > 0, s.given.dir
-	switch named := cmd.Flags().Changed("backups"); {
-	case named && (dir == "off" || dir == ""):
-		dir, s.flags["backups"] = "", ""
-	case named:
+	switch dir := s.given.dir; {
+	case !flags.Changed("backups"):
+	case dir == off || dir == "":
+		s.flags["backups"] = off
+	case dir == byDefault:
+		s.flags = remembered{"backups": "", "backup-every": "", "backup-keep": ""}
+	default:
 		whole, err := absolute(dir)
 		if err != nil {
 			return usage("--backups: %v", err)
 		}
 		s.flags["backups"] = whole
-	case needsFolder:
-		plan, _ := recallPlan(cmd.Flag("data").Value.String(), nil) // --backups also mends a damaged one
-		dir = plan.dir
 	}
-	if needsFolder && dir == "" {
-		return usage("say where backups go: --backups DIR")
+	for _, name := range []string{"backup-every", "backup-keep"} {
+		if flag := flags.Lookup(name); flag.Changed {
+			s.flags[name] = flag.Value.String()
+		}
 	}
 	if s.given.keep < 1 || time.Duration(s.given.every) < time.Second {
 		return usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s", s.given.keep, s.given.every)
 	}
 	return nil
+}
+
+// checkFolder refuses flags that would change a schedule which the server in data does not have.
+func (s *schedule) checkFolder(data string) error {
+	if s.flags["backup-every"]+s.flags["backup-keep"] == "" {
+		return nil
+	}
+	if plan, _ := lastKnownPlan(data, s.flags); plan.dir == "" { // --backups also mends a damaged one
+		return usage("say where backups go: --backups DIR")
+	}
+	return nil
+}
+
+// lastKnownPlan is recallPlan for a server that may not have run yet. That one knows the settings which the cluster began with.
+func lastKnownPlan(data string, changes remembered) (backupPlan, error) {
+	if home, err := realnet.LoadHome(data); err == nil && !holds(data, "lives") {
+		changes = changes.with(clusterBackups(home.Settings))
+	}
+	return recallPlan(data, changes)
+}
+
+// leave remembers the flags for the first start of the server in data.
+func (s *schedule) leave(data string) error {
+	if err := s.checkFolder(data); err != nil || len(s.flags) == 0 {
+		return err
+	}
+	plan, err := lastKnownPlan(data, s.flags)
+	if err != nil {
+		return err
+	}
+	return refuse(data, plan.save(data))
 }
 
 // absolute is filepath.Abs, but .. means what it means to the system, also if a link led to the working directory.
@@ -132,13 +195,32 @@ func absolute(path string) (string, error) {
 	return filepath.Join(wd, path), err
 }
 
-// run makes backups of the server in data until ctx ends. That server is open, so a start that is refused changes no plan.
-func (s *schedule) run(ctx context.Context, data string, log *slog.Logger) {
+// run makes backups of the server in data until ctx ends, and begins anew when the cluster's schedule changes. That server is
+// open, so a start that is refused changes no plan.
+func (s *schedule) run(ctx context.Context, data string, settings func() chat.Settings, log *slog.Logger) {
+	for ctx.Err() == nil {
+		cluster := clusterBackups(settings())
+		planned, end := context.WithCancel(ctx)
+		var following sync.WaitGroup
+		following.Go(func() { s.follow(planned, data, s.flags.with(cluster), log) })
+		for ctx.Err() == nil && maps.Equal(cluster, clusterBackups(settings())) {
+			select {
+			case <-time.After(time.Second):
+			case <-ctx.Done():
+			}
+		}
+		end()
+		following.Wait()
+	}
+}
+
+// follow carries out one plan.
+func (s *schedule) follow(ctx context.Context, data string, changes remembered, log *slog.Logger) {
 	before, _ := recallPlan(data, nil)
-	plan, err := recallPlan(data, s.flags)
+	plan, err := recallPlan(data, changes)
 	home, unknown := realnet.LoadHome(data)
 	err = errors.Join(err, unknown)
-	if err == nil && plan.dir == "" && len(s.flags) > 0 {
+	if err == nil && plan.dir == "" {
 		if err = plan.save(data); err != nil {
 			err = fmt.Errorf("they are off only until the next start: %w", err)
 		}
@@ -151,9 +233,10 @@ func (s *schedule) run(ctx context.Context, data string, log *slog.Logger) {
 		log.Error("this server makes no backups", "err", err)
 		s.report.Store(&backupReport{every: plan.every, problems: []string{err.Error()}})
 	case plan.dir == "":
-		log.Info("this server makes no backups; --backups DIR schedules them")
+		log.Info("this server makes no backups: " + plan.origin())
+		s.report.Store(nil)
 	default:
-		log.Info("backups are scheduled; --backups off ends them", "folder", plan.dir, "every", plan.every.String(), "keep", plan.keep)
+		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.dir, "every", plan.every.String(), "keep", plan.keep)
 		newScheduler(data, home, plan, &s.backupState, log).run(ctx)
 	}
 }
@@ -163,9 +246,9 @@ func newBackupSchedule(io stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schedule --data DIR",
 		Short: "Show a server's backup schedule, and check its backups",
-		Long: "schedule shows what the server in DIR remembers of serve's --backups, --backup-every and --backup-keep, and\n" +
-			"checks each of its backups. It exits with 1 if there is a schedule but no good backup.\n" +
-			"parleyd serve --backups off ends the schedule.",
+		Long: "schedule shows where and how often the server in DIR makes backups, and checks each of them. It exits with 1 if\n" +
+			"there is a schedule but no good backup. The schedule comes from the cluster's settings backup-every and\n" +
+			"backup-keep, or from the server's own flags. parleyd serve --backups off ends it.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
 	}
@@ -181,7 +264,7 @@ func showSchedule(ctx context.Context, io stdio, data string) error {
 	if err != nil {
 		return refuse(data, err)
 	}
-	plan, err := recallPlan(data, nil)
+	plan, err := lastKnownPlan(data, nil)
 	if err != nil {
 		return config(err, "")
 	}

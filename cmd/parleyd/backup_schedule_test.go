@@ -26,10 +26,13 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 	start := func(want string, flags ...string) {
 		t.Helper()
 		var s schedule
-		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, Run: func(*cobra.Command, []string) {}}
+		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := s.check(cmd.Flags()); err != nil {
+				return err
+			}
+			return s.leave(data)
+		}}
 		s.add(cmd)
-		cmd.Flags().String("data", data, "")
-		cmd.Flags().Bool("no-serve", true, "")
 		cmd.SetArgs(append([]string{}, flags...))
 		err := cmd.Execute()
 		plan, damaged := recallPlan(data, nil)

@@ -254,13 +254,24 @@ func (s *scheduler) expect(bytes int64, what string) (done func()) {
 	}
 }
 
+// newFolderFails says that the folder was given at this start, and cannot take a backup. It may be a typo.
+func (s *scheduler) newFolderFails() bool {
+	exit, _ := errors.AsType[*exitError](s.failed)
+	noMajority := exit != nil && exit.code == exitNobody
+	return s.plan.own.dir != "" && s.plan.own.dir != s.plan.formerDir && s.plan.last == "" && (s.blocked != nil || s.failed != nil && !noMajority)
+}
+
 func (s *scheduler) save() {
-	if s.plan == s.saved {
+	plan := s.plan
+	if s.newFolderFails() {
+		plan.own.dir = plan.formerDir
+	}
+	if plan == s.saved {
 		return
 	}
-	err := s.plan.save(s.data)
+	err := plan.save(s.data)
 	if err == nil {
-		s.saved = s.plan
+		s.saved = plan
 	} else if s.unsaved == nil {
 		s.log.Error("the backup schedule cannot be remembered", "err", err)
 	}
@@ -280,6 +291,11 @@ func (s *scheduler) report() {
 	}
 	if err := cmp.Or(s.blocked, s.failed); err != nil {
 		r.problems = append(r.problems, err.Error())
+		if s.newFolderFails() {
+			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.dir)+" is not remembered until it has taken a backup")
+		} else if s.plan.own.dir != "" {
+			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.dir)+" is remembered; a start with --backups default or --backups off ends that")
+		}
 	}
 	switch lost := s.folder.path(s.lost.name) + " is lost: " + s.lost.why; {
 	case s.lost.name == "":

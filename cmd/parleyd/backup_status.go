@@ -89,7 +89,7 @@ func (v *view) printBackups(w io.Writer) {
 		m.printBackup(w)
 	}
 	if !slices.ContainsFunc(v.Members, func(m memberView) bool { return m.Backups != nil }) {
-		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR\n", either(v.Up < v.Size, "that is up ", ""))
+		fmt.Fprintf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n", either(v.Up < v.Size, "that is up ", ""))
 	}
 }
 

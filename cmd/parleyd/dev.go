@@ -53,6 +53,7 @@ func (f *devFlags) run(cmd *cobra.Command, io stdio) error {
 	if err := f.prepare(cmd, members); err != nil {
 		return err
 	}
+	f.policy.tellTeam(io.err, f.dir(members[0]))
 	var invite []byte
 	if home, err := realnet.LoadHome(f.dir(members[0])); err == nil && home.Settings.InviteOnly {
 		dir := f.dir(members[0])

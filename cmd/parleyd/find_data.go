@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	serviceData  = "/var/lib/parley" // the directory of a server that runs as a service
-	dataVariable = "PARLEYD_DATA"
+	serviceData    = "/var/lib/parley" // the directory of a server that runs as a service
+	serviceBackups = "/var/backups/parley"
+	dataVariable   = "PARLEYD_DATA"
 )
 
 // findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a directory

@@ -9,62 +9,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/core/chat"
 	"parley/realnet"
 )
-
-// policyFlags are the replicated settings that can be chosen when a cluster is born.
-type policyFlags struct {
-	auth, login, registration string
-	rate, queue               int
-}
-
-var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue"}
-
-func (p *policyFlags) add(cmd *cobra.Command) {
-	d := chat.DefaultSettings()
-	f := cmd.Flags()
-	f.StringVar(&p.auth, "auth", "password", "`password`, or open: anyone may be anyone")
-	f.StringVar(&p.login, "login-policy", "exclusive", "`exclusive`: one device at a time; or multi")
-	f.StringVar(&p.registration, "registration", "open", "who can sign up: `open` (anybody), invite, or closed (nobody)")
-	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "messages per second and account, 0: unlimited")
-	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "undelivered events per account")
-}
-
-func (p *policyFlags) settings() (chat.Settings, error) {
-	s := chat.DefaultSettings()
-	var err error
-	choose := func(name, value, no, yes string) bool {
-		if value != no && value != yes {
-			err = errors.Join(err, usage("--%s is %q, want %s or %s", name, value, no, yes))
-		}
-		return value == yes
-	}
-	s.OpenAuth = choose("auth", p.auth, "password", "open")
-	s.MultiLogin = choose("login-policy", p.login, "exclusive", "multi")
-	s.ClosedRegistration, s.InviteOnly = p.registration == "closed", p.registration == "invite"
-	if !s.ClosedRegistration && !s.InviteOnly && p.registration != "open" {
-		err = errors.Join(err, usage("--registration is %q, want open, invite or closed", p.registration))
-	}
-	s.SendPerSec, s.MaxQueue = p.rate, p.queue
-	if err == nil {
-		if bad := s.Check(); bad != nil {
-			err = usage("%v", bad)
-		}
-	}
-	return s, err
-}
 
 func newInit(io stdio) *cobra.Command {
 	var f founder
 	var policy policyFlags
 	var advertise string
 	cmd := &cobra.Command{
-		Use:   "init [--advertise HOST:PORT]",
+		Use:   "init [--team] [--advertise HOST:PORT]",
 		Short: "Make a server's directory",
 		Long: "init makes the first server of a cluster. It prints a token with which two more servers can join,\n" +
 			"and the invite with which people do.\n\n" +
-			"  parleyd init --advertise 10.0.0.1:2056\n\n" +
+			"  parleyd init --team --advertise 10.0.0.1:2056\n\n" +
 			"With --name, several servers found the cluster together. The first prints a cluster token; the others\n" +
 			"are made with it. Whoever has that token can pose as a founder that has not run yet.\n\n" +
 			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
@@ -107,6 +64,7 @@ func (f *founder) foundAlone(ctx context.Context, io stdio, advertise string, po
 		fmt.Fprintln(io.err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
 		where = "this machine, twice,"
 	}
+	policy.tellTeam(io.err, dir)
 	noteAddress(ctx, io.err, address, cmp.Or(f.listen, address))
 	fmt.Fprintf(io.err, "run it with:  %s\n", dirOf(dir).start())
 	tellToken(io, dirOf(dir), where, token)
@@ -114,19 +72,6 @@ func (f *founder) foundAlone(ctx context.Context, io stdio, advertise string, po
 }
 
 const initExists = "init never touches existing data; choose another --data, or move it away yourself"
-
-// birth is that of a new cluster.
-func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birth, error) {
-	settings, err := p.settings()
-	if err != nil {
-		return realnet.Birth{}, err
-	}
-	b, err := realnet.NewBirth(name, members, settings)
-	if err != nil {
-		return b, usage("--peers: %v", err)
-	}
-	return b, nil
-}
 
 func createHome(dir string, home realnet.Home) error {
 	return notMade(dir, realnet.CreateHome(dir, home, nil), initExists)

@@ -153,7 +153,7 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 		return nil
 	}
 	changes := remembered{spareEarlier: "yes"}
-	if plan, _ := recallPlan(r.data, nil); isCopy && plan.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
+	if plan, _ := recallPlan(r.data, nil); isCopy && plan.dir != "" && plan.own.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
 		fmt.Fprintf(&r.report, "the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.dir)
 	}

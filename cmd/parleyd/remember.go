@@ -8,12 +8,27 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"sync"
 	"unicode/utf8"
 )
 
 // remembered is what a server keeps from one start to the next: values as a command line has them, most under the name of
 // their flag. Versions 0.1 and 0.2 ignore the file, and recover leaves it in place.
 type remembered map[string]string
+
+// What a remembered flag takes besides a value of its own.
+const (
+	off       = "off"
+	byDefault = "default" // forget the value
+)
+
+// with gives a copy in which some values are replaced.
+func (r remembered) with(changes remembered) remembered {
+	next := remembered{}
+	maps.Copy(next, r)
+	maps.Copy(next, changes)
+	return next
+}
 
 func rememberedFile(data string) string { return filepath.Join(data, "serve.json") }
 
@@ -32,15 +47,18 @@ func recall(data string) (remembered, error) {
 	return r, nil
 }
 
+var remembering sync.Mutex
+
 // remember changes some values durably, and keeps the others. An empty value is forgotten, and a damaged file is replaced.
-// Calls for one directory must not overlap.
+// Only one process may call it for a directory at a time.
 func remember(data string, changes remembered) error {
+	remembering.Lock()
+	defer remembering.Unlock()
 	old, err := recall(data)
 	if errors.As(err, new(*fs.PathError)) {
 		return err
 	}
-	next := remembered{}
-	maps.Copy(next, old)
+	next := old.with(nil)
 	for name, value := range changes {
 		if !utf8.ValidString(value) { // JSON would keep another text
 			return fmt.Errorf("%q is not UTF-8", value)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,13 +41,25 @@ func newServe(io stdio) *cobra.Command {
 		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
 			"answers open requests, and exits. Logs go to standard error.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := f.backups.check(cmd); err != nil {
+			if err := cmp.Or(f.backups.check(cmd.Flags()), f.backups.checkFolder(f.data)); err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("min-password") && f.password == 0 {
+				f.password = -1 // see ServerConfig.Password
 			}
 			f.progress = progress.From(cmd.Context())
 			io := stdio{io.in, f.progress.Above(io.out), f.progress.Above(io.err)}
 			return unhurried(io, f.missing, func(io stdio) error { return completeHints(cmd, f.run(cmd.Context(), io)) })
 		},
+	}
+	cmd.PostRunE = func(cmd *cobra.Command, _ []string) error { // join --no-serve leaves the flags to the first start
+		if noServe, _ := cmd.Flags().GetBool("no-serve"); !noServe {
+			return nil
+		}
+		if err := f.backups.check(cmd.Flags()); err != nil {
+			return err
+		}
+		return f.backups.leave(f.data)
 	}
 	f.monitoring.add(cmd)
 	f.backups.add(cmd)
@@ -65,7 +78,7 @@ func newServe(io stdio) *cobra.Command {
 	fl.IntVar(&f.share, "share", 10, "`percent` of the server's time that one account gets while others are active; 100: no limit")
 	fl.IntVar(&f.feeds, "feeds", 1024, "feeds that one account may have open; all together 64 times as many")
 	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
-	fl.IntVar(&f.password, "min-password", 0, "`characters` that a new password has at least; the same on all servers")
+	fl.IntVar(&f.password, "min-password", 0, "`characters` that a new password has at least, on this server (default: the cluster's setting)")
 	fl.StringVar(&f.diary, "diary", "", "write an input log to `DIR`, message texts included, for parleysim replay --diary")
 	fl.IntVar(&f.limits.Connections, "max-connections", 0, "limit on client connections (default: what file descriptors allow, at most 16384)")
 	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
@@ -176,7 +189,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	}
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
-	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, logger) })()
+	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, server.Settings, logger) })()
 	defer background(func(ctx context.Context) { warnAdministrators(ctx, f.data, f.warnAfter, logger) })()
 	fmt.Fprintln(io.out, "Starting server. Listening...")
 	defer announce(ctx, server, f.progress, logger)()

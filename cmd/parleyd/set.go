@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,7 @@ func newSet(io stdio) *cobra.Command {
 		Long: "set shows all settings, or the value of one. With a VALUE it changes that one in the whole cluster, and waits\n" +
 			"until the change is in force. It works on any server that runs, and can be repeated.\n\n" +
 			"A change puts feature level 5 in force. Older versions cannot take part afterwards.\n" +
-			"The limits from max-rooms on can be changed once level 7 is in force: see parleyd upgrade.",
+			"The settings from min-password on can be changed once level 7 is in force: see parleyd upgrade.",
 		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -67,6 +68,9 @@ func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
 		fmt.Fprintln(io.err, "people who were logged in on several devices log in again on one")
 	case "invite":
 		fmt.Fprintf(io.err, "new people need an invite: %s\n", dirOf(f.data).command("parleyd invite"))
+	}
+	if strings.HasPrefix(set.Name, "backup-") {
+		fmt.Fprintf(io.err, "a server's own flags win; this shows its schedule and its folder: %s\n", dirOf(f.data).command("parleyd backup schedule"))
 	}
 	f.tellIfOff(ctx, io, set)
 	return nil

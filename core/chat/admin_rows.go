@@ -44,9 +44,7 @@ func (v *invite) row() row.Row { return settingRow(v.name(), int64(v.admins<<32|
 // The settings must say InviteOnly.
 func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}
-	rows := append(Genesis(settings), first.row())
-	slices.SortFunc(rows, compareSettings)
-	return rows
+	return genesis(settings, first.row())
 }
 
 // change notes the new value of one of these rows, or of a setting, for the next Flush.

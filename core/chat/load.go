@@ -14,6 +14,10 @@ import (
 // Tables, by key, as a store gives them. Without rows of settings those given to New stay: such a
 // store holds nothing yet. After an error the state is of no use.
 func (s *State) Load(rows []row.Row) error {
+	if these, _ := split(rows, settingTable); len(these) == 0 && (s.settings.InviteOnly || teamRows(s.settings) != nil) {
+		first, last := split(Genesis(s.settings), settingTable)
+		rows = slices.Concat(first, rows, last)
+	}
 	s.empty()
 	l := &loader{s: s}
 	for t := range hotTables {
@@ -82,9 +86,6 @@ func loadAll(rows []row.Row, t *row.Table, load func([]row.Value) error) error {
 }
 
 func (l *loader) settings(rows []row.Row) error {
-	if len(rows) == 0 && l.s.settings.InviteOnly {
-		rows = Genesis(l.s.settings)
-	}
 	l.admin, rows = splitAdmin(rows)
 	l.blocks, rows = splitBlocks(rows)
 	rows, err := l.s.loadLevel(rows)

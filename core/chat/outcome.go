@@ -41,6 +41,11 @@ type Settings struct {
 	LeaseNs      int64 // cluster time
 
 	InviteOnly bool `json:",omitempty"` // a signup needs an invite
+
+	// A server's own configuration wins over these.
+	MinPassword    int `json:",omitempty"` // characters that a new password has at least
+	BackupEverySec int `json:",omitempty"` // between the backups of each server; 0: they make none
+	BackupKeep     int `json:",omitempty"` // backups that each server keeps; 0: DefaultBackupKeep
 }
 
 // DefaultSettings are those of a new cluster.

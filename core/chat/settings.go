@@ -67,7 +67,7 @@ func (s Settings) Check() error {
 	if s.InviteOnly && s.ClosedRegistration {
 		return errors.New("registration is both closed and by invite")
 	}
-	for _, f := range s.list() {
+	for _, f := range append(s.list(), s.teamList()...) {
 		if err := f.bound(f.value()); err != nil {
 			return err
 		}
@@ -84,13 +84,16 @@ func (f setting) bound(v int64) error {
 
 // Genesis gives the rows that stores hold at the birth of a cluster, at index 0. They are the same
 // in all of them. With InviteOnly they have its feature level, so that no older program opens them.
-func Genesis(settings Settings) []row.Row {
-	rows := listedRows(settings)
+func Genesis(settings Settings) []row.Row { return genesis(settings) }
+
+// genesis is Genesis with more rows for the table of settings.
+func genesis(settings Settings, more ...row.Row) []row.Row {
+	rows := append(listedRows(settings), more...)
 	if settings.InviteOnly {
 		rows = append(rows, levelRow(Administrators), settingRow(inviteOnlyName, 1))
-		slices.SortFunc(rows, compareSettings)
 	}
-	return rows
+	slices.SortFunc(rows, compareSettings)
+	return append(rows, teamRows(settings)...)
 }
 
 // listedRows are the settings that every store has.

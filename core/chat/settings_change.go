@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +14,8 @@ type Set struct{ Name, Value string }
 
 func (c Set) info() Info {
 	info := Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
-	if _, ok := limitNamed(c.Name); ok {
+	_, isLimit := limitNamed(c.Name)
+	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam {
 		info.Level = Teams
 	}
 	return info
@@ -64,6 +66,8 @@ type option struct {
 
 	number setting
 	unit   int64 // of the stored number
+	unset  int64 // what a stored 0 stands for
+	period bool  // the number is seconds, and is written as 6h or off
 }
 
 // minLeaseNs outlasts two renewals, so a device that is attached keeps its lease.
@@ -77,7 +81,7 @@ func (s *Settings) options() []option {
 	}
 	lease := number("lease", "lease_ns", "seconds for which a silent device counts as in use")
 	lease.unit, lease.number.min = second, minLeaseNs
-	return []option{
+	return append([]option{
 		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"}, flags: []*bool{&s.OpenAuth}},
 		{name: "login-policy", meaning: "one device at a time, or several", words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
 		{name: "registration", meaning: "who can sign up", words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
@@ -89,7 +93,7 @@ func (s *Settings) options() []option {
 		number("page-accounts", "page_accounts", "names in one answer"),
 		number("page-messages", "page_messages", "messages in one answer"),
 		lease,
-	}
+	}, s.teamOptions()...)
 }
 
 func (o *option) describe() Setting {
@@ -97,8 +101,10 @@ func (o *option) describe() Setting {
 	if last := len(o.words) - 1; last > 0 {
 		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
 		d.Allowed = strings.Join(o.words[:last], ", ") + " or " + o.words[last]
+	} else if o.period {
+		d.Value, d.Allowed = formatPeriod(o.number.value()), "off or 1s to "+formatPeriod(o.number.max)
 	} else {
-		d.Value = strconv.FormatInt(o.number.value()/o.unit, 10)
+		d.Value = strconv.FormatInt(cmp.Or(o.number.value(), o.unset)/o.unit, 10)
 		d.Allowed = fmt.Sprintf("%d to %d", o.number.min/o.unit, o.number.max/o.unit)
 	}
 	return d
@@ -113,6 +119,9 @@ func (o *option) set(value string) bool {
 		return true
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
+	if o.period {
+		n, err = parsePeriod(value)
+	}
 	if o.words != nil || err != nil || n < o.number.min/o.unit || n > o.number.max/o.unit {
 		return false
 	}
@@ -149,6 +158,10 @@ func (s *State) LongestBody() int { return max(s.longestBody, s.settings.MaxBody
 func (s *State) set(at Stamp, c Set, out *Outcome) {
 	if l, ok := limitNamed(c.Name); ok && at.Level >= Teams {
 		out.Result.Code = s.setLimit(l, c.Value)
+		return
+	}
+	if id, ok := teamSettingNamed(c.Name); ok {
+		out.Result.Code = s.setForTeam(at, id, c)
 		return
 	}
 	was := s.settings

@@ -16,6 +16,7 @@ var tables = []*table{
 	stretchState,
 	limitState, writingDayState, roomCreatorState, membershipMakerState,
 	warningState,
+	teamSettingState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// policyFlags are the replicated settings that can be chosen when a cluster is born.
+type policyFlags struct {
+	auth, login, registration string
+	rate, queue               int
+	team                      bool
+	flags                     *pflag.FlagSet
+}
+
+var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password", "backup-every", "backup-keep"}
+
+// teamSettings is what --team stands for.
+var teamSettings = []chat.Set{
+	{Name: "registration", Value: "invite"},
+	{Name: "login-policy", Value: "multi"},
+	{Name: "min-password", Value: "10"},
+	{Name: "backup-every", Value: "1d"},
+}
+
+func (p *policyFlags) add(cmd *cobra.Command) {
+	d := chat.DefaultSettings()
+	f := cmd.Flags()
+	f.BoolVar(&p.team, "team", false, "invites only, several devices for each person, passwords of 10 characters, daily backups; other flags win")
+	f.StringVar(&p.auth, "auth", "password", "`password`, or open: anyone may be anyone")
+	f.StringVar(&p.login, "login-policy", "exclusive", "`exclusive`: one device at a time; or multi")
+	f.StringVar(&p.registration, "registration", "open", "who can sign up: `open` (anybody), invite, or closed (nobody)")
+	f.IntVar(&p.rate, "send-rate", d.SendPerSec, "messages per second and account, 0: unlimited")
+	f.IntVar(&p.queue, "max-queue", d.MaxQueue, "undelivered events per account")
+	f.Int("min-password", 0, "`characters` that a new password has at least")
+	f.String("backup-every", "off", "`time` between the backups of each server, such as 6h")
+	f.Int("backup-keep", chat.DefaultBackupKeep, "each server keeps its newest `N` backups")
+	p.flags = f
+}
+
+func (p *policyFlags) settings() (chat.Settings, error) {
+	s := chat.DefaultSettings()
+	var err error
+	choose := func(name, value, no, yes string) bool {
+		if value != no && value != yes {
+			err = errors.Join(err, usage("--%s is %q, want %s or %s", name, value, no, yes))
+		}
+		return value == yes
+	}
+	s.OpenAuth = choose("auth", p.auth, "password", "open")
+	s.MultiLogin = choose("login-policy", p.login, "exclusive", "multi")
+	s.ClosedRegistration, s.InviteOnly = p.registration == "closed", p.registration == "invite"
+	if !s.ClosedRegistration && !s.InviteOnly && p.registration != "open" {
+		err = errors.Join(err, usage("--registration is %q, want open, invite or closed", p.registration))
+	}
+	s.SendPerSec, s.MaxQueue = p.rate, p.queue
+	for _, set := range p.named() {
+		var bad error
+		if s, bad = s.With(set.Name, set.Value); bad != nil {
+			err = errors.Join(err, usage("--%v", bad))
+		}
+	}
+	if err == nil {
+		if bad := s.Check(); bad != nil {
+			err = usage("%v", bad)
+		}
+	}
+	return s, err
+}
+
+// named lists what --team sets where no other flag does, and the flags that have a value as parleyd set takes it.
+func (p *policyFlags) named() (list []chat.Set) {
+	for _, set := range teamSettings {
+		if p.team && !p.flags.Changed(set.Name) {
+			list = append(list, set)
+		}
+	}
+	for _, name := range []string{"min-password", "backup-every", "backup-keep"} {
+		if flag := p.flags.Lookup(name); flag.Changed {
+			list = append(list, chat.Set{Name: name, Value: flag.Value.String()})
+		}
+	}
+	return list
+}
+
+// birth is that of a new cluster.
+func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birth, error) {
+	settings, err := p.settings()
+	if err != nil {
+		return realnet.Birth{}, err
+	}
+	b, err := realnet.NewBirth(name, members, settings)
+	if err != nil {
+		return b, usage("--peers: %v", err)
+	}
+	return b, nil
+}
+
+// tellTeam says what --team has come to, for the cluster of the server in dir.
+func (p *policyFlags) tellTeam(w io.Writer, dir string) {
+	home, err := realnet.LoadHome(dir)
+	if err != nil || !p.team {
+		return
+	}
+	var list []string
+	for _, s := range home.Settings.Describe() {
+		if slices.ContainsFunc(teamSettings, func(set chat.Set) bool { return set.Name == s.Name }) {
+			list = append(list, s.Name+" "+s.Value)
+		}
+	}
+	fmt.Fprintf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
+	if plan, _ := lastKnownPlan(dir, nil); plan.dir != "" {
+		fmt.Fprintf(w, "this server's backups go to %s; --backups DIR chooses another folder, best on another disk\n", plan.dir)
+	}
+}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// --team sets four settings, other flags win over it, and without it all defaults stay.
+func TestInitTeam(t *testing.T) {
+	t.Parallel()
+	const oneDay = 24 * 3600
+	for flags, change := range map[string]func(*chat.Settings){
+		"": func(*chat.Settings) {},
+		"--team": func(s *chat.Settings) {
+			s.InviteOnly, s.MultiLogin, s.MinPassword, s.BackupEverySec = true, true, 10, oneDay
+		},
+		"--registration open --team --login-policy exclusive --min-password 0 --backup-every off": func(*chat.Settings) {},
+		"--team --registration closed --min-password 14 --backup-every 6h --backup-keep 3": func(s *chat.Settings) {
+			s.ClosedRegistration, s.MultiLogin, s.MinPassword, s.BackupEverySec, s.BackupKeep = true, true, 14, oneDay/4, 3
+		},
+	} {
+		o, want := operator{t: t, dir: t.TempDir()}, chat.DefaultSettings()
+		change(&want)
+		o.sees("init "+flags, exitOK, "made directory")
+		home, err := realnet.LoadHome(o.dir)
+		if err != nil || home.Settings != want {
+			t.Fatalf("init %s: %+v, %v", flags, home, err)
+		}
+		if birth, err := realnet.ParseToken(home.Token()); err != nil || birth.Settings != want || strings.HasPrefix(home.Token(), "parley3-") != (want.MinPassword > 0) {
+			t.Errorf("init %s: the token %.8s has %+v, %v", flags, home.Token(), birth.Settings, err)
+		}
+	}
+	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily", exitUsage, `--backup-every cannot be "daily", want off or 1s to 365d`)
+}
+
+// A server that joins a team makes backups and refuses short passwords without any flag, and follows parleyd set. Its own flags win.
+func TestTeamSettingsReachServersThatJoin(t *testing.T) {
+	t.Parallel()
+	s := &servers{t: t, addresses: realnettest.FreeAddresses(t, 1), dirs: []string{filepath.Join(t.TempDir(), "n1")}, running: []*server{nil}}
+	t.Cleanup(s.close)
+	token := s.on(0, "init", "--team", "--registration", "open", "--listen", s.addresses[0])
+	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--ballast", "0", "--backups", "off", "--min-password", "0"))
+	s.join(token)
+	first, joined := operator{t, s.dirs[0], "short\n"}, operator{t, s.dirs[1], "short\n"}
+	s.logs(1, "backup made")
+	joined.sees("backup schedule", exitOK, "every 1d in "+defaultBackupFolder(joined.dir)+", and keeps 7")
+	first.sees("backup schedule", exitOK, "makes no backups")
+	joined.sees("set min-password 12", exitOK, "min-password is 12")
+	ada := realnettest.NewPerson("ada", "short", s.addresses[:1])
+	defer ada.Close()
+	if r, err := ada.Command(patient(t), chat.Signup{Name: "ada"}); err != nil || r.Code != "" {
+		t.Fatalf("a signup at the server that takes any password: %q, %v", r.Code, err)
+	}
+	joined.sees("user passwd ada", exitNo, "at least 12 characters")
+	first.sees("set backup-every off", exitOK, "backup-every is off")
+	s.logs(1, "no more backups go to this folder")
+}

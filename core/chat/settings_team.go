@@ -1,0 +1,125 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"parley/core/row"
+)
+
+// The settings of level Teams that tell servers what to do: the minimum for passwords, and the schedule of backups. No rule of
+// Apply reads them. A cluster can be founded with them, so their rows may be there before that level is in force. Older programs
+// refuse such a store, because they do not know the table.
+
+// DefaultBackupKeep is how many backups a server keeps if Settings.BackupKeep is 0.
+const DefaultBackupKeep = 7
+
+const daySec = 24 * 3600
+
+// teamList has these settings. The place of one is the key of its row, so a new one comes last.
+func (s *Settings) teamList() []setting {
+	return []setting{
+		{name: "min-password", number: &s.MinPassword, max: 128},
+		{name: "backup-every", number: &s.BackupEverySec, max: 365 * daySec},
+		{name: "backup-keep", number: &s.BackupKeep, max: 10_000},
+	}
+}
+
+func (s *Settings) teamOptions() []option {
+	list := s.teamList()
+	password, every, keep := list[0], list[1], list[2]
+	keep.min = 1
+	return []option{
+		{name: password.name, meaning: "characters that a new password has at least", number: password, unit: 1},
+		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, period: true},
+		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, unset: DefaultBackupKeep},
+	}
+}
+
+// teamSettingNamed gives the key of a setting's row.
+func teamSettingNamed(name string) (id int, ok bool) {
+	id = slices.IndexFunc(new(Settings).teamList(), func(f setting) bool { return f.name == name })
+	return id, id >= 0
+}
+
+// setForTeam is a Set of one of these settings.
+func (s *State) setForTeam(at Stamp, id int, c Set) Code {
+	next, err := s.settings.With(c.Name, c.Value)
+	if err != nil || at.Level < Teams {
+		return BadSetting
+	}
+	s.settings = next
+	s.touchRow(teamSettingTable, rowKey{uint64(id)})
+	return OK
+}
+
+var periodUnits = []struct {
+	letter  byte
+	seconds int64
+}{{'d', daySec}, {'h', 3600}, {'m', 60}, {'s', 1}}
+
+// formatPeriod writes seconds in the largest unit that divides them.
+func formatPeriod(seconds int64) string {
+	for _, u := range periodUnits {
+		if seconds != 0 && seconds%u.seconds == 0 {
+			return fmt.Sprintf("%d%c", seconds/u.seconds, u.letter)
+		}
+	}
+	return "off"
+}
+
+// parsePeriod reads off, or whole numbers with units, such as 6h or 1h30m.
+func parsePeriod(text string) (seconds int64, err error) {
+	if text == "off" {
+		return 0, nil
+	}
+	for _, u := range periodUnits {
+		if i := slices.Index([]byte(text), u.letter); i >= 0 {
+			n, err := strconv.ParseUint(text[:i], 10, 32)
+			if err != nil {
+				return 0, err
+			}
+			seconds, text = seconds+int64(n)*u.seconds, text[i+1:]
+		}
+	}
+	if text != "" || seconds == 0 {
+		return 0, strconv.ErrSyntax
+	}
+	return seconds, nil
+}
+
+// teamSettingTable has a row for each of these settings that is not 0.
+var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "value")}
+
+var teamSettingState = &table{
+	Table: teamSettingTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	rows: func(s *State, each func(row.Row)) {
+		for _, r := range teamRows(s.settings) {
+			each(r)
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		value := s.settings.teamList()[key[0]].value()
+		return numberRow(teamSettingTable, key[0], uint64(value)), value != 0
+	},
+	loadRow: func(s *State, v []row.Value) error { return s.settings.takeForTeam(v) },
+}
+
+func teamRows(settings Settings) (rows []row.Row) {
+	for id, f := range settings.teamList() {
+		if f.value() != 0 {
+			rows = append(rows, numberRow(teamSettingTable, uint64(id), uint64(f.value())))
+		}
+	}
+	return rows
+}
+
+func (s *Settings) takeForTeam(v []row.Value) error {
+	list, id, value := s.teamList(), v[0].Int, v[1].Int
+	if id < 0 || id >= int64(len(list)) || value == 0 || list[id].bound(value) != nil {
+		return fmt.Errorf("there is no setting %d that can be %d", id, value)
+	}
+	list[id].set(value)
+	return nil
+}
