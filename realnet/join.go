@@ -3,6 +3,7 @@ package realnet
 import (
 	"cmp"
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
@@ -61,10 +62,8 @@ func ParseJoinToken(text string) (JoinToken, error) {
 	return JoinToken(in), nil
 }
 
-func newTicket(uses uint8, insteadOf raft.ID) (code []byte, t raft.Ticket) {
-	code = make([]byte, wire.InviteLen)
-	rand.Read(code) // never fails
-	return code, raft.Ticket{Hash: sha256.Sum256(code), UntilMs: time.Now().Add(JoinTokenLife).UnixMilli(), Uses: uses, InsteadOf: insteadOf}
+func newTicket(code []byte, uses uint8, insteadOf raft.ID) raft.Ticket {
+	return raft.Ticket{Hash: sha256.Sum256(code), UntilMs: time.Now().Add(JoinTokenLife).UnixMilli(), Uses: uses, InsteadOf: insteadOf}
 }
 
 func tokenOf(dir string, code []byte) (JoinToken, error) {
@@ -74,8 +73,9 @@ func tokenOf(dir string, code []byte) (JoinToken, error) {
 
 // InviteServer has the server that runs in dir make a token for one new server, which replaces a member unless insteadOf is 0.
 func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken, error) {
-	code, ticket := newTicket(1, insteadOf)
-	if _, err := ChangeMembers(ctx, dir, replica.Change{Kind: replica.Invite, Ticket: ticket}); err != nil {
+	code := make([]byte, wire.InviteLen)
+	rand.Read(code) // never fails
+	if _, err := ChangeMembers(ctx, dir, replica.Change{Kind: replica.Invite, Ticket: newTicket(code, 1, insteadOf)}); err != nil {
 		return JoinToken{}, err
 	}
 	return tokenOf(dir, code)
@@ -83,19 +83,34 @@ func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken
 
 // CreateFirst is CreateHome for the only founder of a cluster. It gives a token for two more servers.
 func CreateFirst(dir string, h Home) (JoinToken, error) {
-	code, ticket := newTicket(2, 0)
 	first := h.firstConfiguration()
-	first.Tickets = []raft.Ticket{ticket}
+	first.Tickets = []raft.Ticket{newTicket(h.firstJoinCode(), 2, 0)}
 	err := CreateHome(dir, h, func(dir string, h *Home) error {
 		return sqlite.Init(dir, h.identity().WithMembers(first), h.Genesis(), replica.Catalogue())
 	})
+	if err != nil {
+		return JoinToken{}, err
+	}
+	return FirstJoinToken(dir)
+}
+
+// FirstJoinToken gives the token of CreateFirst again, also if a crash has ended that. The server in dir must not run.
+func FirstJoinToken(dir string) (JoinToken, error) {
+	h, err := LoadHome(dir)
 	if err == nil {
 		err = MakeKey(dir)
 	}
 	if err != nil {
 		return JoinToken{}, err
 	}
-	return tokenOf(dir, code)
+	return tokenOf(dir, h.firstJoinCode())
+}
+
+// firstJoinCode follows from the cluster's secret, so that no crash can lose it.
+func (b *Birth) firstJoinCode() []byte {
+	mac := hmac.New(sha256.New, b.Secret)
+	mac.Write([]byte("parley first token\n"))
+	return mac.Sum(nil)[:wire.InviteLen]
 }
 
 // ---- The newcomer.

@@ -302,3 +302,27 @@ func TestBackupOfALostFutureStays(t *testing.T) {
 	n.has(kept)
 	n.shows(0, "", kept)
 }
+
+// A new folder that takes no backup may be a typo. The former one stays remembered until the new one works.
+func TestFailingFolderIsNotRemembered(t *testing.T) {
+	t.Parallel()
+	n, other := newNights(t), filepath.Join(t.TempDir(), "other")
+	remembers := func(want string) {
+		t.Helper()
+		if plan, err := recallPlan(n.data, nil); plan.dir != want {
+			t.Errorf("it remembers %q (%v), want %q", plan.dir, err, want)
+		}
+	}
+	n.start(n.data, remembered{"backups": other})
+	n.fails = errors.New("permission denied")
+	n.pass(time.Second)
+	n.shows(-1, "permission denied", "is not remembered")
+	remembers(n.dir)
+	n.fails = nil
+	n.pass(time.Minute)
+	remembers(other)
+	n.fails = errors.New("permission denied")
+	n.pass(day)
+	n.shows(day, "permission denied", "is remembered")
+	remembers(other)
+}

@@ -19,7 +19,7 @@ import (
 )
 
 func newInviteServer(io stdio) *cobra.Command {
-	var data, insteadOf string
+	var data, insteadOf, tokenFile string
 	cmd := &cobra.Command{
 		Use:   "server [--instead-of n3]",
 		Short: "Print a token with which one new server can join",
@@ -36,7 +36,9 @@ func newInviteServer(io stdio) *cobra.Command {
 			}
 			return askToChange(cmd.Context(), data, func(ctx context.Context) error {
 				token, err := realnet.InviteServer(ctx, data, old)
-				if err == nil {
+				if err == nil && tokenFile != "" {
+					return writeToken(io, tokenFile, token)
+				} else if err == nil {
 					tellToken(io, dirOf(data), "the new machine", token)
 				}
 				if err == nil && onlyLoopback(token) {
@@ -48,6 +50,7 @@ func newInviteServer(io stdio) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&data, "data", "", "a server's directory")
 	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
+	cmd.Flags().StringVar(&tokenFile, "token-file", "", "write the token to `FILE`, instead of printing it")
 	return cmd
 }
 
@@ -69,32 +72,54 @@ func tellToken(io stdio, dir serverDir, where string, token realnet.JoinToken) {
 
 // newJoin is serve, with all its flags, after the directory is made.
 func newJoin(io stdio) *cobra.Command {
-	cmd := newServe(io)
+	cmd, f := serveCommand(io)
 	cmd.Use, cmd.Short = "join [TOKEN] --data DIR", "Make a new server of a cluster, and run it"
 	cmd.Long = "join makes a server's directory with the token of parleyd init or parleyd invite server, and then does what\n" +
 		"serve does. Without TOKEN, or with -, it asks for it or reads standard input.\n\n" +
+		"With --token-file it waits for that file. If DIR holds a server already, it reads no token and runs that one. So a\n" +
+		"container can give the same command at each start.\n\n" +
 		"The new server fetches all data, and then votes: at once if it replaces another, else as soon as the number of\n" +
 		"voters comes out odd. By default it advertises the address from which it reaches the cluster, with port 2056."
 	serve, noServe := cmd.RunE, cmd.Flags().Bool("no-serve", false, "only make the directory: for a server that runs as a service")
+	tokenFile := cmd.Flags().String("token-file", "", "read the token from `FILE`, unless the directory holds a server")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		flag := func(name string) string { return cmd.Flag(name).Value.String() }
-		if len(args) > 1 || flag("data") == "" {
+		if len(args) > 1 || len(args) == 1 && *tokenFile != "" || f.data == "" {
 			return usage("join takes one token at most, and needs --data DIR: a new directory for this server")
 		}
-		text, err := readToken(append(args, "-")[0], io)
-		if err != nil {
+		listen := f.listen                             // check may fill in a remembered one
+		if err := f.check(); err != nil && !*noServe { // before the token is used
 			return err
 		}
-		token, err := realnet.ParseJoinToken(text)
-		if err != nil {
-			return &exitError{exitUsage, err, "parleyd invite server prints one, on any server of the cluster"}
-		}
-		if err := join(cmd.Context(), io, token, flag("data"), flag("listen"), flag("advertise")); err != nil || *noServe {
+		if *tokenFile != "" && holds(f.data, "node.json") {
+			fmt.Fprintf(io.err, "%s holds a server already, so no token is read\n", f.data)
+		} else if token, err := joinToken(cmd.Context(), io, append(args, "-")[0], *tokenFile); err != nil {
 			return err
+		} else if err := join(cmd.Context(), io, token, f.data, listen, f.advertise); err != nil {
+			return err
+		}
+		if *noServe {
+			return f.leave(cmd.Context(), io.err)
 		}
 		return serve(cmd, nil)
 	}
 	return cmd
+}
+
+// joinToken reads the token from its file, if there is one, and else from the argument.
+func joinToken(ctx context.Context, io stdio, argument, file string) (token realnet.JoinToken, err error) {
+	var text string
+	if file != "" {
+		text, err = awaitToken(ctx, io, file)
+	} else {
+		text, err = readToken(argument, io)
+	}
+	if err != nil {
+		return token, err
+	}
+	if token, err = realnet.ParseJoinToken(text); err != nil {
+		return token, &exitError{exitUsage, err, "parleyd invite server prints one, on any server of the cluster"}
+	}
+	return token, nil
 }
 
 const (

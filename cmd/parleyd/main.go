@@ -105,6 +105,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd join      make one more server, and run it\n" +
 			"  parleyd members   list or remove servers\n" +
 			"  parleyd status    show the state of the cluster\n" +
+			"  parleyd health    check one server, for a container\n" +
 			"  parleyd set       show or change settings\n" +
 			"  parleyd user      list and manage accounts\n" +
 			"  parleyd room      archive all rooms that one account has created\n" +
@@ -126,7 +127,7 @@ func newRoot(io stdio) *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return &exitError{exitUsage, err, cmd.CommandPath() + " --help shows its flags"}
 	})
-	root.AddCommand(newInit(io), newServe(io), newDev(io), newStatus(io), newVerify(io), newCondemn(io), newInvite(io), newUpgrade(io), newVersion(io))
+	root.AddCommand(newInit(io), newServe(io), newDev(io), newStatus(io), newVerify(io), newCondemn(io), newInvite(io), newUpgrade(io), newHealth(io), newVersion(io))
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}

@@ -79,8 +79,10 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 
 // named lists what --team sets where no other flag does, and the flags that have a value as parleyd set takes it.
 func (p *policyFlags) named() (list []chat.Set) {
+	backups, _ := p.flags.GetString("backups") // only init has it
+	noBackups := backups == off
 	for _, set := range teamSettings {
-		if p.team && !p.flags.Changed(set.Name) {
+		if p.team && !p.flags.Changed(set.Name) && !(set.Name == "backup-every" && noBackups) {
 			list = append(list, set)
 		}
 	}

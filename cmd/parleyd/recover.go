@@ -133,7 +133,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
 		return err
 	}
-	if err := r.protectBackups(old, address); err != nil {
+	if err := errors.Join(r.protectBackups(old, address), r.forgetAddresses(old, address)); err != nil {
 		return err
 	}
 	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
@@ -156,6 +156,23 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	if plan, _ := recallPlan(r.data, nil); isCopy && plan.dir != "" && plan.own.dir != "" && !replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
 		fmt.Fprintf(&r.report, "the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.dir)
+	}
+	return remember(r.data, changes)
+}
+
+// forgetAddresses keeps a copy at another address from taking the ports of the original. It also lets --listen count.
+func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
+	known, _ := recall(r.data) // the next start reports a damaged file
+	isCopy := (r.trial || !old.InPlace(address)) && !replica.SameAddress(address, old.Address(old.ID))
+	changes := remembered{}
+	for _, name := range addressFlags {
+		if known[name] != "" && known[name] != off && (isCopy || name == "listen" && r.listen != "") {
+			changes[name] = ""
+			fmt.Fprintf(&r.report, "--%s %s is not remembered any more\n", name, oneLine(known[name]))
+		}
+	}
+	if len(changes) == 0 {
+		return nil
 	}
 	return remember(r.data, changes)
 }

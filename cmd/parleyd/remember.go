@@ -71,14 +71,19 @@ func remember(data string, changes remembered) error {
 		return nil
 	}
 	text, _ := json.MarshalIndent(next, "", "  ") // plain data
-	file := rememberedFile(data)
+	return replaceFile(rememberedFile(data), append(text, '\n'))
+}
+
+// replaceFile durably gives a file that only its owner may read new content: all of it, or none.
+func replaceFile(file string, text []byte) error {
+	dir := filepath.Dir(file)
 	f, err := os.OpenFile(file+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(append(text, '\n'))
-	if err = errors.Join(err, giveToOwnerOf(data, f), f.Sync(), f.Close()); err != nil {
+	_, err = f.Write(text)
+	if err = errors.Join(err, giveToOwnerOf(dir, f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(f.Name(), file), syncDir(data))
+	return errors.Join(os.Rename(f.Name(), file), syncDir(dir))
 }

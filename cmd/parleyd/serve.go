@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"parley/core/replica"
 	"parley/realnet"
@@ -31,20 +31,28 @@ type serveFlags struct {
 	web                             webFlags
 	monitoring                      monitoring
 	backups                         schedule
+	memory                          addressMemory
+	flags                           *pflag.FlagSet
 }
 
 func newServe(io stdio) *cobra.Command {
-	f := serveFlags{ballast: 64 << 20, answers: 128 << 20, buffers: 64 << 20}
+	cmd, _ := serveCommand(io)
+	return cmd
+}
+
+// serveCommand also gives the flags, for the commands that make a server and then run it.
+func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
+	f := &serveFlags{ballast: 64 << 20, answers: 128 << 20, buffers: 64 << 20}
 	cmd := &cobra.Command{
 		Use:   "serve --data DIR",
 		Short: "Run a server in the foreground",
 		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
-			"answers open requests, and exits. Logs go to standard error.",
+			"answers open requests, and exits. Logs go to standard error.\n\n" +
+			"The server remembers --listen, --advertise, --web, --web-cert, --web-key, --web-url, --web-name, --metrics and its\n" +
+			"backups, once they work. Each start logs them, and how to end each: with the value off, or default.\n" +
+			"All other flags hold for one start, such as --insecure, --diary, --profiles, --peer and --web-proxy.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cmp.Or(f.backups.check(cmd.Flags()), f.backups.checkFolder(f.data)); err != nil {
-				return err
-			}
-			if cmd.Flags().Changed("min-password") && f.password == 0 {
+			if f.flags.Changed("min-password") && f.password == 0 {
 				f.password = -1 // see ServerConfig.Password
 			}
 			f.progress = progress.From(cmd.Context())
@@ -52,20 +60,12 @@ func newServe(io stdio) *cobra.Command {
 			return unhurried(io, f.missing, func(io stdio) error { return completeHints(cmd, f.run(cmd.Context(), io)) })
 		},
 	}
-	cmd.PostRunE = func(cmd *cobra.Command, _ []string) error { // join --no-serve leaves the flags to the first start
-		if noServe, _ := cmd.Flags().GetBool("no-serve"); !noServe {
-			return nil
-		}
-		if err := f.backups.check(cmd.Flags()); err != nil {
-			return err
-		}
-		return f.backups.leave(f.data)
-	}
 	f.monitoring.add(cmd)
 	f.backups.add(cmd)
 	fl := cmd.Flags()
+	f.flags, f.memory.flags = fl, fl
 	fl.StringVar(&f.data, "data", "", "the server's directory")
-	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as init was told, else the advertised address)")
+	fl.StringVar(&f.listen, "listen", "", "host:port to listen on, or default: the advertised address (at first as init or join was told)")
 	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one from now on")
 	fl.StringVar(&f.peer, "peer", "", "`host:port` of a member: for a server that knows the address of no other, because all have changed")
 	fl.BoolVar(&f.insecure, "insecure", false, "accept clear text from other machines, too: for servers and clients of an older version")
@@ -89,12 +89,13 @@ func newServe(io stdio) *cobra.Command {
 	f.web.add(fl)
 	fl.BoolVar(&f.attached, "attached", false, "end when standard input does")
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
-	return cmd
+	return cmd, f
 }
 
-func (f *serveFlags) run(ctx context.Context, io stdio) error {
-	if f.data == "" {
-		return &exitError{exitUsage, errors.New("serve needs --data DIR"), noDirectoryRemedy()}
+// check refuses bad flags, and gives those that were left out their remembered values. The directory need not be made yet.
+func (f *serveFlags) check() error {
+	if err := f.backups.check(f.flags); err != nil {
+		return err
 	}
 	if f.answers < 1<<20 || f.requests < 1 || f.requests > 1<<20 {
 		return usage("--answers is %v and --requests %d: want at least 1MiB, and 1 to %d", &f.answers, f.requests, 1<<20)
@@ -120,13 +121,46 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 			return usage("%v", err)
 		}
 	}
-	if err := f.web.check(); err != nil {
+	return f.memory.apply(f.data, func() error {
+		f.web.serve = nil
+		return f.web.check()
+	})
+}
+
+// leave remembers the flags for the first start of a server that was made and is not run.
+func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
+	complain := func(text string, err error) { fmt.Fprintf(w, "warning: %s: %v\n", text, err) }
+	if err := f.check(); err != nil { // version 0.2 ignores these flags here
+		complain("no address is remembered", err)
+	} else {
+		f.memory.leave(ctx, complain)
+	}
+	for _, name := range []string{"insecure", "diary", "profiles", "peer", "web-proxy"} {
+		if f.flags.Changed(name) {
+			fmt.Fprintf(w, "warning: --%s is never remembered: give it at each start\n", name)
+		}
+	}
+	if err := f.backups.check(f.flags); err != nil {
+		return err
+	}
+	return f.backups.leave(f.data)
+}
+
+func (f *serveFlags) run(ctx context.Context, io stdio) error {
+	if f.data == "" {
+		return &exitError{exitUsage, errors.New("serve needs --data DIR"), noDirectoryRemedy()}
+	}
+	if err := f.check(); err != nil {
+		return err
+	}
+	if err := f.backups.checkFolder(f.data); err != nil {
 		return err
 	}
 	logger, err := newLogger(f.log, io.err)
 	if err != nil {
 		return err
 	}
+	f.memory.probe(ctx, "metrics")
 	stop, err := f.monitoring.start(logger)
 	if err != nil {
 		return err
@@ -143,6 +177,9 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 		begin := time.Now()
 		err := realnet.Judged(f.live(ctx, io, logger))
 		if missing, ok := errors.AsType[*realnet.MissingAddressError](err); ok {
+			if remedy := f.memory.listenRemedy(); remedy != "" {
+				logger.Error(remedy)
+			}
 			if err := f.addressWait(logger).await(ctx, missing); err != nil || ctx.Err() != nil {
 				return err
 			}
@@ -153,7 +190,7 @@ func (f *serveFlags) run(ctx context.Context, io stdio) error {
 			if replica.EndingOf(err) == replica.TryAgain {
 				err = fmt.Errorf("the disk did not answer after %d starts: %w", tries, err)
 			}
-			return refuse(f.data, err)
+			return f.memory.explain(refuse(f.data, err))
 		}
 		if !realnet.AwaitAgain(ctx, f.data, err, pause, logger) {
 			return nil
@@ -175,7 +212,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.status
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
-	cfg.Web = f.web.serve
+	cfg.Web = f.memory.warning(f.web.serve)
 	cfg.NoSearch = f.noSearch
 	cfg.Tuning.StaleFor = f.staleFor
 	if f.diary != "" {
@@ -187,6 +224,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	if server == nil {
 		return err
 	}
+	f.memory.keep(ctx, server, logger)
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, server.Settings, logger) })()

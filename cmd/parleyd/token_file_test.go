@@ -1,0 +1,54 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+// The same commands make two servers and start them again. The first was killed before it wrote its token, and the second starts
+// before there is one.
+func TestServersWithoutATerminal(t *testing.T) {
+	t.Parallel()
+	root, free := t.TempDir(), realnettest.FreeAddresses(t, 3)
+	s := &servers{t: t, addresses: free[:2], dirs: []string{filepath.Join(root, "n1"), filepath.Join(root, "n2")}, running: make([]*server, 2)}
+	t.Cleanup(s.close)
+	file := filepath.Join(root, "token")
+	first := []string{"init", "--serve", "--token-file", file, "--advertise", free[0], "--data", s.dirs[0], "--ballast", "0"}
+	second := []string{"join", "--token-file", file, "--advertise", free[1], "--data", s.dirs[1], "--ballast", "0"}
+
+	printed := s.on(0, "init", "--advertise", free[0])
+	s.launch(1, parleyd(append(second, "--no-serve", "--metrics", free[2])...))
+	s.logs(1, "waiting up to")
+	s.launch(0, parleyd(first...))
+	if code := s.wait(1); code != exitOK {
+		t.Fatalf("join ends with %d", code)
+	}
+	if written, err := os.ReadFile(file); string(written) != printed || strings.Contains(s.running[0].log.String(), "parleyd://") {
+		t.Errorf("the token is not the first one, or it is in the log: %v", err)
+	}
+
+	s.on(0, "invite", "server", "--token-file", file)
+	later, _ := os.ReadFile(file)
+	s.kill(0)
+	operator{t: t, dir: s.dirs[0]}.sees("health", exitNo, "start it")
+	s.launch(0, parleyd(first...))
+	s.launch(1, parleyd(second...))
+	s.logs(1, "url=http://"+free[2])
+	realnettest.Until(t, "n2 to be healthy", func() bool { code, _, _ := outcome(t, "health", "--data", s.dirs[1]); return code == exitOK })
+	home, err := realnet.LoadHome(s.dirs[1])
+	if now, unread := os.ReadFile(file); errors.Join(err, unread) != nil || len(home.Servers()) != 2 || !bytes.Equal(now, later) || string(now) == printed {
+		t.Errorf("a restart has changed the members or the token: %+v, %v, %v", home, err, unread)
+	}
+
+	empty := operator{t: t, dir: t.TempDir()}
+	empty.sees("init --serve --token-file "+file, exitConfig, "the token of a cluster that was made before")
+	empty.sees("join --token-file "+filepath.Join(root, "typo", "token"), exitConfig, "read the token")
+	empty.sees("join --web :80 --token-file "+file, exitUsage, "clear text")
+}
