@@ -1,4 +1,4 @@
-// Command package builds a .tar.gz for each platform, a .deb for each Linux, and SHA256SUMS:
+// Command package builds a .tar.gz for each platform, a .deb and a container image for each Linux, compose.yaml, and SHA256SUMS:
 //
 //	go run -C tools ./package
 //
@@ -7,6 +7,7 @@ package main
 
 import (
 	"crypto/sha256"
+	_ "embed"
 	"errors"
 	"flag"
 	"fmt"
@@ -30,6 +31,9 @@ var (
 	programs  = []string{"parley", "parleyd"}
 	platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"}
 )
+
+//go:embed files/compose.yaml
+var composeFile []byte
 
 // release is one run of this command.
 type release struct {
@@ -87,6 +91,12 @@ func (r *release) run(wanted []string) (err error) {
 		if err := r.pack(platform); err != nil {
 			return fmt.Errorf("%s: %w", platform, err)
 		}
+	}
+	if err := r.create("compose.yaml", func(w io.Writer) error {
+		_, err := w.Write(composeFile)
+		return err
+	}); err != nil {
+		return err
 	}
 	return os.WriteFile(filepath.Join(r.out, "SHA256SUMS"), []byte(r.sums.String()), 0o644)
 }
@@ -180,6 +190,9 @@ func (r *release) pack(platform string) error {
 			file{filesDir + "sysusers.conf", "lib/sysusers.d/parley.conf", 0o644},
 			file{filesDir + "tmpfiles.conf", "lib/tmpfiles.d/parley.conf", 0o644})
 		if err := r.create(base+".deb", func(w io.Writer) error { return r.writeDeb(w, goarch, files) }); err != nil {
+			return err
+		}
+		if err := r.packImage(base, goarch, filepath.Join(bin, "parleyd")); err != nil {
 			return err
 		}
 	}
