@@ -147,7 +147,7 @@ func (c *creation) create(ctx context.Context, io stdio, home *realnet.Home, own
 		if at := new(fs.PathError); errors.As(err, &at) && at.Path == draft { // there is no room for the backup itself
 			scratch = own
 		}
-		return scratchError(err, scratch, 2*storeSize(c.data))
+		return scratchError(err, scratch, 2*storeSize(filepath.Join(c.data, "store")))
 	}
 	b, done, err := openBackup(ctx, draft, draft)
 	if err != nil {

@@ -28,6 +28,7 @@ type scheduler struct {
 	log    *slog.Logger
 	now    func() time.Time
 	create func(ctx context.Context, file string) error
+	free   func(path string) (bytes int64, known bool)
 
 	saved   backupPlan // what the server's directory has
 	unsaved error      // why that is not the plan
@@ -50,6 +51,8 @@ const (
 	retryBackup   = 10 * time.Minute // the longest pause
 	retryMajority = 30 * time.Second // the same while the server has no majority: such attempts write nothing
 
+	serverRoom = 64 << 20 // bytes that a server wants free on its disk
+
 	slowestDisk = 256 << 10        // bytes a second; a disk that does less is said to hang
 	diskAnswers = 10 * time.Second // and so is one that takes longer to begin
 	rereadRate  = 64 << 10         // bytes a second that are spent on finding decay
@@ -57,7 +60,7 @@ const (
 )
 
 func newScheduler(data string, home *realnet.Home, plan backupPlan, state *backupState, log *slog.Logger) *scheduler {
-	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.dir, data, home), state: state, log: log, now: time.Now}
+	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.dir, data, home), state: state, log: log, now: time.Now, free: realnet.FreeSpace}
 	s.create = s.runCreate
 	return s
 }
@@ -178,7 +181,10 @@ func (s *scheduler) obstacle(listed error, mount string) error {
 // attempt makes a backup, and deletes the oldest once it has read the new one in its place.
 func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	done := s.expect(3*storeSize(filepath.Join(s.data, "store")), "the backup into "+s.plan.dir+" does not end")
-	err := s.create(ctx, s.folder.path(name))
+	err := s.leavesRoom()
+	if err == nil {
+		err = s.create(ctx, s.folder.path(name))
+	}
 	if err == nil {
 		err = s.confirm(ctx, name)
 	}
@@ -208,6 +214,20 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	}
 	s.report()
 	s.log.Info("backup made and verified", "file", s.folder.path(name))
+}
+
+// leavesRoom keeps a backup in the default folder from filling the server's own disk: the server would refuse messages.
+func (s *scheduler) leavesRoom() error {
+	if s.plan.own.dir != "" {
+		return nil
+	}
+	free, known := s.free(s.data)
+	needed := 4*storeSize(filepath.Join(s.data, "store")) + serverRoom
+	if !known || free >= needed || mountPoint(s.plan.dir) != mountPoint(s.data) {
+		return nil
+	}
+	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Make room, "+
+		"or start the server with --backups DIR on another disk", s.plan.dir, size(free).about(), size(needed).about())
 }
 
 // confirm reads a new backup under its name.

@@ -326,3 +326,16 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 	n.shows(day, "permission denied", "is remembered")
 	remembers(other)
 }
+
+// A backup in the default folder does not take the last room on the server's disk.
+func TestDefaultFolderLeavesRoomForTheServer(t *testing.T) {
+	t.Parallel()
+	n, free := newNights(t), int64(serverRoom-1)
+	n.start(t.TempDir(), clusterBackups(chat.Settings{BackupEverySec: 3600}))
+	n.free = func(string) (int64, bool) { return free, true }
+	n.pass(time.Second)
+	n.shows(-1, "is on the server's own disk", "")
+	free++
+	n.pass(time.Minute)
+	n.shows(0, "", "")
+}

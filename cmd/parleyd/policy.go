@@ -121,6 +121,6 @@ func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 	}
 	fmt.Fprintf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
 	if plan, _ := lastKnownPlan(dir, nil); plan.dir != "" {
-		fmt.Fprintf(w, "this server's backups go to %s; --backups DIR chooses another folder, best on another disk\n", plan.dir)
+		fmt.Fprintf(w, "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n", plan.dir)
 	}
 }
