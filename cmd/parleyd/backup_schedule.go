@@ -152,9 +152,12 @@ func (s *schedule) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// checkFolder refuses flags that would change a schedule which the server in data does not have.
+// checkFolder refuses flags that would change a schedule which the server in data does not have. Those that it remembers pass:
+// the cluster may have ended its schedule, and a service gives the same flags at each start.
 func (s *schedule) checkFolder(data string) error {
-	if s.flags["backup-every"]+s.flags["backup-keep"] == "" {
+	old, _ := recall(data)
+	isNew := func(name string) bool { return s.flags[name] != "" && s.flags[name] != old[name] }
+	if !isNew("backup-every") && !isNew("backup-keep") {
 		return nil
 	}
 	if plan, _ := lastKnownPlan(data, s.flags); plan.dir == "" { // --backups also mends a damaged one
@@ -202,11 +205,20 @@ func (s *schedule) run(ctx context.Context, data string, settings func() chat.Se
 		cluster := clusterBackups(settings())
 		planned, end := context.WithCancel(ctx)
 		var following sync.WaitGroup
-		following.Go(func() { s.follow(planned, data, s.flags.with(cluster), log) })
-		for ctx.Err() == nil && maps.Equal(cluster, clusterBackups(settings())) {
+		endIfChanged := func() {
+			if !maps.Equal(cluster, clusterBackups(settings())) {
+				end()
+			}
+		}
+		catchUp := func() {
+			_, _ = readSettings(planned, data) // the backup reports a missing majority
+			endIfChanged()
+		}
+		following.Go(func() { s.follow(planned, data, s.flags.with(cluster), catchUp, log) })
+		for ; planned.Err() == nil; endIfChanged() {
 			select {
 			case <-time.After(time.Second):
-			case <-ctx.Done():
+			case <-planned.Done():
 			}
 		}
 		end()
@@ -215,7 +227,7 @@ func (s *schedule) run(ctx context.Context, data string, settings func() chat.Se
 }
 
 // follow carries out one plan.
-func (s *schedule) follow(ctx context.Context, data string, changes remembered, log *slog.Logger) {
+func (s *schedule) follow(ctx context.Context, data string, changes remembered, catchUp func(), log *slog.Logger) {
 	before, _ := recallPlan(data, nil)
 	plan, err := recallPlan(data, changes)
 	home, unknown := realnet.LoadHome(data)
@@ -237,7 +249,14 @@ func (s *schedule) follow(ctx context.Context, data string, changes remembered, 
 		s.report.Store(nil)
 	default:
 		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.dir, "every", plan.every.String(), "keep", plan.keep)
-		newScheduler(data, home, plan, &s.backupState, log).run(ctx)
+		scheduler := newScheduler(data, home, plan, &s.backupState, log)
+		if plan.own.dir == "" && plan.last == "" { // a server that joins begins with the settings that the cluster was founded with
+			scheduler.report()
+			if catchUp(); ctx.Err() != nil {
+				return
+			}
+		}
+		scheduler.run(ctx)
 	}
 }
 

@@ -50,6 +50,7 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 	start("say where backups go", "--backups", "off", "--backup-keep", "2")
 	start("<nil> [" + b + "] 6h0m0s 30")
 	start("<nil> [] ", "--backups", "off")
+	start("<nil> [] ", "--backup-keep", "30") // as it remembers
 	if r, err := recall(data); r["other"] != "stays" {
 		t.Errorf("remembered is %v, %v", r, err)
 	}

@@ -59,4 +59,8 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	joined.sees("user passwd ada", exitNo, "at least 12 characters")
 	first.sees("set backup-every off", exitOK, "backup-every is off")
 	s.logs(1, "no more backups go to this folder")
+	late := s.join(token)
+	if s.logs(late, "this server makes no backups"); strings.Contains(s.running[late].log.String(), "backup made") {
+		t.Error("a server that joins makes a backup, although the cluster has turned them off")
+	}
 }
