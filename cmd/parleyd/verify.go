@@ -86,7 +86,7 @@ func (v *verification) inDepth(ctx context.Context, io stdio) error {
 			fmt.Fprint(io.err, describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here"))
 			return v.history(ctx, io, w, own)
 		})
-		return refuse(v.data, scratchError(err, filepath.Dir(own), 2*storeSize(v.data)))
+		return refuse(v.data, scratchError(err, filepath.Dir(own), 2*storeSize(filepath.Join(v.data, "store"))))
 	})
 }
 
