@@ -38,6 +38,7 @@ const (
 	simStd = coreStd + ` bufio embed encoding/json io`
 
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
+	judge     = `linearizability linearizability/transcribe`
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -60,9 +61,24 @@ var rooms = []room{
 	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
 		std: coreStd + " math sync sync/atomic testing", tests: rapid},
 
-	{name: "sim", ours: machines + " linearizability linearizability/transcribe", std: simStd,
+	// Each package of the simulator imports only those that stand above it here. Checkers cannot reach the world.
+	{name: "sim/internal/timing", std: simStd},
+	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft", std: simStd},
+	{name: "sim/internal/describe", ours: machines, std: simStd},
+	{name: "sim/internal/disk", ours: ofSim(""), std: simStd, tests: "core/replica/storagetest"},
+	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
+	{name: "sim/internal/coverage", ours: ofSim("timing view"), std: simStd},
+	{name: "sim/internal/tape", ours: ofSim(""), std: simStd},
+	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape") + judge, std: simStd, tests: inSim("world workload simtest")},
+	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
+	{name: "sim/internal/world", ours: ofSim("timing describe disk view coverage tape check result") + judge, std: simStd, tests: inSim("workload simtest")},
+	{name: "sim/internal/workload", ours: ofSim("timing describe coverage check world"), std: simStd},
+	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
+	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
+	{name: "sim/internal/report", ours: ofSim("describe tape check result shrink"), std: simStd, tests: inSim("world simtest")},
+	{name: "sim", ours: ofSim("timing coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
-		tests: "core/replica/storagetest realnet/wire google.golang.org/protobuf " + rapid},
+		tests: "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/explore", ours: "core/raft", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session " + goja},
 	// The judge shares no code with what it judges.
@@ -159,19 +175,25 @@ var rooms = []room{
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }
 
-// inRealnet and inParley write out the names of internal packages, each with a space behind it.
+// inRealnet, inParley and inSim write out the names of internal packages, each with a space behind it.
 func inRealnet(names string) string { return below("realnet/internal/", names) }
 func inParley(names string) string  { return below("cmd/parley/internal/", names) }
+
+func inSim(names string) string { return below("sim/internal/", names) }
+
+// ofSim is inSim, with the plans and the state machines.
+func ofSim(names string) string { return machines + " sim/plan " + inSim(names) }
 
 func below(dir, names string) string { return dir + strings.Join(strings.Fields(names), " "+dir) + " " }
 
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
-	return name == "sim" || name == "sim/explore" || name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
+	return name == "sim" || name == "sim/plan" || strings.HasPrefix(name, "sim/internal/") || name == "sim/explore" ||
+		name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/realnettest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/realnettest sim/internal/simtest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {

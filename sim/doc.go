@@ -1,21 +1,19 @@
 // Package sim runs a whole Parley, servers and clients, in one goroutine, from one seed.
 //
-//	go test ./sim -run TestSeeds -v -seed=4711
+//	go test ./sim -seed=4711
 //
-// The machines inside are the production machines. Made up are only the links between them (net.go,
-// links.go, stream.go), their disks (disk.go, damage.go), their clocks (clocks.go) and their deaths (server.go, faults.go); each of
-// those files begins with its fault model. A run has two halves: in the first everything happens that
-// the plan holds; then all heals, and everything that was promised must come true: every command is
-// answered, every feed complete, all replicas equal. After every step the checkers look
-// (checks.go), and at the end package linearizability judges the recorded history, by positions and,
-// by search, without them. Some worlds go on after that: epilogue.go.
+// The state machines inside are those of production. The simulator replaces the network, the disks and the clocks, and crashes
+// servers. First everything happens that the plan holds. Then all heals, and what was promised must come true: every command is
+// answered, every feed is complete, and all replicas are equal. Checkers look after every step, and at the end package
+// linearizability judges what the clients saw.
 //
-// The same plan gives the same run, event by event: Result.Trace is a hash over all of it. Randomness
-// has an address (dice.go), so leaving out a fault changes only what the fault caused.
+// The same plan gives the same run, event by event: Result.Trace is a hash over all of it. Each random value depends only on the
+// seed, its purpose, the actor and a counter, so leaving out a fault changes only what the fault caused.
 //
-// A run that fails is run again with a Tape. Shrink makes its plan small, Card tells the failure in a
-// terminal, WriteLog event by event, WriteReport as a page; docs/simulator.md says how to read them.
+// A run that fails is run again with a Tape. Shrink makes its plan small. Card tells the failure in a terminal, WriteLog event by
+// event, and WriteReport as a page.
 //
-// What it cannot see: what SQLite and the file system leave behind (storagetest on the real store
-// does), and goroutines and sockets (realnet's tests).
+// This package only puts the parts together. docs/simulator.md lists them, and says how to read a failure.
+//
+// The simulator cannot see what SQLite and the file system leave behind, nor goroutines and sockets. The tests of realnet do.
 package sim

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"parley/sim/internal/shrink"
+	"parley/sim/plan"
 )
 
 // Whatever a plan says, as long as ReadPlan takes it: its run comes to a verdict. Plans are generated,
@@ -43,22 +46,22 @@ func crashOf(p Plan, events uint64) (text string) {
 
 // hostile is a plan that nobody would write, if it is one.
 func hostile(seed uint64) (Plan, bool) {
-	r := Dice(seed).roll(dicePlan, hashText("hostile"))
-	p := Generate(seed, []Profile{Lite, Lite, Std}[r.upTo(3)])
-	for range r.upTo(4) {
-		switch r.upTo(4) {
+	r := Dice(seed).Roll(2, plan.HashText("hostile"))
+	p := Generate(seed, []Profile{Lite, Lite, Std}[r.UpTo(3)])
+	for range r.UpTo(4) {
+		switch r.UpTo(4) {
 		case 0:
 			if p.Clients > 1 {
-				p = p.withoutClient(r.upTo(p.Clients))
+				p = shrink.WithoutClient(&p, r.UpTo(p.Clients))
 			}
 		case 1:
 			if p.Voters > 1 {
-				p = p.withoutVoter(1 + r.upTo(p.Voters))
+				p = shrink.WithoutVoter(&p, 1+r.UpTo(p.Voters))
 			}
 		case 2:
-			p.Faults = slices.DeleteFunc(p.Faults, func(Fault) bool { return r.upTo(2) == 0 })
+			p.Faults = slices.DeleteFunc(p.Faults, func(Fault) bool { return r.UpTo(2) == 0 })
 		case 3:
-			p.Ops = slices.DeleteFunc(p.Ops, func(Op) bool { return r.upTo(2) == 0 })
+			p.Ops = slices.DeleteFunc(p.Ops, func(Op) bool { return r.UpTo(2) == 0 })
 		}
 	}
 	if err := p.Check(); err != nil {
@@ -72,7 +75,7 @@ func hostile(seed uint64) (Plan, bool) {
 	if err := json.Unmarshal(text, &tree); err != nil {
 		panic(err)
 	}
-	for range r.upTo(4) {
+	for range r.UpTo(4) {
 		spoilValue(r, tree)
 	}
 	if text, err = json.Marshal(tree); err != nil {
@@ -83,7 +86,7 @@ func hostile(seed uint64) (Plan, bool) {
 }
 
 // spoilValue replaces some value by another of its kind.
-func spoilValue(r *roll, tree any) {
+func spoilValue(r *plan.Roll, tree any) {
 	switch v := tree.(type) {
 	case map[string]any:
 		var keys []string
@@ -91,27 +94,27 @@ func spoilValue(r *roll, tree any) {
 			keys = append(keys, k)
 		}
 		slices.Sort(keys)
-		k := keys[r.upTo(len(keys))]
+		k := keys[r.UpTo(len(keys))]
 		v[k] = spoiled(r, v[k])
 	case []any:
 		if len(v) > 0 {
-			i := r.upTo(len(v))
+			i := r.UpTo(len(v))
 			v[i] = spoiled(r, v[i])
 		}
 	}
 }
 
-func spoiled(r *roll, old any) any {
+func spoiled(r *plan.Roll, old any) any {
 	switch old := old.(type) {
 	case bool:
 		return !old
 	case float64:
-		return []int64{0, 1, 2, 3, 7, 1 << 20, 1<<31 - 1, 1 << 40, 1 << 52}[r.upTo(9)]
+		return []int64{0, 1, 2, 3, 7, 1 << 20, 1<<31 - 1, 1 << 40, 1 << 52}[r.UpTo(9)]
 	case string:
 		if _, err := time.ParseDuration(old); err == nil {
-			return []string{"0s", "1ns", "1ms", "1s", "1h", "10000h", "2500000h"}[r.upTo(7)]
+			return []string{"0s", "1ns", "1ms", "1s", "1h", "10000h", "2500000h"}[r.UpTo(7)]
 		}
-		return []string{"", "leader", "that one", "n1", "n2", "c0", "c1", "saving", "down", "bridged"}[r.upTo(10)]
+		return []string{"", "leader", "that one", "n1", "n2", "c0", "c1", "saving", "down", "bridged"}[r.UpTo(10)]
 	}
 	spoilValue(r, old)
 	return old

@@ -3,6 +3,9 @@ package sim
 import (
 	"flag"
 	"testing"
+
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
 )
 
 var rollbackWorlds = flag.Int("rollback-worlds", 12, "worlds of TestWholeClusterGoesBack")
@@ -13,7 +16,7 @@ func TestWholeClusterGoesBack(t *testing.T) {
 	met := map[Mark]int{}
 	for seed := range uint64(*rollbackWorlds) {
 		p := Generate(seed, Lite)
-		p.Faults = append(p.Faults, Fault{ID: 1 << 20, Kind: clusterRollback, On: "n1"})
+		p.Faults = append(p.Faults, Fault{ID: 1 << 20, Kind: plan.ClusterRollback, On: "n1"})
 		if seed%2 == 0 {
 			p.Knobs.KeepEntries = 1
 		}
@@ -21,11 +24,11 @@ func TestWholeClusterGoesBack(t *testing.T) {
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", seed, r.Failure)
 		}
-		for _, m := range []Mark{noticedRollback, rollbackWasPassed, rollbackWasCompact} {
+		for _, m := range []Mark{coverage.NoticedRollback, coverage.RollbackWasPassed, coverage.RollbackWasCompact} {
 			met[m] += r.Stats.Marks[m]
 		}
 	}
-	for _, m := range []Mark{noticedRollback, rollbackWasPassed, rollbackWasCompact} {
+	for _, m := range []Mark{coverage.NoticedRollback, coverage.RollbackWasPassed, coverage.RollbackWasCompact} {
 		if t.Logf("%d times: %s", met[m], m); met[m] == 0 {
 			t.Errorf("never: %s", m)
 		}

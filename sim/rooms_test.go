@@ -20,7 +20,7 @@ func TestRoomsUnderFaults(t *testing.T) {
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *roomWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))
-		if !p.hasRooms() {
+		if !p.HasRooms() {
 			continue
 		}
 		n++
@@ -48,7 +48,8 @@ func TestRoomsUnderFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%d worlds, %d with mixed versions, %d undecided without positions", *roomWorlds, mixed, undecided)
-	for _, m := range roomMarks() {
-		t.Logf("%5d worlds: %s", met[m.mark], m.mark)
+	for _, m := range []Mark{RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, RoomOnOldDevice, EditShown,
+		EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn, BlockedEditHidden, OlderOwnCounted, MembersAnnounced} {
+		t.Logf("%5d worlds: %s", met[m], m)
 	}
 }

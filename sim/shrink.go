@@ -1,11 +1,6 @@
 package sim
 
-import (
-	"bytes"
-	"fmt"
-	"slices"
-	"strings"
-)
+import "parley/sim/internal/shrink"
 
 // ShrinkOptions say what to make small, and how candidates are tried.
 type ShrinkOptions struct {
@@ -30,73 +25,26 @@ type Trial struct {
 }
 
 // Run runs a trial. Whatever happens inside is a result.
-func (t Trial) Run() (r Result) {
+func (t Trial) Run() Result {
 	t.Options.Events = t.Events
-	w := newWorld(t.Plan, t.Options)
-	defer func() {
-		if broken := recover(); broken != nil {
-			w.fail("crash", "%v", broken)
-			r = Result{Plan: t.Plan, Pinned: t.Plan, Stats: w.stats, Failure: w.failure}
-		}
-	}()
-	w.live()
-	return w.result()
-}
-
-// Shrunk is what became of a plan.
-type Shrunk struct {
-	Was, Now  Result // the run at first, and the smallest found that fails in the same way
-	Signature string
-	Tried     int
-	Others    []Result // other failures that came up, one of each signature; nobody looked for them
-	Passes    []Pass
-	Whole     bool // the search came to its end
-}
-
-// Keep is the small plan as a regression: a name for its file, and the plan with a note on what it showed.
-func (s *Shrunk) Keep() (string, Plan) {
-	p, f := s.Now.Plan, s.Now.Failure
-	text, _, _ := strings.Cut(f.Text, "\n")
-	p.Note = fmt.Sprintf("%s: %s. From seed %d %s: %s, %s.", f.Checker, plainText(text), s.Was.Plan.Seed, s.Was.Plan.Profile,
-		count(len(s.Was.Plan.Faults), "fault"), count(len(s.Was.Plan.Ops), "op"))
-	return fmt.Sprintf("%s-%04x.json", f.Checker, hashText(string(p.Encode()))&0xffff), p
-}
-
-// Pass is what one pass of the minimizer did.
-type Pass struct {
-	Name          string
-	Before, After int // items of the plan
-	Tried         int
-}
-
-// Items counts what a plan is made of: faults, exiles, operations, deviations.
-func (p *Plan) Items() int {
-	n := len(p.Faults) + len(p.Ops) + len(p.Deviations)
-	for _, l := range p.trials() {
-		n += len(l.Exiles)
-	}
-	return n
+	return t.Options.newWorld(t.Plan).Try()
 }
 
 // Shrink looks for the smallest plan that fails as the given one does. It is the same search every
 // time, however trials are run. A plan that does not fail comes back as it is.
 func Shrink(o ShrinkOptions) Shrunk {
-	s := shrinker{o: o}
-	if s.o.Try == nil {
-		s.o.Try = inTurn
+	if o.Try == nil {
+		o.Try = inTurn
 	}
-	if s.o.Most == 0 {
-		s.o.Most, s.left = 4000, mostEvents
+	try := func(candidates []shrink.Candidate, good func(Result) bool) []Result {
+		var trials []Trial
+		for _, c := range candidates {
+			trials = append(trials, Trial{Plan: c.Plan, Events: c.Events, Options: o.Options})
+		}
+		return o.Try(trials, good)
 	}
-	if first := s.o.Try([]Trial{{Plan: o.Plan, Options: o.Options}}, func(Result) bool { return true }); len(first) > 0 {
-		s.out.Was = first[0]
-	}
-	s.out.Now, s.out.Signature = s.out.Was, s.out.Was.Signature()
-	if s.out.Signature == "" {
-		return s.out
-	}
-	s.search()
-	return s.out
+	record := func(p Plan) *Tape { return o.Options.Case(p).Tape }
+	return shrink.Search{Plan: o.Plan, Try: try, Check: o.Options.catalog().Check, Record: record, Most: o.Most, Told: o.Told}.Run()
 }
 
 func inTurn(trials []Trial, good func(Result) bool) []Result {
@@ -107,157 +55,4 @@ func inTurn(trials []Trial, good func(Result) bool) []Result {
 		}
 	}
 	return out
-}
-
-// shrinker is a search that goes on.
-type shrinker struct {
-	o    ShrinkOptions
-	out  Shrunk
-	left uint64 // events that trials may still take; 0: any number
-	over bool   // no more trials
-}
-
-// mostEvents is how many events a search may take, all trials together: some 45 seconds of processor time.
-const mostEvents = 20_000_000
-
-// batch is how many candidates are handed out at once. It does not depend on who tries them, so that the
-// search is the same everywhere.
-const batch = 8
-
-// rounds is how often the passes begin again, as long as they find something.
-const rounds = 4
-
-func (s *shrinker) search() {
-	s.pass("whom faults hit", s.pin)
-	s.settle()
-	s.pass("dice", s.stopDice)
-	s.settle()
-	s.out.Whole = !s.over
-}
-
-// settle repeats the passes until they change nothing.
-func (s *shrinker) settle() {
-	for range rounds {
-		was := s.plan().Encode()
-		s.pass("the end", s.cutEnd)
-		s.pass("faults", s.thinFaults)
-		s.pass("clients", s.dropClients)
-		s.pass("ops", s.thinOps)
-		s.pass("replicas", s.dropVoters)
-		s.pass("second phases", s.dropTrials)
-		s.pass("knobs", s.resetKnobs)
-		s.pass("deviations", s.thinDeviations)
-		s.pass("times", s.roundTimes)
-		if s.over || bytes.Equal(was, s.plan().Encode()) {
-			return
-		}
-	}
-}
-
-func (s *shrinker) pass(name string, run func()) {
-	if s.over {
-		return
-	}
-	p := Pass{Name: name, Before: s.plan().Items(), Tried: s.out.Tried}
-	run()
-	p.After, p.Tried = s.plan().Items(), s.out.Tried-p.Tried
-	if p.Tried > 0 {
-		s.out.Passes = append(s.out.Passes, p)
-	}
-	if s.o.Told != nil {
-		s.o.Told(&s.out)
-	}
-}
-
-func (s *shrinker) plan() *Plan { return &s.out.Now.Plan }
-
-func (s *shrinker) good(r Result) bool { return r.Signature() == s.out.Signature }
-
-// adopt tries plans and takes the first that fails in the same way: it gives its place, or -1.
-func (s *shrinker) adopt(plans []Plan) int {
-	for from := 0; from < len(plans) && !s.over; from += batch {
-		var trials []Trial
-		for _, p := range plans[from:min(len(plans), from+batch)] {
-			trials = append(trials, Trial{Plan: p, Events: s.events(), Options: s.o.Options})
-		}
-		results := s.o.Try(trials, s.good)
-		for i := range results {
-			s.out.Tried++
-			s.over = s.over || s.out.Tried >= s.o.Most
-			s.spend(results[i].Stats.Events)
-			if s.good(results[i]) {
-				s.out.Now = results[i]
-				return from + i
-			}
-			s.other(results[i])
-		}
-		s.over = s.over || len(results) < len(trials)
-	}
-	return -1
-}
-
-// spend takes events from what is left. The search ends with the last of them, wherever it is.
-func (s *shrinker) spend(events uint64) {
-	switch {
-	case s.left == 0:
-	case events < s.left:
-		s.left -= events
-	default:
-		s.over = true
-	}
-}
-
-// events is a little more than the failing run had: what goes on for longer does not fail as it does.
-func (s *shrinker) events() uint64 {
-	if s.out.Now.Failure.Checker == "budget" {
-		return 0
-	}
-	n := s.out.Now.Stats.Events
-	return n + n/4 + 2000
-}
-
-// other keeps a failure that nobody looked for.
-func (s *shrinker) other(r Result) {
-	sig := r.Signature()
-	if sig == "" || r.Failure.Checker == "budget" {
-		return
-	}
-	if !slices.ContainsFunc(s.out.Others, func(o Result) bool { return o.Signature() == sig }) {
-		s.out.Others = append(s.out.Others, r)
-	}
-}
-
-// thin takes away as many of n parts of the plan as it can (after ddmin: Zeller and Hildebrandt, 2002):
-// first large stretches, then ever smaller ones. keep makes a plan of those parts of p that are marked.
-func (s *shrinker) thin(n int, keep func(p Plan, kept []bool) Plan) {
-	base := *s.plan()
-	kept := make([]bool, n)
-	left := make([]int, n) // the parts that are still there
-	for i := range left {
-		kept[i], left[i] = true, i
-	}
-	without := func(from, to int) []bool {
-		k := slices.Clone(kept)
-		for _, i := range left[from:to] {
-			k[i] = false
-		}
-		return k
-	}
-	for size := n; size > 0 && !s.over; size /= 2 {
-		for end := len(left); end > 0; { // from the last one back
-			var plans []Plan
-			var cuts [][2]int
-			for to := end; to > 0; to -= size {
-				cut := [2]int{max(0, to-size), to}
-				plans, cuts = append(plans, keep(base, without(cut[0], cut[1]))), append(cuts, cut)
-			}
-			i := s.adopt(plans)
-			if i < 0 {
-				break
-			}
-			kept = without(cuts[i][0], cuts[i][1])
-			left = slices.Delete(left, cuts[i][0], cuts[i][1])
-			end = cuts[i][0]
-		}
-	}
 }

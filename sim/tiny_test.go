@@ -42,7 +42,11 @@ func tiny(t *testing.T, name string) Plan {
 		p.Faults[i].At = Span(time.Duration(i+1) * 300 * time.Millisecond)
 	}
 	p.Ops, p.Liveness, p.Older = nil, Liveness{}, nil
-	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return p.checkFault(f, families()) != nil })
+	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool {
+		alone := p
+		alone.Faults = []Fault{f}
+		return alone.Check() != nil
+	})
 	for c, kinds := range world.scripts {
 		for i, k := range kinds {
 			op := Op{ID: uint64(c*100 + i + 1), Client: c, Kind: k, To: 1 - c, Rest: Span(time.Millisecond)}

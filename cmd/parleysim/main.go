@@ -152,7 +152,7 @@ func readPlan(io stdio, name string) (sim.Plan, error) {
 	}
 	p, err := sim.ReadPlan(in)
 	if err != nil {
-		return p, &exitError{exitData, fmt.Errorf("%s: %w", name, err), "sim/plan.go says what a plan holds; parleysim run --seed=1 --save=FILE writes one"}
+		return p, &exitError{exitData, fmt.Errorf("%s: %w", name, err), "sim/plan/plan.go says what a plan holds; parleysim run --seed=1 --save=FILE writes one"}
 	}
 	return p, nil
 }

@@ -1,0 +1,227 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "answers" compares every answer with the ledger, when it leaves its server and whether or not anybody waits for
+// it. "Left no trace" is true if the attempt never takes effect. "Forgotten" is true if the device has confirmed the answer, or
+// has been closed for a week. A result is the one in the log, and a page holds the messages that the log has made.
+
+const ofAnswers = "answers"
+
+func answersChecker() Checker {
+	return Checker{
+		Name:   ofAnswers,
+		Demand: "every answer agrees with the committed log, also \"left no trace\" and \"forgotten\"",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Replying: func(step view.Step) { k.exchanged(step.Server) }}
+		},
+	}
+}
+
+// OpenCall is a call that a server has not answered yet.
+type OpenCall struct {
+	replica.Call
+	command   commandID
+	password  string
+	committed raft.Index    // when it came
+	told      raft.Index    // the latest entry of which anybody had heard by then
+	since     time.Duration // nothing has excused the server since: see latency.go
+}
+
+// commandID names a command, whoever sends it and how often.
+type commandID struct {
+	numbered
+	fingerprint uint64
+}
+
+func commandOf(req *replica.Request) commandID {
+	return commandID{numbered{req.Device, req.DSeq}, req.Fingerprint}
+}
+
+// attempts are those of one command.
+type attempts struct {
+	standing  [plan.MaxMachines + 1]int // by server: that came there, and were not said to have left no trace
+	passwords []string                  // that came with them
+}
+
+// calls counts those that stand.
+func (a attempts) calls() (n int) {
+	for _, there := range a.standing {
+		n += there
+	}
+	return n
+}
+
+// exchanged looks at what a step of a server tells clients.
+func (k *Checks) exchanged(s *view.Server) {
+	for i := range s.Out.Replies {
+		r := &s.Out.Replies[i]
+		at := slices.IndexFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == r.Conn && c.ID == r.ID })
+		if view := max(r.Pos.Index, s.Status.Applied); int(view) > len(k.Log) {
+			k.fail(ofFreshness, "n%d answers from a state of %d entries, and %d are committed", s.ID, view, len(k.Log))
+		} else if at >= 0 && !k.found.Failed() {
+			k.truthful(s, k.Calls[s.ID][at], r)
+			k.Calls[s.ID] = slices.Delete(k.Calls[s.ID], at, at+1)
+		}
+	}
+
+}
+
+// Calling notes the calls that a server is about to take.
+func (k *Checks) Calling(s *view.Server, in replica.Input) {
+	switch in := in.(type) {
+	case replica.Hangup:
+		k.Calls[s.ID] = slices.DeleteFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == in.Conn && c.Command == nil })
+	case replica.Calls:
+		for i := range in.List {
+			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, since: k.w.Now()}
+			k.Calls[s.ID] = append(k.Calls[s.ID], c)
+			if q, ok := c.Query.(replica.Operate); ok {
+				k.operatorGave(q.Command, 1)
+			}
+			if c.Command == nil {
+				continue
+			}
+			c.command = commandID{numbered{c.Device, c.DSeq}, chat.Fingerprint(chat.EncodeCommand(c.Command))}
+			a := k.attempts[c.command]
+			a.standing[s.ID]++
+			if c.Secret {
+				c.password = k.w.Password(s, &c.Call)
+				a.passwords = append(a.passwords, c.password)
+			}
+			k.attempts[c.command] = a
+		}
+	}
+}
+
+func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
+	k.Looked(ofAnswers)
+	d := k.Ledger.Devices[c.Device]
+	for _, look := range k.on.answered {
+		look(Answer{s, c, r, d})
+	}
+	if r.Class == session.NotApplied && c.Command != nil {
+		k.traceless(s, c, r, d.Decided(c.DSeq))
+	}
+	switch {
+	case r.Code == string(session.NoSession):
+		k.unknownDevice(s, c, r, d)
+	case r.Code == string(session.Window):
+		if d == nil || c.DSeq > d.through && c.DSeq <= c.Through+session.MaxAhead {
+			k.fail(ofAnswers, "n%d has forgotten the answer to number %d of device %s, which has not confirmed it", s.ID, c.DSeq, describe.Device(c.Device))
+		}
+	case r.Code == string(replica.BadPassword):
+		k.wrongPassword(s, c)
+	case r.Found != nil:
+		k.hits(s, d, r.Found)
+	case r.Identity != nil:
+		k.OwnerTold(c.Device, r.Identity.UID, "whoami")
+	case r.Thread != nil:
+		k.page(s, c.Query.(replica.History), r, d.account())
+	case r.Listing != nil:
+		k.listed(d.account(), c.Query, r)
+	case r.Class != session.NotApplied && c.Command != nil:
+		k.result(s, c, r, d)
+		k.toldToRetry(s, c, r, d.account())
+	}
+}
+
+// traceless looks at an attempt that is said to have left no trace. If the command takes effect, now or later, another attempt
+// must have brought it to the leader who wrote the entry.
+func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
+	a := k.attempts[c.command]
+	a.standing[s.ID]--
+	k.attempts[c.command] = a
+	if was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint && a.standing[s.ID] == 0 &&
+		k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
+		k.fail(ofAnswers, "n%d says that number %d of device %s left no trace (%s), but has made it entry %d, which took effect",
+			s.ID, c.DSeq, describe.Device(c.Device), r.Code, was.At)
+	}
+}
+
+// executed is the other half of traceless: a command takes effect.
+func (k *Checks) executed(e *raft.Entry, req *replica.Request) {
+	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].standing[by] == 0 {
+		k.fail(ofAnswers, "n%d has said that number %d of device %s left no trace, but made it entry %d, which takes effect now",
+			by, req.DSeq, describe.Device(req.Device), e.Index)
+	}
+}
+
+func (k *Checks) unknownDevice(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
+	switch was, at := d.Decided(c.DSeq), r.Pos.Index; {
+	case d == nil || d.Token != c.Token:
+	case d.openAt(at):
+		k.fail(ofAnswers, "n%d does not know device %s, which is open at entry %d", s.ID, describe.Device(d.ID), at)
+	case k.expired(d, at):
+		k.found.Mark(coverage.TombstoneExpired, s.Name)
+	case was != nil && was.At <= at:
+		k.fail(ofAnswers, "n%d has forgotten number %d of device %s, only %v after the device was closed", s.ID, c.DSeq, describe.Device(d.ID),
+			k.between(d.Closed, at).Round(time.Second))
+	}
+}
+
+func (k *Checks) result(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
+	switch was := d.Decided(c.DSeq); {
+	case was == nil:
+		k.fail(ofAnswers, "n%d has a result for number %d of device %s, which the log has not decided", s.ID, c.DSeq, describe.Device(c.Device))
+	case was.At != r.Pos.Index || was.Code != r.Result.Code:
+		k.fail(ofAnswers, "n%d answers number %d of device %s with %q at entry %d; the log has decided %q at entry %d", s.ID, c.DSeq,
+			describe.Device(d.ID), cmp.Or(r.Result.Code, "done"), r.Pos.Index, cmp.Or(was.Code, "done"), was.At)
+	case was.Fingerprint == c.command.fingerprint && r.Code != string(was.Code):
+		k.fail(ofAnswers, "n%d answers number %d of device %s with %q, though it is the command that entry %d has decided with %q", s.ID, c.DSeq,
+			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At, cmp.Or(was.Code, "done"))
+	case was.Fingerprint != c.command.fingerprint && r.Code != string(session.SeqReused):
+		k.fail(ofAnswers, "n%d answers number %d of device %s with %q, though entry %d has another command under that number", s.ID, c.DSeq,
+			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At)
+	case k.expired(d, min(c.committed, s.Status.Applied)):
+		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed", s.ID, describe.Device(d.ID),
+			k.between(d.Closed, s.Status.Applied).Round(time.Second))
+	}
+}
+
+// page demands that a page of a conversation begins and ends where it was asked to, and has no hole.
+func (k *Checks) page(s *view.Server, q replica.History, r *replica.Reply, reader chat.UID) {
+	t, hidden := r.Thread, uint64(0)
+	if t.Last > 0 {
+		hidden = k.hiddenFrom(reader, t.Conversation, r.Pos.Index)
+	}
+	k.markOn(hidden > q.After, coverage.RoomPastHidden, s.Name)
+	q.After = max(q.After, hidden)
+	limit, all := uint64(q.Limit), k.Ledger.threads[t.Conversation]
+	from, to := min(q.After, t.Last), min(q.After+limit, t.Last)
+	if q.Latest || q.Before != 0 {
+		to = min(t.Last, q.Before-1) // without Before, that wraps around
+		from = max(to-min(to, limit), min(to, hidden))
+	}
+	if t.Last > uint64(len(all)) || uint64(len(t.Messages)) != to-from {
+		k.fail(ofAnswers, "n%d shows %d messages of a conversation of %d, where those after %d up to %d were asked for", s.ID, len(t.Messages), t.Last, from, to)
+		return
+	}
+	for i := range t.Messages {
+		m, n := &t.Messages[i], from+uint64(i)
+		if text := k.textAt(all[n], uint64(r.Pos.Index)); m.Seq != n+1 || m.Index != all[n] || m.Body != text.Body || m.Edited != text.Index {
+			k.fail(ofAnswers, "n%d shows %q as message %d, where message %d belongs: %q", s.ID, m.Body, m.Seq, n+1, text.Body)
+		}
+	}
+}
+
+func (c *OpenCall) String() string {
+	if c.Command == nil {
+		return fmt.Sprintf("%s of device %s", describe.Query(c.Query), describe.Device(c.Device))
+	}
+	return fmt.Sprintf("number %d of device %s (%s)", c.DSeq, describe.Device(c.Device), describe.Command(c.Command))
+}

@@ -1,0 +1,259 @@
+package check
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// RunCalm runs a calm world, calls plant in the middle of it, and returns the failure. world_test.go sets it: package world
+// imports this one.
+var RunCalm func(plant func(*Checks)) (checker, text string)
+
+// Every checker speaks when there is something to say. Here what a checker knows is changed in the middle of a calm world. The
+// test of the same name in package world changes the world instead.
+func TestCheckersFindPlantedBugs(t *testing.T) {
+	t.Parallel()
+	for _, bug := range []struct {
+		name, checker, says string
+		plant               func(k *Checks)
+	}{
+		{"nothing", "", "", func(*Checks) {}},
+		{"a server forgets its term", "order", "goes back: term", func(k *Checks) {
+			k.order.seen[0].term += 100
+		}},
+		{"a leader's view of a peer goes back", "order", "matched up to", func(k *Checks) {
+			k.order.seen[k.w.Leader().ID-1].match[aFollower(k).ID] += 100
+		}},
+		{"a log loses what it had saved and committed", "order", "its log was saved", func(k *Checks) {
+			was := &k.order.seen[0]
+			was.saved, was.commit = was.saved+100, was.commit+100
+			k.ordered(k.server(1), &raft.Status{Role: raft.Role{Term: was.term}, Commit: was.commit})
+		}},
+		{"a snapshot is older than what is there", "order", "installs a snapshot of 0", func(k *Checks) {
+			k.replacing(k.w.Leader(), new(replica.Snapshot))
+		}},
+		{"a disk goes back", "order", "the disk of n1 goes back", func(k *Checks) {
+			k.order.seen[0].kept += 100
+		}},
+		{"a disk goes back from one life to the next", "order", "n1 goes back", func(k *Checks) {
+			k.order.seen[0].hard.Commit += 100
+			k.order.seen[0].life = 0
+			k.ordered(k.server(1), &k.server(1).Status.Raft)
+		}},
+		{"two entries have one index and one term", "raft", "logs do not match", func(k *Checks) {
+			last := k.w.Leader().Status.Raft.Last
+			k.book.add(&raft.Entry{Index: last.Index + 1, Term: last.Term, Chain: raft.Chain{'x'}})
+		}},
+		{"a leader counts other voters", "configuration", "its log has that of entry 1", func(k *Checks) {
+			s := k.w.Leader()
+			k.Configs = append(k.Configs, &raft.Members{Index: 1})
+			k.order.seen[s.ID-1].members = nil
+			k.configured(s, &s.Status.Raft)
+		}},
+		{"a follower takes itself for the only voter", "configuration", "could both decide", func(k *Checks) {
+			s := aFollower(k)
+			s.InForce().Voters, k.w = []raft.ID{s.ID}, changing{k.w}
+			k.intersect()
+		}},
+		{"a follower obeys an old leader", "raft", "obeys n2, whose entries are of term", func(k *Checks) {
+			s := aFollower(k)
+			was := s.Status.Raft
+			was.Commit--
+			k.obeyed(s, &raft.Message{From: 2, Kind: raft.Append, Term: was.Role.Term - 1}, &was)
+		}},
+		{"somebody stands because an old leader said so", "raft", "obeys n2, whose order to stand is of term", func(k *Checks) {
+			s := k.w.Leader()
+			was := s.Status.Raft
+			was.Role.Kind = raft.Follower
+			k.obeyed(s, &raft.Message{From: 2, Kind: raft.TimeoutNow, Term: was.Role.Term - 1}, &was)
+		}},
+		{"a candidate without a vote delays others", "liveness", "and yet stands 1s later", func(k *Checks) {
+			s := aFollower(k)
+			was := s.Status.Raft
+			was.Stands -= time.Second
+			k.unmoved(s, &raft.Message{From: 2, Kind: raft.Vote, Term: was.Role.Term + 1}, &was)
+		}},
+		{"two that look for a leader refuse each other", "liveness", "as if it had one", func(k *Checks) {
+			s := aFollower(k)
+			was := s.Status.Raft
+			was.Role.Kind = raft.PreCandidate
+			s.Out.Sends = []replica.PeerMessage{{To: 2, Raft: &raft.Message{To: 2, Kind: raft.PreVoteReply, Reject: true}}}
+			k.unhindered(s, &raft.Message{From: 2, Kind: raft.PreVote, Term: was.Role.Term + 1, LogTerm: was.Last.Term + 1}, &was)
+		}},
+		{"somebody else led this term", "raft", "two leaders in term", func(k *Checks) {
+			s := k.w.Leader()
+			k.raft.leaders[s.Machine.Raft().Status().Role.Term] = s.ID%3 + 1
+			k.order.seen[s.ID-1].led = 0
+		}},
+		{"a leader was not elected", "raft", "by 1 votes of 3", func(k *Checks) {
+			s := k.w.Leader()
+			k.order.votes = map[ballot]raft.ID{{s.ID, s.Disk.Hard.Term}: s.ID}
+			k.raft.leaders = map[raft.Term]raft.ID{}
+			k.order.seen[s.ID-1].led = 0
+		}},
+		{"a server stands that nobody wants", "raft", "only 1 of 3 would vote for it", func(k *Checks) {
+			s := aFollower(k)
+			k.asked(s, &raft.Message{Kind: raft.Vote, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term})
+		}},
+		{"another entry was committed here", "raft", "commits another entry", func(k *Checks) {
+			next := raft.Index(len(k.Log) + 1)
+			k.Log = append(k.Log, raft.Entry{Index: next, Chain: raft.Chain{'x'}})
+			k.since = append(k.since, 1)
+		}},
+		{"a leader lacks what was committed", "completeness", "without the committed entry", func(k *Checks) {
+			k.Log[0].Chain[0]++
+			k.since[0] = 0
+			k.raft.leaders = map[raft.Term]raft.ID{}
+			k.order.seen[k.w.Leader().ID-1].led = 0
+		}},
+		{"an entry is committed that no disk has", "durable-ack", "on 0 of 3 disks", func(k *Checks) {
+			e := raft.Entry{Index: raft.Index(len(k.Log) + 1), Chain: raft.Chain{'y'}}
+			k.book.add(&e)
+			k.first(k.w.Leader(), e.Index, raft.Mark{Index: e.Index, Chain: e.Chain})
+		}},
+		{"what was set aside is let go too early", "repair", "only 1 of 3 replicas", func(k *Checks) {
+			s := aFollower(k)
+			s.Disk.Aside = new(s.Disk.Copy())
+			k.repair.reached = [plan.MaxMachines + 1]raft.Index{}
+			k.repair.reached[s.ID] = 1 << 40
+			k.repairing(s, &replica.Save{Release: true})
+		}},
+		{"a replica without rows cuts its log", "repair", "has no rows, and drops its log", func(k *Checks) {
+			s := aFollower(k)
+			s.Status.Quarantine = "a row is gone"
+			k.repairing(s, &replica.Save{Compact: s.Disk.Compact.Index + 1})
+		}},
+		{"a vote is not on the disk", "durable-ack", "votes for", func(k *Checks) {
+			s := k.w.Leader()
+			k.sent(s, &raft.Message{Kind: raft.VoteReply, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
+		}},
+		{"a server speaks in a term that its disk does not know", "durable-ack", "speaks in term", func(k *Checks) {
+			s := k.w.Leader()
+			k.sent(s, &raft.Message{Kind: raft.Append, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
+		}},
+		{"one server votes for two", "order", "votes for", func(k *Checks) {
+			s := k.w.Leader()
+			hard := s.Disk.Hard
+			k.order.votes[ballot{s.ID, hard.Term}] = s.ID%3 + 1
+			k.vote(s, hard.Term, hard.Vote)
+		}},
+		{"state differs at one entry", "digest", "differs from another replica", func(k *Checks) {
+			at := (raft.Index(len(k.Log))/stateEvery + 1) * stateEvery
+			for range 10 { // a step may apply several entries, and pass by the first
+				k.digest.states[at] = state{}
+				at += stateEvery
+			}
+		}},
+		{"an answer stands where the log has another command", "exactly-once", "where the log has", func(k *Checks) {
+			dev := k.Ledger.Open(0)[0].ID
+			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Epoch: 1, Index: 5}})
+		}},
+		{"one operation becomes two messages", "exactly-once", "already", func(k *Checks) {
+			for i := range uint64(2) {
+				k.written(k.w.Leader(), chat.MessageRow(chat.Message{Index: 5 + i, Body: "once"}))
+			}
+		}},
+		{"a read comes from an old state", "freshness", "reads a state of", func(k *Checks) {
+			k.fresh.told += 1000
+		}},
+		{"a reply stands nowhere", "position", "says reply at", func(k *Checks) {
+			s := k.w.Leader()
+			s.Out.Replies = append(s.Out.Replies, replica.Reply{})
+			k.positions(s)
+		}},
+		{"a device changes hands", "incarnation", "before it was 999", func(k *Checks) {
+			for dev := range k.Owners {
+				k.Owners[dev] = 999
+			}
+		}},
+		{"an event is shown before it is committed", "feed", "are committed", func(k *Checks) {
+			k.happens("n%d stores", 1, place{1, 1 << 40}, happened{index: uint64(len(k.Log) + 1)})
+		}},
+		{"an event is another than was stored", "feed", "before it was", func(k *Checks) {
+			for at := range k.feed.events {
+				k.feed.events[place{at.account, at.n + 1000}] = happened{index: 1}
+				k.happens("n%d stores", 1, place{at.account, at.n + 1000}, happened{index: 2})
+				return
+			}
+		}},
+		{"a device is shown the second event before the first", "feed", "is shown event", func(k *Checks) {
+			for dev, n := range k.feed.cursors {
+				k.EventDelivered(dev, &replica.Push{Event: chat.Event{Account: 77, N: n + 2, Index: 1}})
+				return
+			}
+		}},
+		{"a device is shown what nobody sent", "feed", "is shown \"lies\"", func(k *Checks) {
+			dev := k.Ledger.Open(0)[0].ID
+			k.feed.cursors[dev] = 1 << 40
+			k.EventDelivered(dev, &replica.Push{Event: chat.Event{Account: 77, N: 1<<40 + 1, Index: 1}, Message: &chat.Message{Body: "lies"}})
+		}},
+		{"a number is answered twice, differently", "exactly-once", "and then", func(k *Checks) {
+			dev := k.Ledger.Open(0)[0].ID
+			k.once.answers[numbered{dev, 999}] = answer{pos: replica.Pos{Index: 5}}
+			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}})
+		}},
+		{"what left no trace takes effect", "answers", "which takes effect now", func(k *Checks) {
+			s, d := k.w.Leader(), k.Ledger.Open(0)[0]
+			call := replica.Call{Device: d.ID, Token: d.Token, DSeq: uint64(len(d.Decisions) + 1), Command: chat.Void{}}
+			k.Calling(s, replica.Calls{List: []replica.Call{call}})
+			open := k.Calls[s.ID][len(k.Calls[s.ID])-1]
+			k.truthful(s, open, &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
+			var req replica.Request
+			req.Device, req.DSeq, req.Fingerprint = d.ID, call.DSeq, open.command.fingerprint
+			k.executed(&raft.Entry{Term: s.Leads()}, &req)
+		}},
+		{"an answer is forgotten before it is confirmed", "answers", "has not confirmed it", func(k *Checks) {
+			d := k.Ledger.Open(0)[0]
+			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.through + 1, Through: d.through}
+			k.truthful(k.w.Leader(), &OpenCall{Call: last}, &replica.Reply{Class: session.Rejected, Code: string(session.Window)})
+		}},
+		{"a device in use is closed as idle", "accounts", "as idle", func(k *Checks) {
+			k.closing(k.Ledger.Open(0)[0], chat.CloseIdle{}, k.w.Leader().Status.Applied)
+		}},
+		{"a device is served without its token", "claims", "does not have its token", func(k *Checks) {
+			for _, d := range k.Ledger.All {
+				d.Token[1]++
+			}
+		}},
+		{"a leader floods its peers", "chatter", "messages in", func(k *Checks) {
+			chatty(k, chatter{messages: 1 << 20, floods: chatterAtMost - 1})
+		}},
+		{"a leader sends the same entries for ever", "chatter", "the same entries", func(k *Checks) { chatty(k, chatter{resends: 1 << 20}) }},
+	} {
+		t.Run(bug.name, func(t *testing.T) {
+			if checker, text := RunCalm(bug.plant); checker != bug.checker || !strings.Contains(text, bug.says) {
+				t.Errorf("%q says %q; want %q to say %q", checker, text, bug.checker, bug.says)
+			}
+		})
+	}
+}
+
+func aFollower(k *Checks) *view.Server { return k.server(k.w.Leader().ID%3 + 1) }
+
+// changing is a world whose members may change.
+type changing struct{ view.World }
+
+func (changing) MembersMayChange() bool { return true }
+
+// settled is a world in a liveness phase that has its leader.
+type settled struct{ view.World }
+
+func (settled) LivenessPhase() (int, bool) { return 1, true }
+
+// chatty makes it so that the leader has said this much to each peer, and has sent each more entries than it has.
+func chatty(k *Checks, said chatter) {
+	lead, last := k.w.Leader().ID, k.w.Leader().Status.Raft.Last
+	k.w, k.chatter.phase, k.chatter.acts = settled{k.w}, 1, acts{since: k.w.Now()}
+	k.w.Plan().Network.Streams = true
+	for _, s := range k.w.Servers() {
+		k.chatter.between[lead][s.ID], k.chatter.sent[lead][s.ID] = said, raft.Mark{Index: last.Index + 100, Term: last.Term}
+	}
+}

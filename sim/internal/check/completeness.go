@@ -1,0 +1,47 @@
+package check
+
+import (
+	"fmt"
+
+	"parley/core/raft"
+	"parley/sim/internal/view"
+)
+
+const ofCompleteness = "completeness"
+
+// completenessChecker has no hooks. The checker "raft" calls it for each new leader.
+func completenessChecker() Checker {
+	return Checker{
+		Name:   ofCompleteness,
+		Demand: "who becomes leader has every committed entry",
+	}
+}
+
+// complete: one may win an old term very late; what was committed in later ones it need not have.
+func (k *Checks) complete(s *view.Server, st *raft.Status) {
+	k.Looked(ofCompleteness)
+	for i := max(1, st.Compact.Index); int(i) <= len(k.Log) && k.since[i-1] < st.Role.Term; i++ {
+		if m, ok := s.Machine.Raft().Mark(i); !ok || m.Chain != k.Log[i-1].Chain {
+			k.fail(ofCompleteness, "n%d leads term %d without the committed entry %d%s", s.ID, st.Role.Term, i, k.overlooked(s, st))
+			return
+		}
+	}
+}
+
+// overlooked says whose logs were ahead of the winner's when they voted for it: then the election ignored what was in them.
+func (k *Checks) overlooked(s *view.Server, st *raft.Status) string {
+	had := st.Last
+	for had.Term == st.Role.Term && had.Index > st.Compact.Index { // written since it won
+		had, _ = s.Machine.Raft().Mark(had.Index - 1)
+	}
+	text := ""
+	for _, o := range k.w.Servers() {
+		last := o.Status.Raft.Last
+		ahead := last.Term > had.Term || last.Term == had.Term && last.Index > had.Index
+		if o != s && ahead && k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID {
+			text += fmt.Sprintf("\nn%d voted for n%d, whose log ended at entry %d of term %d; its own goes up to entry %d of term %d",
+				o.ID, s.ID, had.Index, had.Term, last.Index, last.Term)
+		}
+	}
+	return text
+}

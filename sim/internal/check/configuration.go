@@ -1,0 +1,238 @@
+package check
+
+import (
+	"bytes"
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "configuration":
+//
+//   - Any two groups that could decide now have a server in common.
+//   - Each replica has the last configuration of its log in force, after cuts, snapshots and restarts, too.
+//   - A leader appends a configuration only when the one before and an entry of its own term are committed.
+//   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice. No token outlives a removal.
+//   - What an operator is told agrees with the committed log.
+//
+// It counts majorities by itself, as do the other checkers: core's way to count is under test.
+
+const ofConfiguration = "configuration"
+
+func configurationChecker() Checker {
+	return Checker{
+		Name:   ofConfiguration,
+		Demand: "any two groups that could decide have a server in common; members change one step at a time, as operators are told",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Stepped: func(step view.Step) { k.configured(step.Server, &step.Server.Status.Raft) }}
+		},
+	}
+}
+
+// Members is the last committed configuration.
+func (k *Checks) Members() *raft.Members { return k.Configs[len(k.Configs)-1] }
+
+// MembersAt is the configuration as of a committed entry.
+func (k *Checks) MembersAt(at raft.Index) *raft.Members {
+	i := len(k.Configs) - 1
+	for k.Configs[i].Index > at {
+		i--
+	}
+	return k.Configs[i]
+}
+
+// configured looks at the configuration of a replica after a step.
+func (k *Checks) configured(s *view.Server, st *raft.Status) {
+	w, was, c := k.w, &k.order.seen[s.ID-1], s.InForce()
+	won := s.Leads() != 0 && was.led != s.Leads()
+	if k.found.Failed() || c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last) {
+		return
+	}
+	k.Looked(ofConfiguration)
+	if want := k.lastInLog(s, st); c.Index != want.Index || c != was.members && !bytes.Equal(c.Encode(), want.Encode()) {
+		k.fail(ofConfiguration, "n%d counts by the configuration of entry %d, and its log has that of entry %d\nit has %v, the log %v", s.ID, c.Index, want.Index, c, want)
+	}
+	if won || c != was.members {
+		k.intersect()
+	}
+	k.markOn(won && c.Joint(), coverage.JointInherited, s.Name)
+	switch {
+	case was.members == nil || c == was.members:
+	case s.Leads() != 0:
+		k.appended(s, st, was.members, c)
+	default:
+		k.markOn(c.Index <= was.members.Index, coverage.ConfigCut, s.Name)
+		k.markOn(c.Index > was.last.Index && c.Index <= st.Compact.Index, coverage.ConfigInstalled, s.Name)
+	}
+}
+
+func (k *Checks) lastInLog(s *view.Server, st *raft.Status) *raft.Members {
+	for i := st.Last.Index; i > st.Commit; i-- {
+		if list, _ := s.Machine.Raft().Entries(i, 0); list[0].Kind == raft.Configuration {
+			c, _ := raft.MembersOf(&list[0])
+			return c
+		}
+	}
+	return k.MembersAt(st.Commit)
+}
+
+// backers are those who could elect a replica now, by their logs, or acknowledge to it as a leader, by their terms.
+func (k *Checks) backers(s *view.Server) Group {
+	if !s.Up || s.Machine.Raft() == nil || !s.InForce().Votes(s.ID) {
+		return 0
+	}
+	last := s.Status.Raft.Last
+	return k.those(func(o *view.Server) bool {
+		d := o.Disk.Durable()
+		return o.Halted == "" && !o.RolledBack &&
+			(d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term || d.LastTerm() == last.Term && d.Last() <= last.Index)
+	})
+}
+
+// intersect tries to divide the servers so that each side could decide.
+func (k *Checks) intersect() {
+	for i, a := range k.w.Servers() {
+		ofA := k.backers(a)
+		if ofA == 0 || !k.w.MembersMayChange() || !ofA.Decides(a.InForce()) {
+			continue
+		}
+		for _, b := range k.w.Servers()[:i] {
+			ofB := k.backers(b)
+			if ofB == 0 || slices.Equal(a.InForce().Voters, b.InForce().Voters) {
+				continue
+			}
+			for side := ofA; side != 0; side = (side - 1) & ofA {
+				if rest := ofB &^ side; side.Decides(a.InForce()) && rest.Decides(b.InForce()) {
+					k.fail(ofConfiguration, "n%d and n%d could both decide, with no server in common\nn%[1]d with %[3]v, of %[4]v\nn%[2]d with %[5]v, of %[6]v",
+						a.ID, b.ID, side.IDs(), a.InForce(), rest.IDs(), b.InForce())
+					return
+				}
+			}
+		}
+	}
+}
+
+// appended looks at a configuration that a leader has just put into its log.
+func (k *Checks) appended(s *view.Server, st *raft.Status, from, to *raft.Members) {
+	w := k.w
+	k.found.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
+	same := *from
+	same.Index = to.Index
+	switch {
+	case st.Commit < from.Index || from.Joint() && (to.Joint() || !slices.Equal(from.Voters, to.Voters)):
+		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while that of entry %d is under way, with commit %d", s.ID, to.Index, from.Index, st.Commit)
+	case st.Commit == 0 || k.Log[st.Commit-1].Term != st.Role.Term:
+		k.fail(ofConfiguration, "n%d appends a configuration as entry %d before it has committed anything of term %d", s.ID, to.Index, st.Role.Term)
+	case !slices.Equal(from.Voters, to.Voters) && !slices.Equal(from.Voters, to.Old):
+		k.fail(ofConfiguration, "n%d changes the voters with entry %d, without the joint state", s.ID, to.Index)
+	case to.Next < from.Next || slices.ContainsFunc(to.IDs(), func(id raft.ID) bool { return id < from.Next && !from.Has(id) }):
+		k.fail(ofConfiguration, "n%d uses an id again in entry %d", s.ID, to.Index)
+	case GroupOf(from.IDs()...)&^GroupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, unused):
+		k.fail(ofConfiguration, "n%d removes a server with entry %d, which may still have a token to come back with", s.ID, to.Index)
+	case bytes.Equal(same.Encode(), to.Encode()):
+		k.fail(ofConfiguration, "n%d appends the configuration of entry %d once more, as entry %d", s.ID, from.Index, to.Index)
+	case to.Joint():
+		k.found.Mark(coverage.JointAppended, s.Name)
+		k.markOn(!slices.Contains(to.Voters, s.ID), coverage.LeaderRemoved, s.Name)
+	case from.Joint():
+		k.found.Mark(coverage.FinalAppended, s.Name)
+	default:
+		k.found.Mark(coverage.ConfigAppended, s.Name)
+	}
+	for _, id := range to.Voters {
+		if k.server(id).Older && !w.Leaving(id) {
+			k.fail(ofLevels, "n%d appends a configuration as entry %d, and n%d, which is to stay, cannot read it", s.ID, to.Index, id)
+		}
+		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.RolledBack {
+			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, before that has any rows", s.ID, id, to.Index)
+		}
+	}
+}
+
+// reconfigured notes a configuration that was just committed.
+func (k *Checks) reconfigured(e *raft.Entry) {
+	w, from := k.w, k.Members()
+	to, _ := raft.MembersOf(e) // a replica has read it
+	k.markOn(from.Joint() && !w.Healed(), coverage.ChangedInChaos, "")
+	for _, s := range w.Members() {
+		k.markOn(from.Votes(s.ID) && !to.Has(s.ID) && w.Broken(s), coverage.BrokenRemoved, s.Name)
+		k.markOn(s.Moved && from.Server(s.ID).Address != s.Self.Address && to.Server(s.ID).Address == s.Self.Address, coverage.AddressChanged, s.Name)
+		if !from.Votes(s.ID) && to.Votes(s.ID) {
+			k.found.Mark(coverage.LearnerPromoted, s.Name)
+
+		}
+	}
+	k.Configs = append(k.Configs, to)
+}
+
+// ChangeAnswered looks at an answer, if it is one that ends a change.
+func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
+	for _, call := range k.Calls[s.ID] {
+		c, ok := call.Query.(replica.Change)
+		if ok && call.Conn == r.Conn && call.ID == r.ID && (r.Class == session.Applied || r.Class == session.Rejected) {
+			k.changeDecided(s, call, &c, r)
+		}
+	}
+}
+
+func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
+	k.Looked(ofConfiguration)
+	before := k.MembersAt(call.committed)
+	since := k.Configs[slices.Index(k.Configs, before):]
+	if r.Class == session.Rejected {
+		k.found.Mark(coverage.ChangeRejected, s.Name)
+		if !slices.ContainsFunc(since, func(m *raft.Members) bool { return mayReject(m, c, call.Date) }) {
+			k.fail(ofConfiguration, "n%d rejects a change that the committed configuration allows\nasked to %s among %v, it says: %s", s.ID, describe.Change(c), before, r.Why)
+		}
+		return
+	}
+	at, done := k.MembersAt(r.Pos.Index), false
+	switch c.Kind {
+	case replica.Invite:
+		done = ticketIn(at, c) != nil
+	case replica.Join:
+		id := replica.WithKey(at, c.Server.Key)
+		if done = id != 0; before.Votes(id) {
+			k.fail(ofConfiguration, "n%d lets an empty directory join as n%d, which has voted before", s.ID, id)
+		}
+	case replica.Remove:
+		done = !slices.ContainsFunc(c.IDs, at.Has)
+	case replica.Lead:
+		for i := max(1, call.committed); int(i) <= len(k.Log); i++ {
+			done = done || k.raft.leaders[k.Log[i-1].Term] == c.IDs[0]
+		}
+	}
+	if !done {
+		k.fail(ofConfiguration, "n%d says that a change is in force with entry %d, and it is not\nit was asked to %s; there are %v", s.ID, r.Pos.Index, describe.Change(c), at)
+	}
+}
+
+func unused(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
+
+func ticketIn(m *raft.Members, c *replica.Change) *raft.Ticket {
+	if i := slices.IndexFunc(m.Tickets, func(t raft.Ticket) bool { return t.Hash == c.Ticket.Hash }); i >= 0 {
+		return &m.Tickets[i]
+	}
+	return nil
+}
+
+// mayReject says that a configuration has a reason against what simulated operators ask.
+func mayReject(m *raft.Members, c *replica.Change, dateMs int64) bool {
+	switch old := c.Ticket.InsteadOf; c.Kind {
+	case replica.Invite:
+		return old != 0 && !m.Has(old) || old == 0 && len(m.Voters) == plan.MaxVoters
+	case replica.Join:
+		t, id := ticketIn(m, c), replica.WithKey(m, c.Server.Key)
+		return t == nil || m.Votes(id) || id == 0 && (dateMs >= t.UntilMs || !unused(*t) || slices.Contains(t.UsedBy, c.Server.Key) || len(m.Servers) == raft.MaxServers)
+	case replica.Remove:
+		return slices.Max(c.IDs) >= m.Next || GroupOf(m.Voters...)&^GroupOf(c.IDs...) == 0
+	}
+	return !slices.Contains(m.Voters, c.IDs[0])
+}

@@ -1,0 +1,110 @@
+package check
+
+import (
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/view"
+)
+
+// The checker "digest": replicas that have applied the same are the same. Rows on disk are compared at
+// every save. State in memory costs a walk over all of it, so it is compared wherever a step ends at
+// every sixty-fourth entry, and at the end.
+
+const ofDigest = "digest"
+
+func digestChecker() Checker {
+	return Checker{
+		Name:   ofDigest,
+		Demand: "who has applied the same entries has the same state",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Stepped: func(step view.Step) { k.states(step.Server) }, Saved: k.digestSaved, Settled: k.equal}
+		},
+	}
+}
+
+const stateEvery = 64
+
+type digestCheck struct {
+	rows   map[raft.Index]row.Digest // by applied index
+	states map[raft.Index]state
+}
+
+func newDigestCheck() digestCheck {
+	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]state{}}
+}
+
+// state stands for all that entries have made of a replica in memory.
+type state struct{ chat, sessions uint64 }
+
+func stateOf(m *replica.Machine) state { return state{m.Chat().Hash(), m.Sessions().Hash()} }
+
+// digestSaved: equal applied index, equal rows.
+func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
+	k.Looked(ofDigest)
+	if s.Disk.RowDamage() != "" {
+		return // what it holds is not what it was told
+	}
+	at := s.Disk.Applied
+	if at == 0 && s.Joined != nil {
+		return // a newcomer has no rows of the cluster's birth
+	}
+	saved.Digest = k.straightened(s.Disk, saved.Digest)
+	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
+		k.fail(ofDigest, "n%d at %d has digest %v, another replica had %v", s.ID, at, saved.Digest, first)
+	}
+	k.digest.rows[at] = saved.Digest
+}
+
+// states: equal applied index, equal state.
+func (k *Checks) states(s *view.Server) {
+	at := s.Status.Applied
+	if at%stateEvery != 0 || at == 0 || s.Status.Quarantine != "" || at == k.order.seen[s.ID-1].applied {
+		return
+	}
+	k.Looked(ofDigest)
+	now := stateOf(s.Machine)
+	if first, ok := k.digest.states[at]; ok && first != now {
+		k.fail(ofDigest, "n%d has applied %d entries and differs from another replica that had, chat: %t, sessions: %t", s.ID, at,
+			first.chat != now.chat, first.sessions != now.sessions)
+	}
+	k.digest.states[at] = now
+}
+
+// AllWritten demands that a replica that has written all it has applied would begin with the state that it has.
+func (k *Checks) AllWritten(s *view.Server) {
+	k.Looked(ofDigest)
+	switch m, err := k.revived(s, s.Disk); {
+	case k.w.Damaged(s):
+	case err != nil:
+		k.fail(ofDigest, "n%d could not start again with the rows that it has written: %v", s.ID, err)
+	case stateOf(m) != stateOf(s.Machine):
+		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory, chat: %t, sessions: %t", s.ID,
+			stateOf(m).chat != stateOf(s.Machine).chat, stateOf(m).sessions != stateOf(s.Machine).sessions)
+	}
+}
+
+// equal: replicas that have applied the same are the same, and what the log comes to.
+func (k *Checks) equal() {
+	standing := k.standing()
+	one := standing[0]
+	for _, s := range standing[1:] {
+		k.Looked(ofDigest)
+		if stateOf(s.Machine) != stateOf(one.Machine) {
+			k.fail(ofDigest, "n%d and n%d have applied %d entries and differ, chat: %t, sessions: %t", one.ID, s.ID, len(k.Log),
+				s.Machine.Chat().Hash() != one.Machine.Chat().Hash(), s.Machine.Sessions().Hash() != one.Machine.Sessions().Hash())
+		}
+	}
+
+}
+
+// straightened is the digest of a disk without the rows that went astray.
+func (k *Checks) straightened(d *disk.Disk, digest row.Digest) row.Digest {
+	for _, r := range k.w.WrongRows() {
+		if d.Holds(r) {
+			digest.Remove(r)
+		}
+	}
+	return digest
+}

@@ -1,0 +1,91 @@
+package check
+
+import (
+	"parley/core/raft"
+	"parley/sim/internal/view"
+)
+
+// The checker "durable-ack": what a message promises is on the sender's disk before it leaves, and
+// what is committed is on the disks of a majority, not in their memories.
+
+const ofDurableAck = "durable-ack"
+
+func durableAckChecker() Checker {
+	return Checker{
+		Name:   ofDurableAck,
+		Demand: "votes and acknowledgements are on the sender's disk first, committed entries on a majority of disks",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Stepped: func(step view.Step) { eachSent(step.Server, k.sent) }}
+		},
+	}
+}
+
+// first notes an entry that nobody has committed before.
+func (k *Checks) first(s *view.Server, i raft.Index, m raft.Mark) {
+	k.Looked(ofDurableAck)
+	e := k.book.find(i, m.Chain)
+	if e == nil || int(i) != len(k.Log)+1 {
+		k.fail(ofDurableAck, "n%d commits entry %d, which nobody began to save; %d are committed", s.ID, i, len(k.Log))
+		return
+	}
+	// A step that appends a configuration may have counted by the one before, and must have for that one's own entry.
+	disks, c := k.those(func(o *view.Server) bool { return k.w.HoldsEntry(o, i, m.Chain) }), s.InForce()
+	if before := k.order.seen[s.ID-1].members; before != nil && (i <= before.Index || i < c.Index && disks.Decides(before)) {
+		c = before
+	}
+	if on, n := disks.short(c); n > 0 {
+		k.fail(ofDurableAck, "n%d commits entry %d of term %d, on %d of %d disks", s.ID, i, m.Term, on, n)
+	}
+	if e.Kind == raft.Configuration {
+		k.reconfigured(e)
+	}
+	k.Log, k.since, k.CommittedAt = append(k.Log, *e), append(k.since, s.Status.Raft.Role.Term), append(k.CommittedAt, k.w.Now())
+	k.commit(e)
+}
+
+// sent: what a message promises is on the sender's disk before it leaves.
+func (k *Checks) sent(s *view.Server, m *raft.Message) {
+
+	hard := s.Disk.Durable().Hard
+	switch m.Kind {
+	case raft.PreVote, raft.PreVoteReply: // a pre-vote proposes a term, and promises nothing
+		return
+	case raft.AppendReply:
+		k.acknowledged(s, m)
+	case raft.Vote:
+		k.vote(s, m.Term, s.ID)
+	case raft.VoteReply:
+		if !m.Reject {
+			k.vote(s, m.Term, m.To)
+		}
+	}
+	k.Looked(ofDurableAck)
+	if hard.Term < m.Term {
+		k.fail(ofDurableAck, "n%d speaks in term %d (%v); its disk knows term %d", s.ID, m.Term, m.Kind, hard.Term)
+	}
+}
+
+func (k *Checks) acknowledged(s *view.Server, m *raft.Message) {
+	d := s.Disk.Durable()
+	if m.Reject || m.Index <= d.Compact.Index {
+		return
+	}
+	k.Looked(ofDurableAck)
+	mark, ok := s.Machine.Raft().Mark(m.Index)
+	if _, on := d.Entry(m.Index); !on || ok && !k.w.HoldsEntry(s, m.Index, mark.Chain) {
+		k.fail(ofDurableAck, "n%d acknowledges entry %d in term %d; its disk ends at %d", s.ID, m.Index, m.Term, d.Last())
+	}
+}
+
+// vote demands that a vote is on the voter's disk when it is told, and that it is its only one.
+func (k *Checks) vote(s *view.Server, t raft.Term, to raft.ID) {
+	k.Looked(ofDurableAck)
+	hard := s.Disk.Durable().Hard
+	if hard.Term < t || hard.Term == t && hard.Vote != to {
+		k.fail(ofDurableAck, "n%d votes for n%d in term %d; its disk says n%d in term %d", s.ID, to, t, hard.Vote, hard.Term)
+	}
+	if first, ok := k.order.votes[ballot{s.ID, t}]; ok && first != to {
+		k.fail(ofOrder, "n%d votes for n%d and n%d in term %d", s.ID, first, to, t)
+	}
+	k.order.votes[ballot{s.ID, t}] = to
+}

@@ -1,0 +1,25 @@
+package check
+
+import "parley/sim/internal/view"
+
+const ofHalt = "halt"
+
+func haltChecker() Checker {
+	return Checker{
+		Name:   ofHalt,
+		Demand: "a replica stops itself only for damage",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Output: func(view.Step) { k.Looked(ofHalt) }}
+		},
+	}
+}
+
+// Halting is called when a replica stops for good. It says whether there is damage that explains it, and fails if not.
+func (k *Checks) Halting(s *view.Server, why string) bool {
+	k.Looked(ofHalt)
+	if !k.w.MayHalt(s) {
+		k.fail(ofHalt, "n%d stops itself, with nothing wrong: %s", s.ID, why)
+		return false
+	}
+	return true
+}

@@ -1,0 +1,31 @@
+package check
+
+import (
+	"parley/core/chat"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+)
+
+const ofIncarnation = "incarnation"
+
+// incarnationChecker has no hooks. Clients tell it whose they are said to be.
+func incarnationChecker() Checker {
+	return Checker{
+		Name:   ofIncarnation,
+		Demand: "a device belongs to one incarnation of one account for ever",
+	}
+}
+
+// OwnerTold demands that a device belongs to one incarnation of one account for ever: a number of a feed
+// and a cursor mean nothing without it.
+func (k *Checks) OwnerTold(dev session.DeviceID, uid chat.UID, told string) {
+	k.Looked(ofIncarnation)
+	switch was, known := k.Owners[dev]; {
+	case uid == 0:
+		k.fail(ofIncarnation, "%s tells device %s no uid", told, describe.Device(dev))
+	case known && was != uid:
+		k.fail(ofIncarnation, "%s tells device %s uid %d, before it was %d", told, describe.Device(dev), uid, was)
+	case !known:
+		k.Owners[dev] = uid
+	}
+}

@@ -1,0 +1,23 @@
+package check
+
+const ofInvariant = "invariant"
+
+func invariantChecker() Checker {
+	return Checker{
+		Name:   ofInvariant,
+		Demand: "invariants of the product hold",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Settled: k.invariants}
+		},
+	}
+}
+
+// invariants: each replica finds itself in order.
+func (k *Checks) invariants() {
+	for _, s := range k.standing() {
+		k.Looked(ofInvariant)
+		if err := s.Machine.Check(); err != nil {
+			k.fail(ofInvariant, "n%d: %v", s.ID, err)
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package check
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/timing"
+)
+
+// Ledger is what the committed log has decided. It has its own idea of sessions and of how long they are kept, and forgets
+// nothing: so it can tell whether a replica that says "forgotten" is right. What a command comes to it asks a chat.State that
+// no fault reaches; the checker "accounts" and the judge look at that.
+type Ledger struct {
+	Chat      *chat.State
+	outcome   chat.Outcome // reused
+	Devices   map[session.DeviceID]*Device
+	All       []*Device // in the order of their first contact
+	passwords map[chat.UID][]Password
+	threads   map[chat.ConversationID][]uint64 // the entries that made the messages
+	bodies    map[uint64]string                // of messages, by entry
+	Rights    Rights
+}
+
+// What docs/chat.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
+const (
+	Day         = 24 * time.Hour
+	AnswersKept = 7 * Day
+	devicesKept = 90 * Day
+)
+
+// Device is a device whose first contact is in the log.
+type Device struct {
+	ID        session.DeviceID
+	Token     session.Token
+	UID       chat.UID   // 0: its first contact was refused
+	Decisions []Decision // of its numbers, from 1 on
+	through   uint64     // it has confirmed the answers up to here
+
+	login, used, Closed raft.Index // the entries of its last login, its last command and its end; 0: none
+}
+
+// Decision is what became of a number.
+type Decision struct {
+	At          raft.Index
+	Fingerprint uint64
+	Code        chat.Code
+}
+
+func newLedger(settings chat.Settings) Ledger {
+	return Ledger{Chat: chat.New(settings), Devices: map[session.DeviceID]*Device{}, passwords: map[chat.UID][]Password{},
+		threads: map[chat.ConversationID][]uint64{}, bodies: map[uint64]string{}, Rights: Rights{Admins: map[chat.UID]bool{}}}
+}
+
+// Decided gives what became of a number, or nil. The device may be nil, too.
+func (d *Device) Decided(dseq uint64) *Decision {
+	if d == nil || dseq == 0 || dseq > uint64(len(d.Decisions)) {
+		return nil
+	}
+	return &d.Decisions[dseq-1]
+}
+
+// openAt says that the device is open when the log is applied up to an entry.
+func (d *Device) openAt(i raft.Index) bool {
+	return d != nil && d.Decisions[0].At <= i && (d.Closed == 0 || d.Closed > i)
+}
+
+// Open lists the open devices of an account; of all accounts if that is 0.
+func (l *Ledger) Open(uid chat.UID) (list []*Device) {
+	for _, d := range l.All {
+		if d.Closed == 0 && (uid == 0 || d.UID == uid) {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+// between is the cluster time from one committed entry to another.
+func (k *Checks) between(from, to raft.Index) time.Duration {
+	return time.Duration(k.Log[to-1].Time - k.Log[from-1].Time)
+}
+
+// expired says that the tombstone of a device is gone when the log is applied up to an entry.
+func (k *Checks) expired(d *Device, at raft.Index) bool {
+	return d.Closed != 0 && d.Closed < at && k.between(d.Closed, at) > AnswersKept
+}
+
+// decide enters an entry that was just committed into the ledger.
+func (k *Checks) decide(e *raft.Entry) {
+	if e.Index > 1 && k.between(e.Index-1, e.Index) < 0 {
+		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.between(e.Index, e.Index-1), e.Index)
+	}
+	if e.Kind == raft.Configuration {
+		k.Ledger.Chat.ApplyInternal(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: e.Data[0]}, chat.Raise{Level: e.Data[0]}, &k.Ledger.outcome)
+	}
+	req, ok := k.RequestAt(e.Index)
+	if !ok {
+		return
+	}
+	l, at := &k.Ledger, chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: timing.WallClockStart, Level: req.Level}
+	l.outcome.Reset()
+	if !req.Numbered {
+		l.Chat.ApplyInternal(at, req.Command, &l.outcome)
+
+		k.operatorEntry(e, req.Command)
+		k.followRooms(e.Index, 0, req.Command)
+		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
+	} else if d := l.executes(&req); d != nil {
+		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
+		l.Chat.Apply(at, chat.DeviceID(d.ID), req.Command, evidence, &l.outcome)
+		l.record(d, &req, e.Index)
+		k.executed(e, &req)
+		k.authorized(d, &req, e.Index)
+		k.permitted(e, d, &req, evidence.Invite)
+		k.followRooms(e.Index, d.UID, req.Command)
+		k.applied(Applied{Entry: e, Command: req.Command, By: d, Outcome: &l.outcome})
+	}
+	for _, id := range l.outcome.Closed {
+		d := l.Devices[session.DeviceID(id)]
+		k.closing(d, req.Command, e.Index)
+		d.Closed = e.Index
+	}
+}
+
+// executes gives the device whose next number a request has, or nil if the request is not to run.
+func (l *Ledger) executes(req *replica.Request) *Device {
+	d := l.Devices[req.Device]
+	if d == nil && req.DSeq == 1 && IsLogin(req.Command) {
+		d = &Device{ID: req.Device}
+		switch c := req.Command.(type) {
+		case chat.Signup:
+			d.Token = session.Token(c.Token)
+		case chat.Login:
+			d.Token = session.Token(c.Token)
+		}
+		l.Devices[d.ID], l.All = d, append(l.All, d)
+	}
+	if d == nil || d.Closed != 0 || req.DSeq != uint64(len(d.Decisions))+1 || req.DSeq > max(d.through, req.Through)+session.MaxAhead {
+		return nil
+	}
+	return d
+}
+
+// record keeps the outcome of a command that has run.
+func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
+	result := &l.outcome.Result
+	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})
+	d.through = max(d.through, min(req.Through, req.DSeq-1))
+	if result.Code != chat.OK {
+		if req.DSeq == 1 {
+			d.Closed = at
+		}
+		return
+	}
+	d.used = at
+	if IsLogin(req.Command) {
+		d.UID, d.login = result.UID, at
+	}
+	if m := l.outcome.Message; m != nil {
+		l.threads[m.Conversation] = append(l.threads[m.Conversation], m.Index)
+		l.bodies[m.Index] = m.Body
+	}
+}
+
+// account is whose the device is, or 0. The device may be nil.
+func (d *Device) account() chat.UID {
+	if d == nil {
+		return 0
+	}
+	return d.UID
+}
+
+// RequestAt gives what the committed log has at an index.
+func (k *Checks) RequestAt(i raft.Index) (replica.Request, bool) {
+	if i == 0 || int(i) > len(k.Log) || k.Log[i-1].Kind != raft.Command {
+		return replica.Request{}, false
+	}
+	req, err := replica.DecodeRequest(k.Log[i-1].Data)
+	return req, err == nil
+}
+
+func (k *Checks) leaseEnded(n *replica.Note) {
+	for _, d := range k.LeasesEnded[n.Index] {
+		if d == n.Device {
+			return
+		}
+	}
+	k.LeasesEnded[n.Index] = append(k.LeasesEnded[n.Index], n.Device)
+}

@@ -1,0 +1,100 @@
+package check
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/view"
+)
+
+// The checker "levels": the level in force is the one that the committed log says, on every replica and at every index. It is
+// refused only where a member is behind, and is there at the end. A level above Rooms comes only when an operator asks for it.
+
+const ofLevels = "levels"
+
+func levelsChecker() Checker {
+	return Checker{
+		Name:   ofLevels,
+		Demand: "every replica has the feature level in force that the log says, and no entry needs a higher one",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{
+				Committed: k.leveled,
+				Stepped:   func(step view.Step) { k.inForce(step.Server, k.order.seen[step.Server.ID-1].applied) },
+			}
+		},
+	}
+}
+
+// levelCheck knows from which entry on which level is in force.
+type levelCheck []raised
+
+type raised struct {
+	after raft.Index
+	level uint8
+}
+
+func (l levelCheck) at(i raft.Index) uint8 {
+	level := chat.FirstLevel
+	for _, r := range l {
+		if r.after <= i {
+			level = r.level
+		}
+	}
+	return level
+}
+
+// upgradeAsked is among checks.attempts once an operator has asked for a level. Those outlast a restore, as the level does.
+func upgradeAsked() commandID {
+	return commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(chat.Raise{Level: chat.NewestLevel}))}
+}
+
+// leveled looks at an entry that was just committed.
+func (k *Checks) leveled(e *raft.Entry) {
+	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
+		return
+	}
+	if e.Kind == raft.Configuration && e.Data[0] == chat.Members {
+		k.levels = append(k.levels, raised{e.Index, chat.Members})
+		return
+	}
+	req, err := replica.DecodeRequest(e.Data)
+	if up, ok := req.Command.(chat.Raise); err == nil && ok {
+		if _, asked := k.attempts[upgradeAsked()]; up.Level > chat.Rooms && !asked {
+			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that", e.Index, up.Level)
+		}
+		k.levels = append(k.levels, raised{e.Index, up.Level})
+		return
+	}
+	k.fail(ofLevels, "entry %d needs feature level %d, and level %d is in force", e.Index, e.Data[0], k.levels.at(e.Index))
+}
+
+// inForce looks at the level that a replica has after a step.
+func (k *Checks) inForce(s *view.Server, was raft.Index) {
+	st := &s.Status
+	if st.Quarantine != "" || int(st.Applied) > len(k.Log) {
+		return
+	}
+	k.Looked(ofLevels)
+	if want := k.levels.at(st.Applied); st.Level != want {
+		k.fail(ofLevels, "n%d has applied %d entries and has level %d in force; the log says %d", s.ID, st.Applied, st.Level, want)
+	}
+	k.markOn(st.Level > k.levels.at(was), coverage.LevelRaised, s.Name)
+}
+
+// UpgradeAnswered looks at the answer to who asked for the newest level.
+func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
+	k.Looked(ofLevels)
+	behind := func(id raft.ID) bool { return k.w.KnownLevel(s, id) < chat.NewestLevel }
+	if r.Code == string(replica.OlderServer) && s.Up && !slices.ContainsFunc(s.InForce().IDs(), behind) {
+		k.fail(ofLevels, "n%d refuses the newest level, though all have said that they know it: %s", s.ID, r.Why)
+	}
+	if r.Code == "" && s.Status.Level < chat.NewestLevel {
+		k.fail(ofLevels, "n%d grants the newest level, and has %d in force", s.ID, s.Status.Level)
+	}
+}
+
+// Level is the feature level that the committed log has put in force.
+func (k *Checks) Level() uint8 { return k.levels.at(raft.Index(len(k.Log))) }

@@ -1,0 +1,97 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/sim/plan"
+)
+
+// checkers are all there are. They look in this order, and the first to fail is the one that a world reports.
+var checkers = [...]func() Checker{
+	orderChecker,
+	raftChecker,
+	completenessChecker,
+	durableAckChecker,
+	configurationChecker,
+	digestChecker,
+	quarantineChecker,
+	repairChecker,
+	exactlyOnceChecker,
+	feedChecker,
+	freshnessChecker,
+	snapshotsChecker,
+	replayChecker,
+	positionChecker,
+	incarnationChecker,
+	haltChecker,
+	invariantChecker,
+	livenessChecker,
+	chatterChecker,
+	historyChecker,
+	levelsChecker,
+	answersChecker,
+	accountsChecker,
+	claimsChecker,
+	latencyChecker,
+	hungDiskChecker,
+	restoreChecker,
+}
+
+// Evaluations counts how often each checker has looked: one that never looks is blind.
+type Evaluations [len(checkers)]uint64
+
+// Of is how often the checker of that name has looked.
+func (e *Evaluations) Of(name string) uint64 {
+	if i := slices.Index(Names(), name); i >= 0 {
+		return e[i]
+	}
+	return 0
+}
+
+func (e *Evaluations) String() string {
+	var parts []string
+	for i, name := range Names() {
+		parts = append(parts, fmt.Sprintf("%s %d", name, e[i]))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Names returns the names under which checkers fail.
+func Names() (names []string) {
+	for _, checker := range checkers {
+		names = append(names, checker().Name)
+	}
+	return names
+}
+
+// Marks returns the marks that checkers list as their own.
+func Marks() (marks []plan.Mark) {
+	for _, checker := range checkers {
+		marks = append(marks, checker().Marks...)
+	}
+	return marks
+}
+
+// Demand says what the checker of that name wants to be true. It also knows the other names under which a world fails.
+func Demand(name string) string {
+	if i := slices.Index(Names(), name); i >= 0 {
+		return checkers[i]().Demand
+	}
+	switch name {
+	case "codec":
+		return "a message arrives as it was sent"
+	case "disk":
+		return "a store is never asked for what a correct machine does not ask for"
+	case "client":
+		return "a client's machine keeps its rules and is answered in words it knows"
+	case "recovery":
+		return "what was saved can be recovered"
+	case "crash":
+		return "invariants of the product hold"
+	case "budget":
+		return "a run ends"
+	}
+	return "the rules of checker " + name
+}

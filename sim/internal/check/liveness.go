@@ -1,0 +1,60 @@
+package check
+
+import (
+	"parley/core/raft"
+	"parley/sim/internal/view"
+)
+
+// The checker "liveness". Here are its rules for single steps. Its deadlines decide how long a world goes on, so package world
+// keeps them: see liveness.go there.
+
+const ofLiveness = "liveness"
+
+func livenessChecker() Checker {
+	return Checker{
+		Name:   ofLiveness,
+		Demand: "after all has healed, everything that was promised comes true in time",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Output: k.askedToVote}
+		},
+	}
+}
+
+// askedToVote looks at what a replica makes of a request for its vote.
+func (k *Checks) askedToVote(step view.Step) {
+	switch m := raftMessage(step); {
+	case m == nil:
+	case m.Kind == raft.Vote:
+		k.unmoved(step.Server, m, step.Was)
+	case m.Kind == raft.PreVote:
+		k.unhindered(step.Server, m, step.Was)
+	}
+}
+
+// unmoved: who cannot win keeps nobody from trying. A candidate that gets no vote does not put off the moment
+// at which the voter stands itself (https://github.com/tikv/raft-rs/issues/14).
+func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
+	now := &s.Status.Raft
+	if was.Role.Kind == raft.Leader || now.Vote == m.From && now.Role.Term == m.Term {
+		return
+	}
+	k.Looked(ofLiveness)
+	if now.Stands > was.Stands {
+		k.fail(ofLiveness, "n%d gives n%d no vote in term %d, and yet stands %v later itself", s.ID, m.From, m.Term, now.Stands-was.Stands)
+	}
+}
+
+// unhindered: who looks for a leader itself does not refuse another as if there were one, or two could hold each
+// other back for good (https://github.com/tikv/raft-rs/issues/84).
+func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
+	behind := m.LogTerm < was.Last.Term || m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || m.Chain != was.Last.Chain && m.Index == was.Last.Index)
+	if was.Role.Kind != raft.PreCandidate || m.Term <= was.Role.Term || behind {
+		return
+	}
+	k.Looked(ofLiveness)
+	for i := range s.Out.Sends {
+		if r := s.Out.Sends[i].Raft; r != nil && r.Kind == raft.PreVoteReply && r.To == m.From && r.Reject {
+			k.fail(ofLiveness, "n%d looks for a leader, and refuses n%d as if it had one", s.ID, m.From)
+		}
+	}
+}

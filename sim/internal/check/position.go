@@ -1,0 +1,50 @@
+package check
+
+import (
+	"parley/core/replica"
+	"parley/sim/internal/view"
+)
+
+const ofPosition = "position"
+
+func positionChecker() Checker {
+	return Checker{
+		Name:   ofPosition,
+		Demand: "whatever a client is told says where in the log it stands",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{
+				Stepped: func(step view.Step) {
+					if step.Server.Status.Applied > 0 {
+						k.positions(step.Server)
+					}
+				},
+			}
+		},
+	}
+}
+
+// positions demands that all that clients are told says where in the log it stands.
+func (k *Checks) positions(s *view.Server) {
+	at := func(what string, p replica.Pos) bool {
+		k.Looked(ofPosition)
+		if p.Epoch == k.w.Epoch() && p.Index != 0 {
+			return true
+		}
+		k.fail(ofPosition, "n%d, which has applied %d, says %s at %+v", s.ID, s.Status.Applied, what, p)
+		return false
+	}
+	for i := range s.Out.Replies {
+		if r := &s.Out.Replies[i]; !at("reply", r.Pos) {
+			return
+		}
+	}
+	for i := range s.Out.Attached {
+		at("attached", s.Out.Attached[i].Pos)
+	}
+	for i := range s.Out.Pushes {
+		at("push", s.Out.Pushes[i].Pos)
+	}
+	for i := range s.Out.Closings {
+		at("closing", s.Out.Closings[i].Pos)
+	}
+}

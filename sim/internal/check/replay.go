@@ -1,0 +1,55 @@
+package check
+
+import (
+	"cmp"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/view"
+)
+
+const ofReplay = "replay"
+
+func replayChecker() Checker {
+	return Checker{
+		Name:   ofReplay,
+		Demand: "the log, applied once more, comes to the same state",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Settled: k.replayed}
+		},
+	}
+}
+
+// replayEvery says that every other world replays its whole log at the end.
+const replayEvery = 2
+
+// replayed: the log from its beginning comes to the state that the replicas have.
+func (k *Checks) replayed() {
+	if k.found.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
+		return
+	}
+	s := k.standing()[0]
+	if m := k.replay(s, k.Log); m != nil && stateOf(m) != stateOf(s.Machine) {
+		k.fail(ofReplay, "the committed log comes to state %x, n%d has %x", stateOf(m), s.ID, stateOf(s.Machine))
+	}
+}
+
+// replay gives a replica that has applied a committed log from the cluster's birth on, or nil after a failure.
+func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
+	k.Looked(ofReplay)
+	d := k.w.FirstDisk()
+	last := log[len(log)-1]
+	d.Log, d.Hard = log[d.Applied:], raft.Hard{Term: last.Term, Commit: last.Index}
+	m, err := k.revived(s, d)
+	if err != nil {
+		k.fail(ofReplay, "the committed log is no log: %v", err)
+		return nil
+	}
+	var out replica.Output
+	m.Step(0, replica.Tick{}, &out)
+	if m.Status().Applied != last.Index || out.Fatal != "" {
+		k.fail(ofReplay, "%d of %d committed entries can be applied: %s", m.Status().Applied, last.Index, cmp.Or(out.Fatal, "the replica stops there and gives no reason"))
+		return nil
+	}
+	return m
+}

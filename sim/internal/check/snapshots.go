@@ -1,0 +1,98 @@
+package check
+
+import (
+	"bytes"
+	"fmt"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/view"
+)
+
+// The checker "snapshots": a state is the same whether it came by entries, from its rows or from a snapshot of them. A snapshot
+// that is read and written again is the same bytes. A run looks at its first export and then at every sixteenth.
+
+const ofSnapshots = "snapshots"
+
+// snapshotsChecker has no hooks. The world tells it of exports and installs.
+func snapshotsChecker() Checker {
+	return Checker{
+		Name:   ofSnapshots,
+		Demand: "a snapshot is the state that it was made of",
+	}
+}
+
+const exportEvery = 16
+
+// Exported looks at a snapshot that a disk has just made: the nth of this world.
+func (k *Checks) Exported(s *view.Server, snap *replica.Held, nth uint64) {
+	if nth%exportEvery != 1 || k.w.Damaged(s) {
+		return
+	}
+	k.Looked(ofSnapshots)
+	if err := k.restores(s, snap); err != nil {
+		k.fail(ofSnapshots, "n%d's snapshot at %d: %v", s.ID, snap.Of.Mark.Index, err)
+	}
+}
+
+// ExportFailed is called when a disk on which nothing is damaged could not make a snapshot that is its state.
+func (k *Checks) ExportFailed(s *view.Server, err error) {
+	k.Looked(ofSnapshots)
+	k.fail(ofSnapshots, "n%d has an intact disk, and its snapshot is not its state: %v", s.ID, err)
+}
+
+// SaveFailed demands that what a replica has its disk install is a snapshot.
+func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
+	if save.Install == nil || disk.IsTrouble(err) || disk.IsDamage(err) {
+		return
+	}
+	k.Looked(ofSnapshots)
+	k.fail(ofSnapshots, "n%d installs what is no snapshot: %v", s.ID, err)
+}
+
+func (k *Checks) restores(s *view.Server, snap *replica.Held) error {
+	d := &disk.Disk{Tables: s.Disk.Tables, Staged: *snap}
+	d.Compact.Chain = k.w.Config(s).Raft.Chain
+	mark := snap.Of.Mark
+	if err := d.Apply(&replica.Save{Seq: 1, Hard: &raft.Hard{Term: mark.Term, Commit: mark.Index}, Install: &snap.Of}, nil); err != nil {
+		return err
+	}
+	again, err := d.Snapshot()
+	switch {
+	case err != nil:
+		return err
+	case d.Digest != s.Disk.Digest:
+		return fmt.Errorf("restored it has digest %v, before %v", d.Digest, s.Disk.Digest)
+	case !bytes.Equal(again.Data, snap.Data):
+		return fmt.Errorf("read and written again it is other bytes")
+	}
+	one, err := k.revived(s, s.Disk)
+	if err != nil {
+		return err
+	}
+	two, err := k.revived(s, d)
+	if err != nil {
+		return err
+	}
+	if a, b := stateOf(one), stateOf(two); a != b {
+		return fmt.Errorf("restored its state is %x, from the rows it is %x", b, a)
+	}
+	if was, ok := k.digest.states[mark.Index]; ok && was != stateOf(two) {
+		return fmt.Errorf("restored its state is %x, in memory it was %x", stateOf(two), was)
+	}
+	return nil
+}
+
+// revived is what a replica would be that began with this disk now.
+func (k *Checks) revived(s *view.Server, d *disk.Disk) (*replica.Machine, error) {
+	rec, err := d.Recover()
+	if err != nil {
+		return nil, err
+	}
+	cfg := k.w.Config(s)
+	if k.w.MembersMayChange() { // as a founder of today's version, which can apply the log from its beginning
+		cfg.Raft.ID, cfg.Raft.Joined, cfg.Older = 1, false, 0
+	}
+	return replica.New(cfg, rec, 0)
+}

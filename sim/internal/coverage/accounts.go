@@ -1,0 +1,29 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of administration.
+const (
+	OperatedOnFollower plan.Mark = "operator's command done through a follower"
+	OperatorInDoubt    plan.Mark = "operator's command left in doubt"
+	OperatorCopyLate   plan.Mark = "late copy of an operator's command"
+	InviteUsed         plan.Mark = "signed up with an invite"
+	InviteRefused      plan.Mark = "invite refused"
+	LoginSuspended     plan.Mark = "login of a suspended account"
+	PasswordReset      plan.Mark = "password reset by an administrator"
+)
+
+// Their marks.
+const (
+	SettingChanged    plan.Mark = "setting changed"
+	PolicyEndedDevice plan.Mark = "device fenced or closed by a new login policy"
+	DeletedByOperator plan.Mark = "account deleted by an operator"
+)
+
+// SearchHit marks a search that has found something.
+const SearchHit plan.Mark = "message found by a search"
+
+var accountMarks = []plan.Mark{
+	OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended,
+	PasswordReset, SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit,
+}

@@ -1,0 +1,57 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of what clients do and are told.
+const (
+	RetriedElsewhere plan.Mark = "client retried on another server"
+	RepeatedLate     plan.Mark = "answered command repeated seconds later"
+	RepeatAnswered   plan.Mark = "retry answered from the table"
+	Doubled          plan.Mark = "command under way sent to another server as well"
+	StaleRead        plan.Mark = "old view read on purpose"
+	StaleRefused     plan.Mark = "stale read refused by a replica that is cut off"
+	FeedElsewhere    plan.Mark = "feed resumed on another replica"
+	FeedSkipped      plan.Mark = "feed dropped behind a device that was fenced"
+	FeedRewound      plan.Mark = "feed read again from an earlier cursor"
+	ReadTwice        plan.Mark = "feed read by two at once"
+	NameReused       plan.Mark = "name reused"
+	NameSquatted     plan.Mark = "name reused by somebody else"
+	Undeliverable    plan.Mark = "message undeliverable: its recipient is gone"
+	NumberVoided     plan.Mark = "number voided"
+	PasswordChanged  plan.Mark = "password changed"
+	Overclaimed      plan.Mark = "client claimed what it has not"
+	QuitEarly        plan.Mark = "logged out with answers to come"
+	DeviceLimitMet   plan.Mark = "limit on devices met"
+	TombstoneExpired plan.Mark = "answer asked for after its week"
+	IdleDeviceClosed plan.Mark = "idle device closed"
+	ToldOfRestore    plan.Mark = "client told that the cluster was restored"
+)
+
+// The moments of a client.
+const (
+	OutboxWriting plan.Mark = "outbox being written"
+	OutboxUntold  plan.Mark = "outbox written, not yet told"
+	CommandSent   plan.Mark = "command sent"
+	AnswerUnsaved plan.Mark = "answer heard, not yet in the outbox"
+	GivenUp       plan.Mark = "command given up"
+	EventUnacked  plan.Mark = "event stored, not yet acknowledged"
+)
+
+// FollowedRestore marks a device that goes on in the new epoch.
+const FollowedRestore plan.Mark = "device goes on after a restore"
+
+// The marks of a rollback.
+const (
+	NoticedRollback    plan.Mark = "device notices that the cluster went back in time"
+	RollbackWasPassed  plan.Mark = "device notices a rollback, though the cluster has passed its position again"
+	RollbackWasCompact plan.Mark = "device notices a rollback, though the cluster has compacted that position"
+)
+
+var clientMarks = []plan.Mark{
+	RetriedElsewhere, RepeatedLate, RepeatAnswered, Doubled, StaleRead, StaleRefused,
+	FeedElsewhere, FeedSkipped, FeedRewound, ReadTwice, NameReused, NameSquatted,
+	Undeliverable, NumberVoided, PasswordChanged, Overclaimed, QuitEarly, DeviceLimitMet,
+	TombstoneExpired, IdleDeviceClosed, ToldOfRestore, OutboxWriting, OutboxUntold, CommandSent,
+	AnswerUnsaved, GivenUp, EventUnacked, FollowedRestore, NoticedRollback, RollbackWasPassed,
+	RollbackWasCompact,
+}

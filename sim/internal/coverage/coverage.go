@@ -1,0 +1,60 @@
+// Package coverage has the marks: things that should happen sometimes. A sweep of seeds that misses one has a hole. A fault can
+// also wait for a mark.
+package coverage
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// Marks returns the marks of this package. Features and checkers list further ones themselves.
+func Marks() []plan.Mark {
+	return slices.Concat(accountMarks, clientMarks, diskMarks, electionMarks, feedMarks, liveMarks, logMarks,
+		memberMarks, momentMarks, networkMarks, readMarks, roomMarks, sessionMarks, snapshotMarks)
+}
+
+// IsRare says that a sweep of ten thousand seeds may miss a mark.
+func IsRare(m plan.Mark) bool {
+	return slices.Contains([]plan.Mark{
+		CallBusy, CallForgotten, CallGap, CallRetry, CallReused, EntriesMended, EntriesMissed,
+		FeedSkipped, HigherLeads, OldOrder, PeerNotBelieved, PersonCame, ReplicasDiffer, SaveOverdue,
+		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
+	}, m)
+}
+
+// Watcher makes the marks that can be told from the steps of replicas alone.
+type Watcher struct {
+	mark    func(plan.Mark, plan.Target)
+	now     time.Duration
+	sent    [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark // from, to: the end of the last entries …
+	offered [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark // … and the last snapshot
+}
+
+// NewWatcher returns a watcher that gives its marks to a function, with whom each is about.
+func NewWatcher(mark func(plan.Mark, plan.Target)) *Watcher { return &Watcher{mark: mark} }
+
+// Stepped marks what a step came to, before its output is carried out.
+func (w *Watcher) Stepped(step view.Step) {
+	s, in, was := step.Server, step.In, step.Was
+	w.now = step.Now
+	w.watchElection(s, in, was)
+	w.watchLog(s, in, was)
+	w.watchReads(s, in)
+	w.watchSnapshots(s, in, was)
+	w.watchRepairs(s)
+	w.watchCalls(s, in)
+	w.watchFeeds(s, in)
+	w.watchSpace(s)
+	w.served(s)
+	w.lookedAt(s, in)
+}
+
+func (w *Watcher) markIf(so bool, m plan.Mark, on plan.Target) {
+	if so {
+		w.mark(m, on)
+	}
+}

@@ -1,0 +1,170 @@
+package coverage
+
+import (
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The marks of elections and handing over.
+const (
+	ElectionWon        plan.Mark = "election won"
+	LeaderUnsaved      plan.Mark = "election won, first entry not yet saved"
+	LeaderDeposed      plan.Mark = "leader deposed"
+	LeaderCommitted    plan.Mark = "first commit of a leader"
+	PreVoteAsked       plan.Mark = "pre-vote asked for"
+	PreVoteGranted     plan.Mark = "pre-vote granted"
+	PreVoteRefused     plan.Mark = "pre-vote refused"
+	PreVoteBeside      plan.Mark = "pre-vote refused beside a live leader"
+	VoteRefused        plan.Mark = "vote refused"
+	VoteRefusedStale   plan.Mark = "vote refused for an older log"
+	VoteRefusedTaken   plan.Mark = "vote refused, it was given to another"
+	VoteIgnored        plan.Mark = "vote request ignored beside a live leader"
+	VoteRepeated       plan.Mark = "vote told again"
+	ElectionLost       plan.Mark = "election lost to another"
+	ElectionSplit      plan.Mark = "election without a winner"
+	CandidateOvertaken plan.Mark = "candidate overtaken by a later term"
+	QuorumLost         plan.Mark = "leader steps down for lack of a quorum"
+	LeaderOvertaken    plan.Mark = "leader overtaken by a later term"
+	TermLearned        plan.Mark = "later term learned by a follower"
+	LeaderFound        plan.Mark = "leader found"
+	LeaderAlone        plan.Mark = "leader of one voter"
+	ContactEnded       plan.Mark = "leader lost from sight"
+	TransferOpened     plan.Mark = "transfer begun"
+	TransferObeyed     plan.Mark = "order to stand obeyed"
+	TransferDone       plan.Mark = "transfer finished"
+	TransferTimedOut   plan.Mark = "transfer given up"
+	OldOrder           plan.Mark = "order to stand of another term"
+	SuccessionHeard    plan.Mark = "succession heard"
+	DiskHungHandOver   plan.Mark = "leader with a hanging disk hands over"
+	ResignAsked        plan.Mark = "leader asked to resign"
+	ResignIdle         plan.Mark = "resigned replica owes nothing"
+)
+
+var electionMarks = []plan.Mark{
+	ElectionWon, LeaderUnsaved, LeaderDeposed, LeaderCommitted, PreVoteAsked, PreVoteGranted,
+	PreVoteRefused, PreVoteBeside, VoteRefused, VoteRefusedStale, VoteRefusedTaken, VoteIgnored,
+	VoteRepeated, ElectionLost, ElectionSplit, CandidateOvertaken, QuorumLost, LeaderOvertaken,
+	TermLearned, LeaderFound, LeaderAlone, ContactEnded, TransferOpened, TransferObeyed,
+	TransferDone, TransferTimedOut, OldOrder, SuccessionHeard, DiskHungHandOver, ResignAsked,
+	ResignIdle,
+}
+
+// watchElection marks what a step was about elections and handing over.
+func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Status) {
+	now := &s.Status.Raft
+	term, later := now.Role.Term, now.Role.Term > was.Role.Term
+	if was.Role != now.Role {
+		w.watchRole(s, was)
+	}
+	switch {
+	case was.Transfer == 0 && now.Transfer != 0:
+		w.mark(TransferOpened, s.Name)
+		if !s.Status.Resigning && !s.Status.Full && s.Disk.InFlight != nil && w.now-s.SaveAt > timing.Heartbeat {
+			w.mark(DiskHungHandOver, s.Name)
+		}
+	case was.Transfer != 0 && now.Transfer == 0 && later:
+		w.mark(TransferDone, s.Name)
+	case was.Transfer != 0 && now.Transfer == 0 && now.Role.Kind == raft.Leader:
+		w.mark(TransferTimedOut, s.Name)
+	}
+	for i := range s.Out.Sends {
+		if m := s.Out.Sends[i].Raft; m != nil {
+			w.watchBallot(s, m)
+		}
+	}
+	if _, ok := in.(replica.Resign); ok && was.Role.Kind == raft.Leader {
+		w.mark(ResignAsked, s.Name)
+	}
+	if s.Out.Idle {
+		w.mark(ResignIdle, s.Name)
+	}
+	m := raftIn(in)
+	if m == nil {
+		return
+	}
+	switch {
+	case m.Kind == raft.Vote && m.Term > was.Role.Term && m.Term > term:
+		w.mark(VoteIgnored, s.Name)
+	case m.Kind == raft.TimeoutNow && later:
+		w.mark(TransferObeyed, s.Name)
+	case m.Kind == raft.TimeoutNow && m.Term != was.Role.Term:
+		w.mark(OldOrder, s.Name)
+	case m.Kind == raft.Successors:
+		w.mark(SuccessionHeard, s.Name)
+	}
+	w.watchRefusal(s, m, was)
+}
+
+// raftIn is the message of raft that came in, if one did.
+func raftIn(in replica.Input) *raft.Message {
+	if p, ok := in.(replica.Peer); ok {
+		return p.Message.Raft
+	}
+	return nil
+}
+
+func (w *Watcher) watchRole(s *view.Server, was *raft.Status) {
+	from, to := was.Role, s.Status.Raft.Role
+	later := to.Term > from.Term
+	switch {
+	case from.Kind == raft.Leader && later:
+		w.mark(LeaderOvertaken, s.Name)
+	case from.Kind == raft.Leader && to.Kind == raft.Follower:
+		w.mark(QuorumLost, s.Name)
+	case from.Kind == raft.Candidate && later && to.Kind == raft.Follower:
+		w.mark(CandidateOvertaken, s.Name)
+	case from.Kind == raft.Candidate && to.Kind == raft.Follower:
+		w.mark(ElectionLost, s.Name)
+	case from.Kind == raft.Candidate && to.Kind == raft.PreCandidate:
+		w.mark(ElectionSplit, s.Name)
+	case from.Kind == raft.Follower && to.Kind == raft.Follower && later:
+		w.mark(TermLearned, s.Name)
+	}
+	switch {
+	case to.Kind == raft.Leader && s.InForce().Alone(s.ID):
+		w.mark(LeaderAlone, s.Name)
+	case to.Kind == raft.Follower && to.Leader != 0 && from.Leader == 0:
+		w.mark(LeaderFound, s.Name)
+	case from.Kind == raft.Follower && from.Leader != 0 && to.Leader == 0:
+		w.mark(ContactEnded, s.Name)
+	}
+}
+
+func (w *Watcher) watchBallot(s *view.Server, m *raft.Message) {
+	switch {
+	case m.Kind == raft.PreVote:
+		w.mark(PreVoteAsked, s.Name)
+	case m.Kind == raft.PreVoteReply && m.Reject:
+		w.mark(PreVoteRefused, s.Name)
+		if s.Status.Raft.Role.Leader != 0 {
+			w.mark(PreVoteBeside, s.Name)
+		}
+	case m.Kind == raft.PreVoteReply:
+		w.mark(PreVoteGranted, s.Name)
+	case m.Kind == raft.VoteReply && m.Reject:
+		w.mark(VoteRefused, s.Name)
+	}
+}
+
+// watchRefusal marks why a vote is refused, or given once more.
+func (w *Watcher) watchRefusal(s *view.Server, asked *raft.Message, was *raft.Status) {
+	if asked.Kind != raft.Vote || len(s.Out.Sends) == 0 {
+		return
+	}
+	m, last := s.Out.Sends[0].Raft, &was.Last
+	if m == nil || m.Kind != raft.VoteReply {
+		return
+	}
+	older := asked.LogTerm < last.Term || asked.LogTerm == last.Term && asked.Index < last.Index
+	switch {
+	case m.Reject && older:
+		w.mark(VoteRefusedStale, s.Name)
+	case m.Reject && asked.Term == was.Role.Term && was.Vote != 0:
+		w.mark(VoteRefusedTaken, s.Name)
+	case !m.Reject:
+		w.mark(VoteRepeated, s.Name) // one that is new is told only when it is saved
+	}
+}

@@ -1,0 +1,33 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of changes.
+const (
+	ConfigAppended        plan.Mark = "configuration with the same voters appended"
+	JointAppended         plan.Mark = "joint configuration appended"
+	FinalAppended         plan.Mark = "final configuration appended"
+	JointInherited        plan.Mark = "election won in the joint state"
+	ConfigCut             plan.Mark = "configuration cut from a log"
+	ConfigInstalled       plan.Mark = "configuration taken from a snapshot"
+	LearnerPromoted       plan.Mark = "learner promoted"
+	LeaderRemoved         plan.Mark = "leader begins its own removal"
+	BrokenRemoved         plan.Mark = "dead or damaged voter removed"
+	AddressChanged        plan.Mark = "new address committed"
+	ChangeRejected        plan.Mark = "change of members rejected"
+	ChangeWaitsForUpgrade plan.Mark = "change of members waits for an upgrade"
+	ChangedInChaos        plan.Mark = "voters changed while faults were on"
+	ChangedWithoutSome    plan.Mark = "voters changed while some were outside the core"
+)
+
+// The marks of takeOver. Without Plan.Prefer they show how often the lowest voter wins by itself.
+const (
+	LowestLeads plan.Mark = "the lowest voter that runs has taken over"
+	HigherLeads plan.Mark = "another than the lowest voter has taken over"
+)
+
+var memberMarks = []plan.Mark{
+	ConfigAppended, JointAppended, FinalAppended, JointInherited, ConfigCut, ConfigInstalled,
+	LearnerPromoted, LeaderRemoved, BrokenRemoved, AddressChanged, ChangeRejected, ChangeWaitsForUpgrade,
+	ChangedInChaos, ChangedWithoutSome, LowestLeads, HigherLeads,
+}

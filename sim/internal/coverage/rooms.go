@@ -1,0 +1,31 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of rooms.
+const (
+	RoomCatchUp      plan.Mark = "catch-up event of a room"
+	RoomJoinDeferred plan.Mark = "event of a join deferred"
+	RoomLeftBehind   plan.Mark = "room left with messages deferred"
+	RoomPastHidden   plan.Mark = "private room read by a newcomer"
+	RoomAdministered plan.Mark = "room without an owner managed by an administrator"
+	MembersAnnounced plan.Mark = "change of members announced in a private room"
+	RoomOnOldDevice  plan.Mark = "event of a room shown to a released device"
+	EditShown        plan.Mark = "edited message shown"
+	EditTooLate      plan.Mark = "edit refused after its day"
+	EditOfUnsent     plan.Mark = "edit refused: the message was taken back"
+	MentionCounted   plan.Mark = "unread mention counted"
+	MarkPushedOn     plan.Mark = "read mark moved by the 33rd own message"
+)
+
+// The marks of texts and counts.
+const (
+	BlockedEditHidden plan.Mark = "feed shows a message without its edit from after a block"
+	OlderOwnCounted   plan.Mark = "read mark put before own messages that are not kept"
+)
+
+var roomMarks = []plan.Mark{
+	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, MembersAnnounced,
+	RoomOnOldDevice, EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn,
+	BlockedEditHidden, OlderOwnCounted,
+}

@@ -1,0 +1,169 @@
+// Package describe says in plain words what commands, queries and the steps of a replica are, for failures and reports.
+package describe
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+)
+
+// Command says what a command asks for. One without words of its own is shown with its fields.
+func Command(c chat.Command) string {
+	switch c := c.(type) {
+	case chat.Signup:
+		return fmt.Sprintf("sign up %q", c.Name)
+	case chat.Login:
+		if c.Takeover {
+			return fmt.Sprintf("log in %q, taking over", c.Name)
+		}
+		return fmt.Sprintf("log in %q", c.Name)
+	case chat.Logout:
+		return "log out"
+	case chat.Passwd:
+		return "change the password"
+	case chat.DeleteAccount:
+		return "delete the account"
+	case chat.Send:
+		return fmt.Sprintf("send %q to %q", c.Body, c.To)
+	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
+		return roomCommand(c)
+	case chat.Void:
+		return "void"
+	case chat.Heard:
+		return fmt.Sprintf("what %d devices have read", len(c.Items))
+	case chat.Expire:
+		return fmt.Sprintf("%d devices have been silent for too long", len(c.Leases))
+	case chat.CloseIdle:
+		return fmt.Sprintf("%d devices are forgotten", len(c.Devices))
+	case chat.CreateInvite:
+		return fmt.Sprintf("make invite %x for %d", c.Hash[:2], c.Uses)
+	case chat.RevokeInvite:
+		return fmt.Sprintf("revoke invite %x", c.Hash[:2])
+	case chat.SetRole:
+		if c.Admin {
+			return fmt.Sprintf("make %q an administrator", c.Name)
+		}
+		return fmt.Sprintf("make %q a member", c.Name)
+	case chat.Suspend:
+		return fmt.Sprintf("suspend %q", c.Name)
+	case chat.Set:
+		return fmt.Sprintf("set %s to %s", c.Name, c.Value)
+	case chat.SetPassword:
+		return fmt.Sprintf("set the password of %q", c.Name)
+	case chat.DeleteUser:
+		return fmt.Sprintf("delete %q", c.Name)
+	case chat.Resume:
+		return fmt.Sprintf("resume %q", c.Name)
+	case chat.ResetPassword:
+		return fmt.Sprintf("reset the password of %q", c.Name)
+	case chat.ByOperator:
+		return fmt.Sprintf("no. %d of operators: %s", c.Seq, Command(c.Command))
+	case chat.Raise:
+		return fmt.Sprintf("put feature level %d in force", c.Level)
+	}
+	return fmt.Sprintf("%T%+[1]v", c)
+}
+
+// roomCommand says what a command about rooms, edits or read marks asks for.
+func roomCommand(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.ChangeRoom:
+		text := [...]string{chat.CreateRoom: "create", chat.SetTopic: "set the topic of", chat.ArchiveRoom: "archive", chat.JoinRoom: "join",
+			chat.LeaveRoom: "leave", chat.InviteMember: "invite " + c.User + " to", chat.RemoveMember: "remove " + c.User + " from",
+			chat.SetMemberRole: "change the role of " + c.User + " in"}
+		return text[c.Op] + " " + where(c.Room)
+	case chat.Edit:
+		return fmt.Sprintf("change message %d of %s to %q", c.Seq, where(c.In), c.Body)
+	case chat.Unsend:
+		return fmt.Sprintf("take back message %d of %s", c.Seq, where(c.In))
+	case chat.MarkRead:
+		return fmt.Sprintf("move the read mark of %s to %d", where(c.In), c.Seq)
+	case chat.CleanRooms:
+		return fmt.Sprintf("clean up the rooms of %q", c.Name)
+	case chat.LeaveRooms:
+		return fmt.Sprintf("leave the rooms that %q has invited to", c.InvitedBy)
+	}
+	return ""
+}
+
+func where(w chat.Where) string {
+	if w.ID != 0 {
+		return fmt.Sprint("conversation ", w.ID)
+	}
+	return fmt.Sprintf("%q", w.Name)
+}
+
+// Encoded is Command for the bytes of one.
+func Encoded(command []byte) string {
+	cmd, err := chat.DecodeCommand(command)
+	if err != nil {
+		return "what cannot be read"
+	}
+	return Command(cmd)
+}
+
+// Query says what a query asks for.
+func Query(q replica.Query) string {
+	switch q := q.(type) {
+	case replica.List:
+		return fmt.Sprintf("list %q", q.Prefix)
+	case replica.History:
+		if q.Members[0] == 0 {
+			return fmt.Sprintf("read %s after %d", where(chat.Where{Name: q.With, ID: q.Conversation}), q.After)
+		}
+		return fmt.Sprintf("read the talk of %d and %d after %d", q.Members[0], q.Members[1], q.After)
+	case replica.Search:
+		return "search"
+	case replica.Whoami:
+		return "know who it is"
+	case replica.Barrier:
+		return "know how far the log is"
+	case replica.Operate:
+		return "an operator: " + Command(q.Command)
+	case replica.Change:
+		return "an operator: " + Change(&q)
+	case replica.Require:
+		return fmt.Sprintf("have feature level %d in force", q.Level)
+	}
+	return fmt.Sprintf("%T", q)
+}
+
+func call(c *replica.Call) string {
+	if c.Command == nil {
+		return Query(c.Query)
+	}
+	return fmt.Sprintf("no. %d: %s", c.DSeq, Command(c.Command))
+}
+
+// Change says what an operator wants of the members.
+func Change(c *replica.Change) string {
+	switch c.Kind {
+	case replica.Invite:
+		if id := c.Ticket.InsteadOf; id != 0 {
+			return fmt.Sprintf("invite a server instead of %v", id)
+		}
+		return "invite " + Count(int(c.Ticket.Uses), "server")
+	case replica.Join:
+		return "let " + c.Server.Address + " join"
+	case replica.Remove:
+		return fmt.Sprintf("remove %v", c.IDs)
+	}
+	return fmt.Sprintf("let %v lead", c.IDs)
+}
+
+// Entry says what an entry of the log holds.
+func Entry(e raft.Entry) string {
+	if e.Kind != raft.Command {
+		return e.Kind.String()
+	}
+	req, err := replica.DecodeRequest(e.Data)
+	switch {
+	case err != nil:
+		return "what cannot be read"
+	case req.Numbered:
+		return fmt.Sprintf("device %s, no. %d: %s", ShortDevice(req.Device), req.DSeq, Command(req.Command))
+	}
+	return Command(req.Command)
+}

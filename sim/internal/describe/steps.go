@@ -1,0 +1,164 @@
+package describe
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// Input says what a replica takes; "" for what goes without saying.
+func Input(in replica.Input) string {
+	switch in := in.(type) {
+	case replica.Tick, replica.Peer:
+		return "" // a packet tells of its arrival itself
+	case replica.PeerDown:
+		return fmt.Sprintf("%v is gone", in.Peer)
+	case replica.Stored:
+		return fmt.Sprintf("save %d is stored", in.Saved.Seq)
+	case replica.Fetched:
+		return fmt.Sprintf("rows at %d", in.Rows.Index)
+	case replica.Exported:
+		if in.Failed {
+			return "no snapshot: the stage fails"
+		}
+		return fmt.Sprintf("a snapshot at %d", in.Snapshot.Mark.Index)
+	case replica.Loaded:
+		return fmt.Sprintf("%d bytes of a snapshot for %v", len(in.Data), in.Load.Peer)
+	case replica.Staged:
+		if in.Bad {
+			return fmt.Sprintf("the snapshot at %d is bad", in.Snapshot.Mark.Index)
+		}
+		return fmt.Sprintf("%d of %d bytes of the snapshot at %d", in.Next, in.Snapshot.Size, in.Snapshot.Mark.Index)
+	case replica.Calls:
+		var parts []string
+		for i := range in.List {
+			parts = append(parts, call(&in.List[i]))
+		}
+		return strings.Join(parts, "; ")
+	case replica.Attach:
+		return fmt.Sprintf("attach %s after %d", ShortDevice(in.Device), in.After)
+	case replica.Ack:
+		return fmt.Sprintf("acknowledges up to %d", in.N)
+	case replica.Resign:
+		return "is asked to resign"
+	case replica.Detach:
+		return "a feed is given up"
+	case replica.Hangup:
+		return "a client hung up"
+	case replica.Taken:
+		return fmt.Sprintf("a client has taken answer %d", in.ID)
+	case replica.Disk:
+		return fmt.Sprintf("%d bytes are free", in.Free)
+	case replica.Scrubbed:
+		return fmt.Sprintf("its store looked at itself: %v", in.Verdict)
+	case replica.Verified, replica.Hashed:
+		return "a password is done"
+	case replica.Knows:
+		return fmt.Sprintf("%v knows feature level %d", in.Member, in.Level)
+	}
+	return fmt.Sprintf("%T", in)
+}
+
+// Save says what a save writes.
+func Save(s *replica.Save) string {
+	var parts []string
+	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
+	if h := s.Hard; h != nil {
+		say("term %d, vote %v, commit %d", h.Term, h.Vote, h.Commit)
+	}
+	if s.Install != nil {
+		say("installs a snapshot at %d", s.Install.Mark.Index)
+	}
+	if s.CutFrom > 0 {
+		say("cuts from %d", s.CutFrom)
+	}
+	switch n := len(s.Append); {
+	case n == 1:
+		say("appends %d", s.Append[0].Index)
+	case n > 1:
+		say("appends %d…%d", s.Append[0].Index, s.Append[n-1].Index)
+	}
+	if s.Applied > 0 {
+		say("applied %d", s.Applied)
+	}
+	if s.Compact > 0 {
+		say("drops up to %d", s.Compact)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Reply says what a server answers, and at which position.
+func Reply(r *replica.Reply) string {
+	text := "done"
+	if r.Code != "" {
+		text = r.Code
+	}
+	switch {
+	case r.Page != nil:
+		text = fmt.Sprintf("names %q", r.Page.Names)
+	case r.Thread != nil:
+		text = fmt.Sprintf("%d messages of %d", len(r.Thread.Messages), r.Thread.Last)
+	case r.Result.Seq != 0:
+		text += fmt.Sprintf(", message %d", r.Result.Seq)
+	case r.Result.UID != 0:
+		text += fmt.Sprintf(", uid %d", r.Result.UID)
+	}
+	if r.Replayed {
+		text += ", as before"
+	}
+	return fmt.Sprintf("%s at %d", text, r.Pos.Index)
+}
+
+// Push says what a feed shows.
+func Push(p *replica.Push) string {
+	if p.Read != nil {
+		return fmt.Sprintf("%d unread in conversation %d", p.Read.Unread, p.Read.ID)
+	}
+	if p.Message != nil {
+		return fmt.Sprintf("event %d: %q", p.Event.N, p.Message.Body)
+	}
+	return fmt.Sprintf("event %d", p.Event.N)
+}
+
+// Note says what a replica notes for its log.
+func Note(n replica.Note) string {
+	switch n.Kind {
+	case replica.LeaderElected:
+		return fmt.Sprintf("%v leads term %d", n.Peer, n.Term)
+	case replica.LeaderLost:
+		return fmt.Sprintf("the leader of term %d is lost", n.Term)
+	case replica.AccountMade:
+		return fmt.Sprintf("account %q is made", n.Name)
+	case replica.AccountEnded:
+		return fmt.Sprintf("account %q ends", n.Name)
+	case replica.DeviceOpened:
+		return fmt.Sprintf("a device of %q opens", n.Name)
+	case replica.LoggedOff:
+		return fmt.Sprintf("a device of %q is closed", n.Name)
+	case replica.LeaseEnded:
+		return fmt.Sprintf("a lease of %q ends", n.Name)
+	case replica.SnapshotSent:
+		return fmt.Sprintf("a snapshot at %d goes to %v", n.Index, n.Peer)
+	case replica.SnapshotInstalled:
+		return fmt.Sprintf("the snapshot at %d is installed", n.Index)
+	case replica.LogCompacted:
+		return fmt.Sprintf("the log is cut up to %d", n.Index)
+	}
+	return fmt.Sprintf("note %d", n.Kind)
+}
+
+// Closings say why a feed was closed.
+var // Closings say why a feed was closed.
+Closings = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged out", replica.TakenOver: "taken over",
+	replica.AccountDeleted: "account deleted", replica.DeviceClosed: "device closed", replica.NoSession: "no session",
+	replica.Fenced: "fenced", replica.OtherHistory: "other history"}
+
+// Device is the name of a device in histories and failures.
+func Device(d session.DeviceID) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:8]), 16) }
+
+// ShortDevice shows enough of a device to tell two apart.
+func ShortDevice(d session.DeviceID) string { return fmt.Sprintf("%x", d[:2]) }

@@ -1,0 +1,173 @@
+package disk
+
+import (
+	"errors"
+	"sync"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/replica/storagetest"
+	"parley/core/row"
+	"parley/sim/plan"
+)
+
+// The simulated disk is a store like every other.
+func TestTheDiskKeepsTheContract(t *testing.T) {
+	storagetest.Run(t, diskFactory)
+}
+
+// shelf is a site for a simulated disk.
+type shelf struct {
+	storagetest.Birth
+	disk *Disk
+	open *opened
+}
+
+// opened is a disk in use: what is left of it after a crash refuses everything.
+// A world is one goroutine; the contract also asks what happens beside a Save, hence the mutex.
+type opened struct {
+	*Disk
+	mu   sync.Mutex
+	gone bool
+}
+
+func diskFactory(_ testing.TB, b storagetest.Birth) storagetest.Site {
+	d := New(b.Chain, b.Genesis)
+	d.Tables = b.Tables
+	return &shelf{Birth: b, disk: d}
+}
+
+func (s *shelf) Open(cluster [16]byte, node raft.ID) (replica.Store, error) {
+	switch {
+	case s.open != nil && !s.open.gone:
+		return nil, errors.New("open: the disk is in use")
+	case cluster != s.Cluster || node != s.Node:
+		return nil, errors.New("open: the disk is of another node or cluster")
+	}
+	if err := s.disk.Reopen(); err != nil {
+		return nil, err
+	}
+	s.open = &opened{Disk: s.disk}
+	return s.open, nil
+}
+
+func (s *shelf) Crash() {
+	if s.open != nil {
+		s.open.gone = true
+	}
+}
+
+var errGone = errors.New("the disk is closed")
+
+func (o *opened) Save(s replica.Save) (replica.Saved, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.gone {
+		return replica.Saved{}, errGone
+	}
+	return o.Disk.Save(s)
+}
+
+func (o *opened) Rows(ranges []row.Range) (replica.Rows, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.gone {
+		return replica.Rows{}, errGone
+	}
+	return o.Disk.Rows(ranges)
+}
+
+func (o *opened) Export() (replica.Spool, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.gone {
+		return nil, errGone
+	}
+	return o.Disk.Export()
+}
+
+func (o *opened) Stage(s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.gone {
+		return 0, errGone
+	}
+	return o.Disk.Stage(s, offset, piece)
+}
+
+func (o *opened) Close() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.gone = true
+	return o.Disk.Close()
+}
+
+// What is visible after a failed sync is not durable until the store has been opened again.
+func TestWhatIsVisibleNeedNotBeDurable(t *testing.T) {
+	chain := raft.Chain{'t'}
+	for _, c := range []struct {
+		name  string
+		hasty bool
+		open  bool
+		want  raft.Index // after the power cut
+	}{
+		{"the power fails at once", false, false, 1},
+		{"the store is opened before", false, true, 3},
+		{"the store is opened without a sync", true, true, 1},
+	} {
+		d := New(chain, nil)
+		d.Hasty = c.hasty
+		seq, last := uint64(0), raft.Mark{Chain: chain}
+		next := func() replica.Save {
+			e := raft.Entry{Index: last.Index + 1, Term: 1}
+			e.Chain = raft.ChainNext(last.Chain, &e)
+			last = markOf(e)
+			seq++
+			return replica.Save{Seq: seq, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}
+		}
+		if _, err := d.Save(next()); err != nil {
+			t.Fatal(err)
+		}
+		second := next()
+		if err := d.Begin(&second); err != nil {
+			t.Fatal(err)
+		}
+		if err := d.FailSync(true); err == nil || d.Last() != 2 || d.Durable().Last() != 1 {
+			t.Fatalf("%s: %v, visible up to %d, durable up to %d", c.name, err, d.Last(), d.Durable().Last())
+		}
+		if c.open {
+			if err := d.Reopen(); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := d.Save(next()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if lost := d.LosePower(); lost != (c.want == 1) || d.Last() != c.want {
+			t.Errorf("%s: the log ends with %d, want %d; lost: %t", c.name, d.Last(), c.want, lost)
+		}
+	}
+}
+
+// A damaged row outlasts a power cut, and is found, also if it was damaged while a save was not synced yet.
+func TestDamageOutlastsAPowerCut(t *testing.T) {
+	chain := raft.Chain{'t'}
+	for _, harm := range []func(*Disk, *plan.Roll) bool{LoseRow, Rots()[3].Spoil} {
+		d := New(chain, replica.Genesis(chat.DefaultSettings()))
+		e := raft.Entry{Index: 1, Term: 1}
+		e.Chain = raft.ChainNext(chain, &e)
+		if err := d.Begin(&replica.Save{Seq: 1, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}); err != nil {
+			t.Fatal(err)
+		}
+		d.FailSync(true)
+		if !harm(d, plan.Dice(7).Roll(0, 1)) {
+			t.Fatal("there is nothing to damage")
+		}
+		d.LosePower()
+		if rec, err := d.Recover(); rec.Verdict == replica.Clean {
+			t.Errorf("it is found clean: %v", err)
+		}
+	}
+}

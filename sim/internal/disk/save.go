@@ -1,0 +1,249 @@
+package disk
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+)
+
+// undo takes back changes to rows, the last one first.
+type undo []func()
+
+func (u undo) run() {
+	for i := len(u) - 1; i >= 0; i-- {
+		u[i]()
+	}
+}
+
+// Apply carries out the parts of a Save in their order. What a correct machine never asks for is
+// refused: storagetest lists it.
+func (d *Disk) Apply(s *replica.Save, u *undo) error {
+	if s.Seq != d.Seq+1 {
+		return fmt.Errorf("the one before was %d", d.Seq)
+	}
+	d.Seq, d.members = s.Seq, cmp.Or(s.Members, d.members)
+	committed := d.Hard.Commit
+	d.rewriteHead()
+	d.Condemned, d.copied = d.Condemned || s.Condemn, d.copied && !s.Proven
+	if s.Release {
+		d.Aside = nil
+	}
+	if err := d.setHard(s.Hard); err != nil {
+		return err
+	}
+	if s.Install != nil {
+		if err := d.install(s.Install, s.ReplacesFrom(), u); err != nil {
+			return err
+		}
+	}
+	if err := d.cut(s.CutFrom, committed); err != nil {
+		return err
+	}
+	if err := d.append(s.Append); err != nil {
+		return err
+	}
+	if err := d.mend(s.Mend); err != nil {
+		return err
+	}
+	if err := d.effects(s, u); err != nil {
+		return err
+	}
+	return d.compactTo(s.Compact)
+}
+
+func (d *Disk) setHard(h *raft.Hard) error {
+	switch {
+	case h == nil:
+		return nil
+	case h.Term < d.Hard.Term || h.Commit < d.Hard.Commit:
+		return fmt.Errorf("hard state goes back: %+v after %+v", *h, d.Hard)
+	case h.Term == d.Hard.Term && d.Hard.Vote != 0 && h.Vote != d.Hard.Vote:
+		return fmt.Errorf("second vote in a term: %+v after %+v", *h, d.Hard)
+	}
+	d.Hard = *h
+	return nil
+}
+
+func (d *Disk) cut(from, committed raft.Index) error {
+	if from == 0 || from > d.Last() {
+		return nil
+	}
+	if from <= committed {
+		return fmt.Errorf("cut from %d, but %d is committed", from, committed)
+	}
+	from = max(from, d.Compact.Index+1)
+	if err := d.intact(from - 1); err != nil {
+		return err
+	}
+	d.Log = slices.Clone(d.Log[:from-d.Compact.Index-1])
+	d.forget(func(s *Scar) bool { return s.Index >= from })
+	return nil
+}
+
+func (d *Disk) append(entries []raft.Entry) error {
+	for _, e := range entries {
+		if e.Index != d.Last()+1 || e.Term < d.LastTerm() {
+			return fmt.Errorf("append %d of term %d after %d of term %d", e.Index, e.Term, d.Last(), d.LastTerm())
+		}
+		d.Log = append(d.Log, e)
+	}
+	if d.Hard.Term < d.LastTerm() {
+		return fmt.Errorf("term %d with a log up to term %d", d.Hard.Term, d.LastTerm())
+	}
+	return nil
+}
+
+// mend replaces the log from the first of entries on.
+func (d *Disk) mend(entries []raft.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	first := entries[0].Index
+	if first <= d.Compact.Index || first > d.Last()+1 {
+		return fmt.Errorf("mend the log from %d on, which is not in (%d, %d]", first, d.Compact.Index, d.Last()+1)
+	}
+	if end := entries[len(entries)-1].Index; end < d.Applied {
+		return fmt.Errorf("mend the log up to %d, but %d is applied", end, d.Applied)
+	}
+	d.Log = slices.Clone(d.Log[:first-d.Compact.Index-1])
+	d.forget(func(s *Scar) bool { return s.Index >= first })
+	return d.append(entries)
+}
+
+func (d *Disk) effects(s *replica.Save, u *undo) error {
+	if s.Applied == 0 || s.Applied == d.Applied {
+		if len(s.Effects) > 0 {
+			return fmt.Errorf("%d effects, but applied stays at %d", len(s.Effects), d.Applied)
+		}
+		return nil
+	}
+	if s.Applied < d.Applied || s.Applied > d.Hard.Commit || s.Applied > d.Last() {
+		return fmt.Errorf("applied %d after %d, commit %d, last %d", s.Applied, d.Applied, d.Hard.Commit, d.Last())
+	}
+	d.Applied = s.Applied
+	for _, e := range s.Effects {
+		t := e.Row.Table
+		want := len(t.Columns)
+		if e.Op == row.Delete {
+			want = t.Key
+		}
+		if !slices.Contains(d.Tables, t) || len(e.Row.Values) < want {
+			return fmt.Errorf("effect on %s with %d of %d columns", t.Name, len(e.Row.Values), want)
+		}
+		old, there := d.find(e.Row)
+		if there {
+			if err := d.verify(old); err != nil {
+				return err
+			}
+		}
+		if there && e.Op == row.Insert {
+			return fmt.Errorf("insert into %s of a key that is there", e.Row.Table.Name)
+		}
+		d.effect(e, u)
+	}
+	return nil
+}
+
+func (d *Disk) compactTo(to raft.Index) error {
+	if to <= d.Compact.Index {
+		return nil
+	}
+	if to > d.Applied {
+		return fmt.Errorf("compact to %d, applied %d", to, d.Applied)
+	}
+	if to != d.Last() { // of which the head knows
+		if err := d.intact(to); err != nil {
+			return err
+		}
+	}
+	n := to - d.Compact.Index
+	d.Compact = d.MarkAt(to)
+	d.Log = d.Log[n:]
+	d.forget(func(s *Scar) bool { return s.Index != 0 && s.Index <= to })
+	return nil
+}
+
+// install replaces the rows. Entries behind the snapshot are kept, so they must continue it or be
+// cut in the same step.
+func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
+	at := s.Mark.Index
+	if at < d.Applied || at > d.Hard.Commit {
+		return fmt.Errorf("install a snapshot at %d, applied %d, commit %d", at, d.Applied, d.Hard.Commit)
+	}
+	var kept []raft.Entry
+	if at < d.Last() {
+		kept = slices.Clone(d.Log[at-d.Compact.Index:])
+	}
+	if at < d.Last() && (cutFrom == 0 || cutFrom > at+1) { // else nothing of the log stays, however damaged
+		if err := d.intact(at); err != nil {
+			return err
+		}
+		if d.MarkAt(at).Chain != s.Mark.Chain {
+			return fmt.Errorf("entries behind the snapshot at %d do not continue it", at)
+		}
+	}
+	rows := map[*row.Table]*rows{}
+	if !d.Staged.Whole(*s) {
+		return fmt.Errorf("install a snapshot at %d that is not staged", at)
+	}
+	err := replica.ReadSnapshot(*s, d.Staged.Load, d.Tables, func(r row.Row) error {
+		tableIn(rows, r.Table).insert(r)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("install: %w", err)
+	}
+	if d.RowDamage() != "" {
+		d.setAside()
+	}
+	old := d.rows
+	u.add(func() { d.rows = old })
+	d.rows, d.Digest, d.Compact, d.Log, d.Applied, d.Condemned, d.copied = rows, s.Digest, s.Mark, kept, at, false, true
+	d.forget(func(s *Scar) bool { return s.Index <= at })
+	return nil
+}
+
+func (d *Disk) effect(e row.Effect, u *undo) {
+	if e.Op == row.Delete {
+		d.Remove(e.Row, u)
+		return
+	}
+	d.Put(e.Row, u)
+}
+
+func (d *Disk) find(r row.Row) (row.Row, bool) {
+	return d.table(r.Table).find(r.Values[:r.Table.Key])
+}
+
+// Put writes a row, and its share of the digest. The undo may be nil.
+func (d *Disk) Put(r row.Row, u *undo) {
+	r.Values = slices.Clone(r.Values)
+	if old, ok := d.find(r); ok {
+		d.Digest.Remove(old)
+		d.table(r.Table).remove(old)
+		u.add(func() { d.Put(old, nil) })
+	} else {
+		u.add(func() { d.Remove(r, nil) })
+	}
+	d.Digest.Add(r)
+	d.table(r.Table).insert(r)
+}
+
+// Remove takes a row away, and its share of the digest. The undo may be nil.
+func (d *Disk) Remove(r row.Row, u *undo) {
+	if old, ok := d.find(r); ok {
+		d.Digest.Remove(old)
+		d.table(r.Table).remove(old)
+		u.add(func() { d.Put(old, nil) })
+	}
+}
+
+func (u *undo) add(f func()) {
+	if u != nil {
+		*u = append(*u, f)
+	}
+}

@@ -1,0 +1,89 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+
+	"parley/core/replica"
+	"parley/sim/plan"
+)
+
+// The stage holds the snapshot that is arriving. It is not synced: a crash leaves any part of its beginning. Trouble with the disk
+// costs the snapshot and nothing else.
+
+// Export makes a snapshot of the rows as they are durable now. It checks them against the digest: a
+// row that is missing or stale is an error, not a snapshot.
+func (d *Disk) Export() (replica.Spool, error) {
+	held, err := d.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return held, nil
+}
+
+// Snapshot is Export, with the snapshot in memory.
+func (d *Disk) Snapshot() (*replica.Held, error) {
+	if err := d.usable(); err != nil {
+		return nil, err
+	}
+	if d.Condemned {
+		return nil, &replica.BadStage{Err: errors.New("the rows are condemned")}
+	}
+	if err := d.intact(d.Applied); err != nil {
+		return nil, err
+	}
+	mark := d.Compact
+	if e, ok := d.Entry(d.Applied); ok {
+		mark = markOf(e)
+	}
+	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
+		w := replica.NewSnapshotWriter(mark, put)
+		for _, t := range d.Tables {
+			w.Table(t)
+			for r := range d.table(t).all() {
+				err := d.verify(r)
+				if err == nil {
+					err = w.Row(r)
+				}
+				if err != nil {
+					return replica.Snapshot{}, fmt.Errorf("export at %d: %w", mark.Index, err)
+				}
+			}
+		}
+		return w.Finish()
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case held.Of.Digest != d.Digest:
+		return nil, damage{fmt.Sprintf("the rows have digest %v, %v was saved", held.Of.Digest, d.Digest)}
+	}
+	if err := d.Trouble.write(len(held.Data)); err != nil {
+		return nil, &replica.BadStage{Err: err}
+	}
+	d.Trouble.spoil(held.Data)
+	return held, nil
+}
+
+// Stage implements replica.Store.
+func (d *Disk) Stage(s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+	if d.poison != nil {
+		return 0, d.poison
+	}
+	err := d.Trouble.Read()
+	if err == nil {
+		err = d.Trouble.write(len(piece))
+	}
+	if err != nil {
+		d.Staged = replica.Held{}
+		return 0, &replica.BadStage{Err: err}
+	}
+	return d.Staged.Stage(s, offset, piece, d.Tables)
+}
+
+// ForgetStaged is what a crash does to the stage: some of the beginning stays, by the dice.
+func (d *Disk) ForgetStaged(r *plan.Roll) {
+	if n := len(d.Staged.Data); n > 0 && r.Ppm(500_000) {
+		d.Staged.Data = d.Staged.Data[:r.UpTo(n)]
+	}
+}

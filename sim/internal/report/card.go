@@ -1,0 +1,107 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/sim/internal/check"
+	"parley/sim/internal/describe"
+	"parley/sim/plan"
+)
+
+// cardWidth is how wide a line of a card may be.
+const cardWidth = 150
+
+// Card tells a failure in at most forty lines.
+func Card(c *Case) string {
+	var b strings.Builder
+	f := c.Result.Failure
+	line := func(label, format string, args ...any) {
+		fmt.Fprintf(&b, "%-7s %s\n", label, describe.CutTo(describe.OneLine(fmt.Sprintf(format, args...)), cardWidth))
+	}
+	head, rest := c.headline()
+	fmt.Fprintf(&b, "FAIL %s: %s\n", f.Checker, describe.CutTo(describe.OneLine(head), cardWidth))
+	if c.Repro != "" {
+		line("repro", "%s", c.Repro)
+	}
+	c.sizes(line)
+	line("want", "%s", check.Demand(f.Checker))
+	for _, text := range rest {
+		line("got", "%s", text)
+	}
+	for _, text := range f.State {
+		line("then", "%s", text)
+	}
+	for i, l := range c.Story() {
+		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At), describe.CutTo(l.Text, cardWidth-20))
+		if l.Here {
+			text += "   <- here"
+		}
+		b.WriteString(text + "\n")
+	}
+	if c.Was != nil {
+		for _, o := range c.Was.Others[:min(3, len(c.Was.Others))] {
+			line("also", "%s", o.Signature())
+		}
+	}
+	if c.Report != "" {
+		line("report", "%s", c.Report)
+	}
+	if c.Log != "" {
+		line("log", "%s", c.Log)
+	}
+	line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
+	return b.String()
+}
+
+// headline is what is wrong, in one line, and what more there is to say about it.
+func (c *Case) headline() (string, []string) {
+	head, rest := c.said()
+	for i := range rest {
+		rest[i] = c.Tape.WithClientNames(rest[i])
+	}
+	return c.Tape.WithClientNames(head), rest
+}
+
+func (c *Case) said() (string, []string) {
+	f := c.Result.Failure
+	r := &c.Result.Report
+	if f.Checker != "history" || len(r.Findings) == 0 {
+		head, rest, _ := strings.Cut(f.Text, "\n")
+		var more []string
+		for _, l := range strings.Split(rest, "\n") {
+			if l = strings.TrimSpace(l); l != "" {
+				more = append(more, l)
+			}
+		}
+		return head, more[:min(len(more), 8)]
+	}
+	var rest []string
+	if r.Core != nil {
+		rest = append(rest, r.Core.Text[:min(len(r.Core.Text), 8)]...)
+	}
+	return r.Findings[0].Rule + ": " + r.Findings[0].Text, rest
+}
+
+// sizes are those of the plan, and of what it was made from.
+func (c *Case) sizes(line func(label, format string, args ...any)) {
+	if c.Was == nil {
+		line("was", "%s", sizeOf(&c.Result.Plan))
+		return
+	}
+	line("was", "%s", sizeOf(&c.Was.Was.Plan))
+	more := ""
+	if !c.Was.Whole {
+		more = ", and it would go on"
+	}
+	line("now", "%s   after %d runs%s", sizeOf(&c.Result.Plan), c.Was.Tried, more)
+}
+
+func sizeOf(p *plan.Plan) string {
+	dice := "dice on"
+	if p.Still {
+		dice = "dice off, " + describe.Count(len(p.Deviations), "accident")
+	}
+	return fmt.Sprintf("seed %d %s: %s, %s, %s, %s, %s", p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"), describe.Count(len(p.Ops), "op"),
+		dice, describe.Count(p.Machines(), "node"), describe.Count(p.Clients, "client"))
+}

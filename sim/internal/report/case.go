@@ -1,0 +1,19 @@
+// Package report tells a failure: as a card in a terminal, as a log of all events, and as a page with a timeline.
+package report
+
+import (
+	"parley/sim/internal/result"
+	"parley/sim/internal/shrink"
+	"parley/sim/internal/tape"
+)
+
+// Case is a failure, ready to be told: to a terminal as a Card, line by line as a log, as a page.
+type Case struct {
+	Result result.Result  // of the run that is told
+	Tape   *tape.Tape     // of that run
+	Was    *shrink.Shrunk // how it was made small; nil: it is as it was found
+	Repro  string         // the command that repeats it
+	Report string         // where the page is; empty: nowhere
+	Log    string         // where the log is; empty: nowhere
+	Build  string         // commit and Go version; empty: not known
+}

@@ -1,0 +1,317 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/core/raft"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/result"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// A story is told from the causal past of a violation: the steps without which it could not have come to
+// what it came to. Not all of them help to understand; those that speak about the same entries, terms
+// and numbers as the violation do, and so do deaths, elections and what was lost.
+
+// crux are the steps at which a failure shows: the last is where it was seen.
+func (c *Case) crux() []int {
+	t, r := c.Tape, &c.Result
+	if core := r.Report.Core; core != nil && r.Failure.Checker == "history" {
+		var steps []int
+		for _, o := range core.Ops {
+			steps = append(steps, t.StepOfLine(o.Called), t.StepOfLine(o.Line))
+		}
+		if b := core.Because; b != nil {
+			steps = append(steps, t.StepOfLine(b.Called), t.StepOfLine(b.Line))
+		}
+		slices.Sort(steps)
+		if steps = slices.Compact(slices.DeleteFunc(steps, func(s int) bool { return s < 0 })); len(steps) > 0 {
+			return steps
+		}
+	}
+	for i := range t.Facts {
+		if t.Facts[i].Kind == tape.FactBroken {
+			return []int{t.Facts[i].Step}
+		}
+	}
+	return []int{len(t.Steps) - 1}
+}
+
+// Line is one line of a story.
+type Line struct {
+	Step int
+	Text string
+	Here bool
+}
+
+// storyLines is how long a story may be.
+const storyLines = 8
+
+// Story tells how it came to the failure.
+func (c *Case) Story() []Line {
+	t, crux := c.Tape, c.crux()
+	in := t.CausalPast(crux)
+	matter, listed := numbersOf(c.Result.Failure.Text), map[plan.Deviation]bool{}
+	for _, d := range c.Result.Plan.Deviations {
+		listed[plan.Deviation{Do: d.Do, Saying: d.Saying, Nth: d.Nth}] = true
+	}
+	hero := tape.FirstNamed(c.Result.Failure.Text)
+	type candidate struct {
+		step, score int
+	}
+	var all []candidate
+	for i := range t.Steps {
+		if i > crux[len(crux)-1] {
+			break
+		}
+		score := 0
+		for k := range t.FactsOf(i) {
+			f := &t.FactsOf(i)[k]
+			n := factScore(f, matter, in[i])
+			if n > 0 && f.On == hero && hero.Kind != 0 {
+				n += 30
+			}
+			score = max(score, n)
+			if listed[plan.Deviation{Do: accidentOf(f), Saying: f.Say, Nth: f.Nth}] {
+				score = max(score, 120)
+			}
+		}
+		if slices.Contains(crux, i) {
+			score += 200
+		}
+		if score > 0 {
+			all = append(all, candidate{i, score*len(t.Steps)*4 + i})
+		}
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(b.score, a.score) })
+	var lines []Line
+	told := map[string]int{}
+	for _, a := range all {
+		line := Line{Step: a.step, Text: sentence(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
+		if line.Here && line.Text == "" {
+			line.Text, _ = c.headline()
+		}
+		shape := result.RuleOf("", line.Text)
+		if told[shape]++; !line.Here && (told[shape] > 2 || line.Text == "") {
+			continue
+		}
+		if lines = append(lines, line); len(lines) == storyLines {
+			break
+		}
+	}
+	slices.SortFunc(lines, func(a, b Line) int { return cmp.Compare(a.Step, b.Step) })
+	return lines
+}
+
+// matters are the numbers that a failure names, by the word before them.
+type matters map[string]map[uint64]bool
+
+func numbersOf(text string) matters {
+	m := matters{}
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()[]\n", r) })
+	for i, w := range words {
+		if n, err := strconv.ParseUint(w, 10, 64); err == nil && i > 0 {
+			if m[words[i-1]] == nil {
+				m[words[i-1]] = map[uint64]bool{}
+			}
+			m[words[i-1]][n] = true
+		}
+	}
+	return m
+}
+
+func (m matters) entry(from, to uint64) bool {
+	for _, word := range []string{"entry", "commit", "position", "at", "applied", "append", "after"} {
+		for i := from; i <= to && i < from+1000; i++ {
+			if m[word][i] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// factScore is how much a fact helps to understand.
+func factScore(f *tape.Fact, m matters, inCone bool) int {
+	score := 0
+	switch f.Kind {
+	case tape.FactBroken:
+		return 1000
+	case tape.FactFault:
+		return 110
+	case tape.FactMembers:
+		if score = 45; m.entry(f.N, f.N) {
+			score = 95
+		}
+	case tape.FactGone:
+		score = 50
+	case tape.FactDied:
+		score = 40
+	case tape.FactBorn:
+		if f.N > 1 && f.On.Kind == 'n' {
+			score = 30
+		}
+	case tape.FactRole:
+		score = roleScore(f, m)
+	case tape.FactBegun, tape.FactArrived, tape.FactSent:
+		score = messageScore(f, m)
+	case tape.FactLost:
+		if f.N == 0 {
+			score = 20
+		}
+	case tape.FactCommit:
+		if m.entry(f.M+1, f.N) {
+			score = 45
+		}
+	case tape.FactAsked, tape.FactReply:
+		score = 5
+		if f.Kind == tape.FactReply && m.entry(f.N, f.N) {
+			score = 25
+		}
+	case tape.FactPush:
+		score = 1
+	case tape.FactHeard:
+		score = 3
+	}
+	if inCone && score > 0 {
+		score += 25
+	}
+	return score
+}
+
+func roleScore(f *tape.Fact, m matters) int {
+	switch raft.RoleKind(f.M) {
+	case raft.Leader:
+		if m["term"][f.N] {
+			return 90
+		}
+		return 50
+	case raft.Candidate:
+		return 8
+	}
+	return 0
+}
+
+func messageScore(f *tape.Fact, m matters) (score int) {
+	inTerm := m["term"][uint64(f.Say.Term)]
+	switch {
+	case strings.HasPrefix(f.Say.Kind, "vote") && inTerm:
+		return 5
+	case f.Say.Kind == raft.TimeoutNow.String():
+		return 45
+	case f.Last > 0 && m.entry(uint64(f.Say.Index), f.Last):
+		score = 30
+		if f.Kind == tape.FactBegun && inTerm {
+			score += 25
+		}
+	}
+	if f.N > 0 && f.Kind != tape.FactBegun {
+		score += 15
+	}
+	return score
+}
+
+// accidentOf is which one a fact may be.
+func accidentOf(f *tape.Fact) plan.Accident {
+	switch f.Kind {
+	case tape.FactLost:
+		return plan.Lose
+	case tape.FactKept:
+		return plan.Keep
+	case tape.FactSent:
+		return [...]plan.Accident{plan.Slow, plan.Double, plan.Late}[f.N]
+	case tape.FactBegun:
+		return plan.Slow
+	}
+	return ""
+}
+
+// sentence tells one step: who did what.
+func sentence(t *tape.Tape, step int, m matters) string {
+	type part struct {
+		text  string
+		score int
+		place int
+	}
+	var parts []part
+	facts, who := toldFacts(t, step), t.WhoOf(step)
+	if len(facts) > 0 && (facts[0].Kind == tape.FactFault || facts[0].Kind == tape.FactHealed) {
+		who = tape.Who{}
+	}
+	for i := range facts {
+		f := &facts[i]
+		text := f.Words() + votersOf(t, f, step)
+		if f.On.Kind != 0 && f.On != who {
+			text = f.On.String() + " " + text
+		}
+		parts = append(parts, part{text, factScore(f, m, false), i})
+	}
+	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(b.score, a.score) })
+	parts = parts[:min(len(parts), 3)]
+	slices.SortFunc(parts, func(a, b part) int { return cmp.Compare(a.place, b.place) })
+	var texts []string
+	for _, p := range parts {
+		if !slices.Contains(texts, p.text) {
+			texts = append(texts, p.text)
+		}
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	text := strings.Join(texts, "; ")
+	if who.Kind != 0 {
+		text = who.String() + " " + text
+	}
+	return describe.OneLine(text)
+}
+
+// toldFacts are the facts of a step that make a sentence: each packet once for all whom it went to, and nothing
+// that another of them implies.
+func toldFacts(t *tape.Tape, step int) []tape.Fact {
+	var out []tape.Fact
+	leads, asks := false, false
+	for _, f := range t.FactsOf(step) {
+		leads = leads || f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader
+		asks = asks || f.Kind == tape.FactCall
+	}
+	for _, f := range t.FactsOf(step) {
+		switch {
+		case f.Words() == "", f.Kind == tape.FactTook, f.Kind == tape.FactBroken, f.Kind == tape.FactApplied, f.Kind == tape.FactMark:
+			continue
+		case leads && (f.Kind == tape.FactArrived || f.Kind == tape.FactNote), asks && f.Kind == tape.FactAsked:
+			continue
+		}
+		if n := len(out); n > 0 && f.Kind == tape.FactSent && out[n-1].Kind == tape.FactSent && out[n-1].Packet() == f.Packet() && f.N == 0 {
+			out[n-1].Text += " " + f.To.String()
+			continue
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// votersOf names those whose votes made a leader.
+func votersOf(t *tape.Tape, f *tape.Fact, step int) string {
+	if f.Kind != tape.FactRole || raft.RoleKind(f.M) != raft.Leader {
+		return ""
+	}
+	by := []string{f.On.String()}
+	for i := t.Steps[step].Facts; i >= 0; i-- {
+		g := &t.Facts[i]
+		if g.Kind == tape.FactRole && g.On == f.On && g.N < f.N {
+			break
+		}
+		if g.Kind == tape.FactArrived && g.On == f.On && g.Say.Kind == raft.VoteReply.String() && uint64(g.Say.Term) == f.N {
+			if name := g.To.String(); !slices.Contains(by, name) {
+				by = append(by, name)
+			}
+		}
+	}
+	slices.Sort(by)
+	return fmt.Sprintf(", by votes of %s", strings.Join(by, " "))
+}

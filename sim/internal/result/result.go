@@ -1,0 +1,104 @@
+// Package result is what a run came to: its statistics, and the first failure.
+package result
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	lin "parley/linearizability"
+	"parley/sim/internal/check"
+	"parley/sim/plan"
+)
+
+// Result is what a run came to.
+type Result struct {
+	Plan    plan.Plan
+	Pinned  plan.Plan // with faults as they struck: aimed at whom they hit
+	Stats   Stats
+	Trace   uint64 // hash over every event and what came of it
+	Begun   []int  // ops, by client
+	History *lin.History
+	Report  lin.Report
+	Vacuous bool     // the judge saw too little that it has a model for; a sweep allows few of these
+	LowUse  bool     // less than a fifth of what was tried was answered before all healed
+	Failure *Failure // nil: nothing was found
+	Stopped string   // at Options.Until: the state of everybody
+}
+
+// Failure is the first thing that was found wrong.
+type Failure struct {
+	Checker string
+	Rule    string // what the checker demands, in words that are the same for all who break it
+	Role    string // of the first replica that Text names
+	Text    string
+	At      time.Duration
+	Event   uint64
+	State   []string // of each replica, then
+}
+
+func (f *Failure) Error() string {
+	return fmt.Sprintf("%s: %s (at %v, event %d)", f.Checker, f.Text, f.At, f.Event)
+}
+
+// Stats say what a run was made of.
+type Stats struct {
+	Virtual      time.Duration
+	Events       uint64
+	Checks       check.Evaluations
+	Tried        uint64 // commands and reads asked for while faults were on …
+	InTime       uint64 // … and answered meanwhile
+	Attempts     uint64
+	Acknowledged uint64
+	Pushed       uint64
+	Attached     uint64
+	Repeats      uint64
+	Replayed     uint64 // repeats answered from the table
+	Committed    uint64
+	Elections    uint64
+	Snapshots    uint64
+	Saves        uint64
+	Packets      uint64
+	Lost         uint64
+	Doubled      uint64
+	Late         uint64
+	Faults       FaultCounts
+	Marks        map[plan.Mark]int
+	Heat         Heat // of the debts of the second phase
+
+	LatencyHeat int        // like Heat, for the checker "latency" …
+	HungHeat    int        // … and "hung-disk"
+	Failovers   []Failover // if the plan asks for them
+}
+
+// EachHeat says of every time limit how near the run has come to it, in percent.
+func (s *Stats) EachHeat(do func(name string, percent int)) {
+	s.Heat.Each(do)
+	do("latency", s.LatencyHeat)
+	do("hung-disk", s.HungHeat)
+}
+
+// FaultCounts counts by kind.
+type FaultCounts map[plan.FaultKind]int
+
+func (c FaultCounts) String() string {
+	var parts []string
+	for _, k := range slices.Sorted(maps.Keys(c)) {
+		parts = append(parts, fmt.Sprintf("%s %d", k, c[k]))
+	}
+	if len(parts) == 0 {
+		return "none"
+	}
+	return strings.Join(parts, ", ")
+}
+
+// String is the run in one line.
+func (r *Result) String() string {
+	s := &r.Stats
+	return fmt.Sprintf("seed %d: %v virtual, %d events, %d acknowledged, %d pushed, %d entries, %d elections, "+
+		"%d snapshots, packets %d (lost %d, doubled %d, late %d), faults: %v, trace %016x",
+		r.Plan.Seed, s.Virtual.Round(time.Millisecond), s.Events, s.Acknowledged, s.Pushed, s.Committed, s.Elections,
+		s.Snapshots, s.Packets, s.Lost, s.Doubled, s.Late, s.Faults, r.Trace)
+}

@@ -1,0 +1,223 @@
+package shrink
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// The minimizer's passes over conditions and times: what is not the cause of a failure goes back to
+// what is plain.
+
+// resetKnobs returns each condition to what is plain, all at once if that does, else one by one.
+func (s *shrinker) resetKnobs() {
+	if n := len(s.plan().Again); n > 0 { // what fails in a second phase may need none before it
+		s.reset(func(p *plan.Plan) { p.Liveness, p.Again = p.Again[n-1], nil })
+		s.reset(func(p *plan.Plan) { p.Again = nil })
+	}
+	s.reset(func(p *plan.Plan) { p.Failovers = false })
+	s.reset(func(p *plan.Plan) { p.Prefer = false })
+	s.reset(func(p *plan.Plan) { p.Newest = false })
+	for n := 0; n < s.plan().Spares; n++ {
+		s.reset(func(p *plan.Plan) { p.Spares = n })
+	}
+	all := *s.plan()
+	all.Knobs, all.Network, all.Multi, all.Password, all.Search = plan.PlainKnobs(), plan.PlainNetwork(), false, false, false
+	if all.Still || s.adopt([]plan.Plan{all}) < 0 {
+		s.reset(func(p *plan.Plan) { p.Search = false })
+		s.reset(func(p *plan.Plan) { p.Multi = false })
+		s.reset(func(p *plan.Plan) { p.Password = false })
+		s.reset(func(p *plan.Plan) { p.Older = nil })
+		resetFields(s, func(p *plan.Plan) *plan.Network { return &p.Network }, plan.PlainNetwork())
+		resetFields(s, func(p *plan.Plan) *plan.Knobs { return &p.Knobs }, plan.PlainKnobs())
+	}
+}
+
+func (s *shrinker) reset(change func(p *plan.Plan)) {
+	p := *s.plan()
+	change(&p)
+	if s.o.Check(&p) == nil && !samePlan(&p, s.plan()) {
+		s.adopt([]plan.Plan{p})
+	}
+}
+
+func samePlan(a, b *plan.Plan) bool { return string(a.Encode()) == string(b.Encode()) }
+
+// resetFields returns the fields of a part of the plan one by one, as they stand in a file: a field that is
+// new some day is returned like the others.
+func resetFields[T any](s *shrinker, of func(p *plan.Plan) *T, plain T) {
+	want := fields(plain)
+	for _, key := range slices.Sorted(maps.Keys(fields(*of(s.plan())))) {
+		s.reset(func(p *plan.Plan) {
+			now := fields(*of(p))
+			if v, ok := want[key]; ok {
+				now[key] = v
+			} else {
+				delete(now, key)
+			}
+			var changed T
+			if err := json.Unmarshal(encoded(now), &changed); err == nil {
+				*of(p) = changed
+			}
+		})
+	}
+}
+
+func fields(part any) map[string]json.RawMessage {
+	m := map[string]json.RawMessage{}
+	if err := json.Unmarshal(encoded(part), &m); err != nil {
+		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
+	}
+	return m
+}
+
+func encoded(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
+	}
+	return text
+}
+
+// fewDeviations is how long the list of accidents may be for a still plan to be plainer than dice.
+const fewDeviations = 12
+
+// stopDice turns the dice of links and disks into a list of accidents: none, those that are accidents by
+// name, or all that took longer than it might. A long list explains nothing: then the dice stay.
+func (s *shrinker) stopDice() {
+	if s.plan().Still || s.out.Now.Failure.Checker == "crash" { // which leaves no tape
+		return
+	}
+	before := s.out.Now
+	recorded := s.o.Record(before.Plan)
+	named, all := accidents(&before.Plan, recorded, false), accidents(&before.Plan, recorded, true)
+	var plans []plan.Plan
+	for _, list := range [][]plan.Deviation{nil, named} {
+		for _, delay := range []plan.Span{0, 1} {
+			for _, save := range []plan.Span{0, 1} {
+				plans = append(plans, stilled(&before.Plan, delay, save, list))
+			}
+		}
+		if len(named) == 0 {
+			break
+		}
+	}
+	still := plans[:4:4]
+	plans = append(plans, stilled(&before.Plan, 0, 0, all))
+	if s.adopt(plans) < 0 && s.adopt(reseeded(still...)) < 0 {
+		return
+	}
+	s.thinDeviations()
+	if len(s.plan().Deviations) > fewDeviations {
+		s.out.Now = before
+	}
+}
+
+// stilled is the plan without dice. A packet takes the least time or, with delay 1, the middling; a save
+// likewise.
+func stilled(p *plan.Plan, delay, save plan.Span, list []plan.Deviation) plan.Plan {
+	q := *p
+	q.Still, q.Deviations = true, slices.Clone(list)
+	least := p.Network.DelayMin + delay*(p.Network.DelayMax-p.Network.DelayMin)/2
+	q.Network = plan.Network{DelayMin: least, DelayMax: least}
+	q.Knobs.SaveMin += save * (p.Knobs.SaveMax - p.Knobs.SaveMin) / 2
+	q.Knobs.SaveMax = q.Knobs.SaveMin
+	return q
+}
+
+// roundTimes makes times short and round.
+func (s *shrinker) roundTimes() {
+	ms := plan.Span(time.Millisecond)
+	s.reset(func(p *plan.Plan) { // nobody rests
+		p.Ops = slices.Clone(p.Ops)
+		for i := range p.Ops {
+			p.Ops[i].Rest = 0
+		}
+	})
+	for i := range s.plan().Ops {
+		s.resetTime(func(p *plan.Plan) *plan.Span {
+			p.Ops = slices.Clone(p.Ops)
+			return &p.Ops[i].Rest
+		}, 0, 1000*ms, 100*ms, 10*ms, ms)
+	}
+	for i := range s.plan().Faults {
+		fault := func(p *plan.Plan) *plan.Fault {
+			p.Faults = slices.Clone(p.Faults)
+			return &p.Faults[i]
+		}
+		s.resetTime(func(p *plan.Plan) *plan.Span { return &fault(p).For }, 0, 1000*ms, 100*ms, 10*ms, ms)
+		s.resetTime(func(p *plan.Plan) *plan.Span { return &fault(p).At }, 1000*ms, 100*ms, 10*ms, ms)
+	}
+	for i := range s.plan().Deviations {
+		s.resetTime(func(p *plan.Plan) *plan.Span {
+			p.Deviations = slices.Clone(p.Deviations)
+			return &p.Deviations[i].By
+		}, 0, 100*ms, 10*ms, ms)
+	}
+	s.resetTime(func(p *plan.Plan) *plan.Span { return &p.Chaos }, 1000*ms, 100*ms, 10*ms, ms)
+	s.resetTime(func(p *plan.Plan) *plan.Span { return &p.Liveness.For }, 1000*ms, 100*ms, 10*ms, ms)
+}
+
+// resetTime tries to make a time round: a multiple of each unit, the coarsest first; 0 is nothing at all.
+func (s *shrinker) resetTime(of func(p *plan.Plan) *plan.Span, units ...plan.Span) {
+	probe := *s.plan()
+	now := *of(&probe)
+	var plans []plan.Plan
+	for _, u := range units {
+		round := plan.Span(0)
+		if u > 0 {
+			if now%u == 0 {
+				break
+			}
+			round = (now + u - 1) / u * u
+		}
+		if round == now {
+			break
+		}
+		p := *s.plan()
+		*of(&p) = round
+		if s.o.Check(&p) == nil {
+			plans = append(plans, p)
+		}
+	}
+	s.adopt(plans)
+}
+
+// accidents are the deviations that a recorded run of the plan had: those that are accidents by name
+// and, if all are wanted, every packet and save that took longer than the least time.
+func accidents(p *plan.Plan, t *tape.Tape, all bool) []plan.Deviation {
+	var list []plan.Deviation
+	add := func(do plan.Accident, f *tape.Fact, by time.Duration) {
+		list = append(list, plan.Deviation{Do: do, Saying: f.Say, Nth: f.Nth, By: plan.Span(by)})
+	}
+	usual, save := time.Duration(p.Network.DelayMax), time.Duration(p.Knobs.SaveMax)
+	if all {
+		usual, save = time.Duration(p.Network.DelayMin), time.Duration(p.Knobs.SaveMin)
+	}
+	for i := range t.Facts {
+		f := &t.Facts[i]
+		took := time.Duration(f.M)
+		switch {
+		case f.Kind == tape.FactHealed:
+			return list
+		case f.Kind == tape.FactLost && f.N == 0:
+			add(plan.Lose, f, 0)
+		case f.Kind == tape.FactSent && tape.Copy(f.N) == tape.Doubled:
+			add(plan.Double, f, max(0, took-time.Duration(p.Network.DelayMin)))
+		case f.Kind == tape.FactSent && tape.Copy(f.N) == tape.Late:
+			add(plan.Late, f, max(0, took-time.Duration(p.Network.DelayMin)))
+		case f.Kind == tape.FactSent && took > usual:
+			add(plan.Slow, f, took-time.Duration(p.Network.DelayMin))
+		case f.Kind == tape.FactBegun && took > save:
+			add(plan.Slow, f, took-time.Duration(p.Knobs.SaveMin))
+		case f.Kind == tape.FactKept:
+			add(plan.Keep, f, 0)
+		}
+	}
+	return list
+}

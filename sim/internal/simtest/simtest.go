@@ -1,0 +1,61 @@
+// Package simtest has the plans and the planted bug that the tests of several packages of the simulator share.
+package simtest
+
+import (
+	"slices"
+
+	"parley/sim/internal/result"
+	"parley/sim/internal/workload"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Catalog is that of all features.
+func Catalog() plan.Catalog { return world.CatalogOf(workload.Features()) }
+
+// Calm is a plan in which nothing goes wrong by itself.
+func Calm(seed uint64) plan.Plan {
+	p := Catalog().Generate(seed, plan.Lite)
+	p.Voters, p.Older, p.Faults, p.Password, p.Multi = 3, nil, nil, false, false
+	p.Network = plan.PlainNetwork()
+	p.Knobs.KeepEntries, p.Knobs.MaxQueue, p.Knobs.DriftPpm = 1<<20, 10_000, 0
+	p.Knobs.MaxDevices, p.Knobs.Outbox, p.Knobs.Scrub, p.Failovers = 0, 0, 0, false
+	return p
+}
+
+// RunPlanted runs a plan with a planted bug: once n2 has crashed, its disk reports saves that it does not keep.
+func RunPlanted(p plan.Plan, c world.Config) result.Result {
+	c.Features = workload.Features()
+	for _, feature := range c.Features {
+		for i, fault := range feature.Faults {
+			if fault.Spec.Kind == plan.Crash {
+				feature.Faults[i].Strike = func(w *world.World, f plan.Fault) {
+					if fault.Strike(w, f); f.On == "n2" {
+						w.Servers[1].Disk.Lies = true
+					}
+				}
+			}
+		}
+	}
+	w := world.New(p, c)
+	w.Live()
+	return w.Result()
+}
+
+// Planted is a plan that shows the bug of RunPlanted, among much else.
+func Planted() plan.Plan {
+	for seed := range uint64(200) {
+		p := Catalog().Generate(seed, plan.Lite)
+		p.Prefer = false                                                 // its elections would crowd the story
+		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { // the only disk in trouble is the lying one
+			return slices.ContainsFunc(world.DiskFaults().Faults, func(d world.FaultType) bool { return d.Spec.Kind == f.Kind })
+		})
+		crash := slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Crash && f.On == "n2" })
+		if crash && p.Voters == 3 && len(p.Faults) > 8 && len(p.Ops) > 100 {
+			if f := RunPlanted(p, world.Config{}).Failure; f != nil && f.Checker == "durable-ack" {
+				return p
+			}
+		}
+	}
+	panic("simtest: no seed shows the planted bug")
+}

@@ -1,0 +1,37 @@
+// Package timing has the timeouts that replicas run with, and the bounds of simulated clocks and disks. Worlds and checkers compute
+// their time limits from them.
+package timing
+
+import "time"
+
+// The timeouts of production. (core/raft and core/replica keep them to themselves, but for the first.)
+const (
+	ElectionBase   = 200 * time.Millisecond // raft.Config.Base
+	Heartbeat      = ElectionBase / 4
+	LongestTimeout = 8 * ElectionBase       // with who was slow lately …
+	SlowPeerMemory = 40 * ElectionBase      // … which is remembered so long
+	SnapshotRetry  = 10 * ElectionBase      // until a leader asks for the same snapshot again
+	ResendChunks   = 500 * time.Millisecond // until the chunks of a snapshot are sent again
+	HoldCalls      = time.Second            // a replica keeps a call so long that it cannot serve
+	ClientSilence  = 700 * time.Millisecond // … and a client believes one that says nothing to be gone
+	StopLimit      = 5 * time.Second        // a server that resigns ends by then
+)
+
+// PreferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.
+const PreferWithin = 2 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
+
+// MaxDriftPpm is the worst monotonic clock there is.
+const MaxDriftPpm = 50_000
+
+// LongestRead is how long a healthy disk takes for a read. As long again passes until its replica hears of it.
+const LongestRead = 3 * time.Millisecond
+
+// SaveReplyDelay is how long the word of a disk takes to its replica.
+const SaveReplyDelay = 200 * time.Microsecond
+
+// HungDiskLimit is the longest patience with a disk, a transfer that was under way and one of its own, of two timeouts each, and
+// one timeout to spare.
+const HungDiskLimit = (LongestTimeout + 5*ElectionBase) * (1_000_000 + MaxDriftPpm) / 1_000_000
+
+// WallClockStart is the wall clock's reading when a world begins, in Unix milliseconds.
+const WallClockStart = 1_767_225_600_000

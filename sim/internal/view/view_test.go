@@ -1,0 +1,15 @@
+package view
+
+import (
+	"reflect"
+	"testing"
+)
+
+// The view stays small enough to learn. A checker that needs more should get it with an event.
+func TestViewIsSmall(t *testing.T) {
+	server := reflect.TypeFor[*Server]()
+	n := reflect.TypeFor[World]().NumMethod() + server.Elem().NumField() + server.NumMethod() + reflect.TypeFor[Step]().NumField()
+	if t.Logf("%d names", n); n > 60 {
+		t.Errorf("the view has %d names, want at most 60", n)
+	}
+}

@@ -1,0 +1,147 @@
+package workload
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+func administrationFeature() world.Feature {
+	return world.Feature{
+		Name: "administration",
+		Mix:  addAdministration,
+		Ops: []world.Operation{
+			{Kind: plan.DoOperate, Do: operate},
+			{Kind: plan.DoAdminister, Do: administer},
+			{Kind: plan.DoJoin, Do: joinAsGuest},
+		},
+	}
+}
+
+// addAdministration replaces a fifth of the ops, in a fifth of the plans. Half of these also change settings.
+func addAdministration(p *plan.Plan, r *plan.Roll) {
+	if !r.Ppm(200_000) {
+		return
+	}
+	kinds := []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoAdminister, plan.DoAdminister, plan.DoJoin}
+	if r.UpTo(2) == 0 {
+		kinds = []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoJoin, plan.DoSet, plan.DoSet, plan.DoSet, plan.DoSet, plan.DoManage, plan.DoManage, plan.DoSearch, plan.DoSearch}
+	}
+	for i := range p.Ops {
+		if r.Ppm(200_000) {
+			p.Ops[i].Kind = kinds[r.UpTo(len(kinds))]
+		}
+	}
+}
+
+// operate gives one command, or two at once. Sometimes it asks for the newest feature level first.
+func operate(c *world.Client, r *plan.Roll, op plan.Op) {
+	if r.UpTo(2) == 0 {
+		askUpgrade(c.World, r)
+	}
+	for range 1 + r.UpTo(2) {
+		if r.UpTo(2) == 0 {
+			askServer(c.World, r, inviteOrRevoke(c.World, r))
+		} else {
+			askServer(c.World, r, chat.SetRole{Name: world.AccountName(op.To), Admin: r.UpTo(3) > 0})
+		}
+	}
+}
+
+// askUpgrade is parleyd upgrade on some server: no command brings the levels above Rooms.
+func askUpgrade(w *world.World, r *plan.Roll) {
+	w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.NewestLevel}})
+}
+
+// askServer gives an operator's command to some server. Only the checker waits for the answer.
+func askServer(w *world.World, r *plan.Roll, cmd chat.Command) {
+	w.Servers[r.UpTo(len(w.Servers))].Operate(r, cmd)
+}
+
+func drawInvite(r *plan.Roll) chat.CreateInvite {
+	cmd := chat.CreateInvite{Uses: uint64(1 + r.UpTo(3)), LifeNs: int64(r.Between(time.Millisecond, 10*time.Second)), Admin: r.UpTo(3) == 0}
+	binary.BigEndian.PutUint64(cmd.Hash[:], r.Next()|1)
+	return cmd
+}
+
+// inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try, or one that never was.
+func inviteOrRevoke(w *world.World, r *plan.Roll) chat.Command {
+	switch made := w.Checks.Ledger.Rights.Invites; {
+	case r.UpTo(3) > 0:
+		return drawInvite(r)
+	case len(made) > 0:
+		return chat.RevokeInvite{Hash: made[len(made)-1-r.UpTo(min(2, len(made)))].Hash}
+	}
+	return chat.RevokeInvite{Hash: drawInvite(r).Hash}
+}
+
+func isAdmin(c *world.Client) bool {
+	id, _ := c.Device()
+	return c.World.Checks.Ledger.Chat.Whoami(chat.DeviceID(id)).Admin
+}
+
+func administer(c *world.Client, r *plan.Roll, op plan.Op) {
+	// The judge has no model of E_NOT_ADMIN and E_YOURSELF, so these stay rare.
+	if !isAdmin(c) && r.UpTo(10) > 0 {
+		askServer(c.World, r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
+		return
+	}
+	if r.UpTo(4) == 0 {
+		inviteAsThief(c, r, op)
+		return
+	}
+	if op.To == c.Account && r.UpTo(10) > 0 || r.UpTo(3) == 0 {
+		c.Send(inviteOrRevoke(c.World, r))
+		return
+	}
+	other := world.AccountName(op.To)
+	if open := c.World.Checks.Ledger.Chat.Invites(0); len(open) > 0 && open[0].By != "" && open[0].By != world.AccountName(c.Account) {
+		other = open[0].By // so that invites end with their creators' rights and passwords
+	}
+	switch r.UpTo(4) {
+	case 0:
+		c.Send(chat.SetRole{Name: other, Admin: r.UpTo(2) == 0})
+	case 1:
+		c.Send(chat.ResetPassword{Name: other})
+	case 2:
+		c.Send(chat.Suspend{Name: other})
+	default:
+		c.Send(chat.Resume{Name: other})
+	}
+}
+
+// inviteAsThief makes an invite that lasts, while an operator makes one that ends earlier. Then the operator revokes the thief's, or
+// resets the password.
+func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
+	stolen := drawInvite(r)
+	stolen.LifeNs = int64(time.Minute)
+	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash}, chat.SetPassword{Name: world.AccountName(c.Account), Hash: fmt.Sprint(check.OperatorSalt, op.ID)}}
+	askUpgrade(c.World, r)
+	askServer(c.World, r, drawInvite(r))
+	c.Submit(stolen, false, func(reply *replica.Reply, code string) {
+		later := c.Roll("thief", uint64(op.ID))
+		askServer(c.World, later, remedies[later.UpTo(len(remedies))])
+		c.Answered(reply, code)
+	})
+}
+
+// joinAsGuest begins a visit as a guest. While nobody has made an invite, it sometimes tries a code all the same.
+func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
+	switch made := c.World.Checks.Ledger.Rights.Invites; {
+	case c.Account != c.Number:
+		return
+	case len(made) > 0:
+		c.Invite = made[len(made)-1-r.UpTo(min(2, len(made)))].Hash
+	case r.UpTo(4) == 0:
+		c.Invite = drawInvite(r).Hash
+	default:
+		return
+	}
+	c.Visit(world.FirstGuest+r.UpTo(world.Guests), true, true)
+}

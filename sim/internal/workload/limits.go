@@ -1,0 +1,104 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Operators set the limits of one account so low that people reach them, and clean up.
+
+func limitsFeature() world.Feature {
+	return world.Feature{
+		Name: "limits",
+		// The Mix of rooms calls addLimits.
+		Ops: []world.Operation{
+			{Kind: plan.DoLimit, Do: approachLimits},
+		},
+	}
+}
+
+// addLimits replaces a third of the ops, in a third of the plans that have rooms.
+func addLimits(p *plan.Plan, r *plan.Roll) {
+	if !r.Ppm(333_000) {
+		return
+	}
+	early := r.UpTo(4) > 0 // so that the level is in force before there are rooms
+	for i := range p.Ops {
+		if r.Ppm(333_000) || early && (i == 0 || p.Ops[i-1].Client != p.Ops[i].Client) {
+			p.Ops[i].Kind = plan.DoLimit
+		}
+	}
+}
+
+func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
+	k := c.World.Checks
+	if k.Ledger.Chat.Level() < chat.Teams {
+		for _, s := range c.World.Servers {
+			s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.Teams}})
+		}
+		return
+	}
+	// The judge takes the maker of each room and membership for known, and servers may not know those of an earlier level.
+	known := k.Rooms.AtTeams && !k.Rooms.OlderRooms
+	if len(k.Ledger.Rights.Settings) < 4 || r.UpTo(4) == 0 {
+		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]}, drawLimit(r, known)}
+		if r.UpTo(3) == 0 { // for a moment: the judge has no model of it
+			sets = append(sets, chat.Set{Name: "daily-bytes", Value: fmt.Sprint(130 * r.LogUpTo(16))}, drawLimit(r, known),
+				chat.Set{Name: "daily-bytes", Value: "100000"})
+		}
+		for i, set := range sets { // of commands that operators give at once, only one takes effect
+			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() { askServer(c.World, r, set) })
+		}
+	}
+	made := slices.DeleteFunc(slices.Clone(k.Rooms.Conversations), func(v *check.Conversation) bool { return v.Creator == 0 })
+	whom := []string{world.AccountName(op.To), ""}[r.UpTo(2)]
+	if len(made) > 0 && r.UpTo(4) > 0 {
+		whom = k.Rooms.Names[made[r.UpTo(len(made))].Creator]
+	}
+	switch kind := r.UpTo(4); {
+	case kind > 1 || !known || len(made) == 0:
+		gather(c, r, op)
+	case kind == 0:
+		c.Send(chat.LeaveRooms{InvitedBy: whom})
+	case k.Ledger.Rights.Admins[c.UID()]:
+		c.Send(chat.CleanRooms{Name: whom})
+	default:
+		askServer(c.World, r, chat.CleanRooms{Name: whom, Deleted: r.UpTo(6) == 0})
+	}
+}
+
+// drawLimit leaves max-rooms alone unless every room's creator is known.
+func drawLimit(r *plan.Roll, known bool) chat.Set {
+	choices := [][]string{
+		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"}, {"max-joined", "3"}, {"max-added", "2", "5"},
+		{"max-added-person", "1"}, {"max-added-room", "1"}, {"max-members", "2", "1000"}, {"cluster-rooms", "8", "100"},
+		{"cluster-memberships", "16", "100"}, {"daily-bytes", "100000"},
+	}
+	if !known {
+		choices = choices[2:]
+	}
+	choice := choices[r.UpTo(len(choices))]
+	return chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}
+}
+
+// gather creates a room, invites somebody, and may leave or archive it, all without waiting.
+func gather(c *world.Client, r *plan.Roll, op plan.Op) {
+	in := chat.Where{Name: fmt.Sprintf("#r%d.%d", c.Number, op.ID)}
+	steps := []chat.ChangeRoom{{Op: chat.CreateRoom, Room: in, Private: r.UpTo(4) == 0}}
+	if r.UpTo(4) > 0 {
+		steps = append(steps, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: world.AccountName(op.To)})
+	}
+	if r.UpTo(2) == 0 {
+		steps = append(steps, chat.ChangeRoom{Op: []chat.RoomOp{chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom}[r.UpTo(3)], Room: in})
+	}
+	for _, cmd := range steps[:min(len(steps), c.World.Plan.Knobs.Window)] {
+		c.Send(cmd)
+	}
+}

@@ -1,0 +1,42 @@
+// Package workload is what clients and operators do in simulated worlds: one file for each feature, and a line for it in list.go.
+package workload
+
+import (
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Features returns all features. Faults are drawn, plans are mixed and epilogues run in this order. A new one goes last, so that
+// seeds keep the rest of their plans.
+func Features() []world.Feature {
+	return []world.Feature{
+		world.Crashes(),
+		world.TriggeredFaults(),
+		world.ClockFaults(),
+		world.NetworkFaults(),
+		world.VoteFaults(),
+		world.DiskFaults(),
+		world.LyingDisks(),
+		world.ExactCrashes(),
+		world.ClientCrashes(),
+		world.StallsUnderLoad(),
+		world.DeposedLeaders(),
+		world.TimedFailovers(),
+		world.TimedDamage(),
+		world.Aging(),
+		world.Restores(),
+		world.MemberChanges(),
+		world.Rollbacks(),
+
+		roomsFeature(),
+		limitsFeature(),
+		messagesFeature(),
+		sessionsFeature(),
+		protocolFeature(),
+		administrationFeature(),
+		settingsFeature(),
+		searchFeature(),
+	}
+}
+
+func init() { plan.Register(world.CatalogOf(Features())) }

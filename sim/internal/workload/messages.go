@@ -1,0 +1,98 @@
+package workload
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// The marks of reading.
+const (
+	HistoryBackwards plan.Mark = "history read backwards"
+	HistoryByName    plan.Mark = "history read by name"
+	ListContinued    plan.Mark = "list continued behind a name"
+)
+
+func messagesFeature() world.Feature {
+	return world.Feature{
+		Name:       "messages",
+		Marks:      []plan.Mark{HistoryBackwards, HistoryByName, ListContinued},
+		FinalReads: everyConversation,
+		Ops: []world.Operation{
+			{Kind: plan.DoSend, Do: sendSome},
+			{Kind: plan.DoHurry, Do: (*world.Client).Hurry},
+			{Kind: plan.DoBlock, Do: block},
+			{Kind: plan.DoList, Do: listAccounts},
+			{Kind: plan.DoHistory, Do: readHistory},
+			{Kind: plan.DoBrowse, Do: browse},
+			{Kind: plan.DoRest, Do: func(*world.Client, *plan.Roll, plan.Op) {}},
+		},
+	}
+}
+
+func sendSome(c *world.Client, r *plan.Roll, op plan.Op) {
+	for i := range 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window)) {
+		body := fmt.Sprintf("m%d.%d.%d", c.Number, op.ID, i)
+		c.Send(chat.Send{To: world.AccountName(op.To), Body: body, ReplyTo: uint64(i)})
+	}
+}
+
+func listAccounts(c *world.Client, r *plan.Roll, op plan.Op) {
+	prefix := []string{"", "u", "U1", "u2", "*", "%", "_", "\\", "["}[r.UpTo(9)]
+	limit := 1 + r.UpTo(4)
+	if op.To == 0 {
+		limit = 100
+	}
+	after := ""
+	if r.UpTo(3) == 0 {
+		after = world.AccountName(r.UpTo(len(c.World.Clients)))
+		c.World.Mark(ListContinued, c.Name)
+	}
+	c.Read(replica.List{Prefix: prefix, After: after, Limit: limit})
+}
+
+func readHistory(c *world.Client, r *plan.Roll, op plan.Op) {
+	if len(c.Conversations) == 0 {
+		return
+	}
+	conv := c.Conversations[r.UpTo(len(c.Conversations))]
+	after, limit := uint64(r.UpTo(4)*op.To), 1+r.UpTo(c.World.Plan.Knobs.Page)
+	c.Read(replica.History{Members: conv, After: after, Limit: limit})
+}
+
+// browse reads a conversation in the ways that the judge has no model for: backwards, or with whoever has a name
+// now. It is kept out of the history, and left to the checker "answers".
+func browse(c *world.Client, r *plan.Roll, op plan.Op) {
+	q := replica.History{With: world.AccountName(op.To), Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
+	if len(c.Conversations) > 0 && r.UpTo(2) == 0 {
+		q.With, q.Members = "", c.Conversations[r.UpTo(len(c.Conversations))]
+	}
+	if q.Latest = r.UpTo(2) == 0; !q.Latest {
+		q.Before = 1 + r.Next()%8
+	}
+	c.ReadUnjudged(q, func(reply *replica.Reply) {
+		if reply.Thread != nil {
+			c.World.Mark(HistoryBackwards, c.Name)
+			c.World.MarkIf(q.With != "", HistoryByName, c.Name)
+		}
+	})
+}
+
+func block(c *world.Client, r *plan.Roll, op plan.Op) {
+	if r.Ppm(300_000) { // the judge has no model of E_BLOCKED
+		c.Send(chat.Block{Name: world.AccountName(op.To)})
+	} else {
+		c.Send(chat.Unblock{Name: world.AccountName(op.To)})
+	}
+}
+
+// everyConversation lists the reads that show all direct conversations that the person has met, and all accounts.
+func everyConversation(c *world.Client) (list []replica.Query) {
+	for _, conv := range c.Conversations {
+		list = append(list, replica.History{Members: conv, Limit: 500})
+	}
+	return append(list, replica.List{Limit: 1000})
+}

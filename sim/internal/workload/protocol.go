@@ -1,0 +1,22 @@
+package workload
+
+import (
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+func protocolFeature() world.Feature {
+	return world.Feature{
+		Name: "protocol",
+		Ops: []world.Operation{
+			{Kind: plan.DoRepeat, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Repeat(r) }},
+			{Kind: plan.DoDouble, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Double(r) }},
+			{Kind: plan.DoPeek, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Peek(r) }},
+			{Kind: plan.DoReadTwice, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.ReadTwice(r) }},
+			{Kind: plan.DoMoveFeed, Do: func(c *world.Client, _ *plan.Roll, _ plan.Op) { c.MoveFeed() }},
+			{Kind: plan.DoOverclaim, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Overclaim(r) }},
+		},
+	}
+}
+
+// What a correct client rarely or never does with its connections, and a network, a proxy or an old process may.

@@ -1,0 +1,65 @@
+package workload
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+func sessionsFeature() world.Feature {
+	return world.Feature{
+		Name: "sessions",
+		Ops: []world.Operation{
+			{Kind: plan.DoWhoami, Do: whoami},
+			{Kind: plan.DoLogout, Do: func(c *world.Client, _ *plan.Roll, _ plan.Op) { c.Send(chat.Logout{}) }},
+			{Kind: plan.DoQuit, Do: quit},
+			{Kind: plan.DoDelete, Do: deleteAccount},
+			{Kind: plan.DoTakeover, Do: func(c *world.Client, _ *plan.Roll, op plan.Op) { c.Visit(op.To, false, true) }},
+			{Kind: plan.DoSquat, Do: squat},
+			{Kind: plan.DoPasswd, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Send(chat.Passwd{CloseOthers: r.UpTo(3) == 0}) }},
+			{Kind: plan.DoMistype, Do: mistype},
+		},
+	}
+}
+
+// quit sends messages and logs out without waiting for their answers. Half of the time the connections break while these are
+// under way, so that it has to ask a closed device for them.
+func quit(c *world.Client, r *plan.Roll, op plan.Op) {
+	c.World.Mark(coverage.QuitEarly, c.Name)
+	sendSome(c, r, op)
+	c.Send(chat.Logout{})
+	if r.UpTo(2) == 0 {
+		c.Later(time.Duration(2+r.LogUpTo(30))*time.Millisecond, "quit", c.HangUp)
+	}
+}
+
+func whoami(c *world.Client, r *plan.Roll, _ plan.Op) {
+	if r.Ppm(500_000) {
+		c.Read(replica.Barrier{})
+	} else {
+		c.Read(replica.Whoami{})
+	}
+}
+
+func deleteAccount(c *world.Client, _ *plan.Roll, _ plan.Op) {
+	if c.Account == c.Number {
+		c.Send(chat.DeleteAccount{})
+	}
+}
+
+func squat(c *world.Client, _ *plan.Roll, op plan.Op) {
+	if c.Account == c.Number && op.To != c.Number {
+		c.Visit(op.To, true, false)
+	}
+}
+
+func mistype(c *world.Client, r *plan.Roll, op plan.Op) {
+	c.Mistypes, op.Kind = true, []plan.OpKind{plan.DoPasswd, plan.DoDelete, plan.DoTakeover}[r.UpTo(3)]
+	if c.World.Plan.Password {
+		c.Do(op)
+	}
+}

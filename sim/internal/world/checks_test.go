@@ -1,0 +1,180 @@
+package world
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	lin "parley/linearizability"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// Every checker speaks when there is something to say: a bug is planted in the middle of a calm
+// world, and the checker named must be the one that finds it. Package check has more of these.
+func TestCheckersFindPlantedBugs(t *testing.T) {
+	for _, bug := range []struct {
+		name    string
+		checker string
+		says    string
+		plant   func(w *World)
+	}{
+		{"nothing", "", "", func(w *World) {}},
+		{"a snapshot is not the state of an intact disk", "snapshots", "is not its state", func(w *World) {
+			w.Checks.ExportFailed(&w.leader().Server, errors.New("the rows have another digest"))
+		}},
+		{"what is installed is no snapshot", "snapshots", "no snapshot", func(w *World) {
+			w.Checks.SaveFailed(&w.leader().Server, &replica.Save{Install: new(replica.Snapshot)}, errors.New("its trailer does not match"))
+		}},
+		{"a machine breaks down, and what it committed has gone back", "order", "n1 goes back", func(w *World) {
+			w.acting = w.Servers[0]
+			first, _ := observed{w}.FirstDisk().Recover()
+			w.acting.Machine, _ = replica.New(w.config(w.acting), first, 0)
+			w.autopsy()
+		}},
+		{"a disk reports saved what it has not", "durable-ack", "acknowledges entry", func(w *World) {
+			follower(w).Disk.Lies = true
+		}},
+		{"a store is opened without a sync", "durable-ack", "; its disk", func(w *World) {
+			f := follower(w)
+			f.Disk.Hasty = true
+			f.dangers.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
+		}},
+		{"a replica with nothing wrong halts for damage", "halt", "nothing wrong", func(w *World) {
+			follower(w).die(&replica.Stop{Doing: "read rows", Err: (&disk.Disk{Wiped: true}).Reopen()})
+		}},
+		{"an intact store is found damaged", "repair", "all it holds is as it was saved", func(w *World) {
+			w.Checks.Opened(w.views[0], &replica.Recovered{Verdict: replica.StateDamaged}, false)
+		}},
+		{"an orderly end does more than a crash", "repair", "where a crash would have left", func(w *World) {
+			s := follower(w)
+			s.Disk.Tidy = true
+			w.strike(plan.Fault{ID: 1, Kind: plan.FsyncError, On: s.Name, Arg: 1})
+		}},
+		{"a row differs on one replica", "digest", "has digest", func(w *World) {
+			s := w.leader()
+			s.Disk.Put(chat.MessageRow(chat.Message{Index: 1 << 40, Conversation: 1 << 40, Seq: 1, Body: "rot"}), nil)
+		}},
+		{"a hot row differs in memory", "digest", "", func(w *World) {
+			s := w.leader()
+			at := chat.Stamp{Index: 1 << 40}
+			var out chat.Outcome
+			s.Machine.Chat().Apply(at, chat.DeviceID{1}, chat.Signup{Name: "ghost"}, chat.Evidence{}, &out)
+		}},
+		{"a snapshot is spoilt", "snapshots", "n1's snapshot", func(w *World) {
+			s := w.Servers[0]
+			snap, _ := s.Disk.Snapshot()
+			snap.Data[len(snap.Data)/2]++
+			w.Checks.Exported(&s.Server, snap, 1)
+		}},
+		{"a snapshot lacks a row", "snapshots", "restored", func(w *World) {
+			s := w.Servers[0]
+			snap, _ := s.Disk.Snapshot()
+			s.Disk.Put(chat.MessageRow(chat.Message{Index: 1 << 40, Conversation: 1 << 40, Seq: 1, Body: "more"}), nil)
+			w.Checks.Exported(&s.Server, snap, 1)
+		}},
+		{"the committed log is another than was applied", "replay", "is no log", func(w *World) {
+			w.Plan.Seed = 2 // even seeds replay their log
+			w.Checks.Log[0].Time++
+		}},
+		{"a replica's parts disagree", "invariant", "compacted to", func(w *World) {
+			s := follower(w)
+			w.runUntil(time.Minute, func() bool { return min(s.Status.Applied, s.Status.Raft.Saved) > s.Status.Durable })
+			s.Machine.Raft().Step(0, raft.Compact{To: s.Status.Applied}, &raft.Output{})
+			w.without = []string{"digest", "replay"} // the replicas are not level
+			w.Checks.Settled()
+		}},
+		{"a feed leaves an event out", "feed", "gap", func(w *World) { misfeed(w, 1) }},
+		{"a feed repeats an event", "feed", "got event", func(w *World) { misfeed(w, -1) }},
+		{"a replica halts for no reason", "halt", "stops itself", func(w *World) {
+			f := follower(w)
+			st := f.Machine.Raft().Status()
+			f.take(replica.Peer{Message: &replica.PeerMessage{From: w.leader().ID, To: f.ID, Raft: &raft.Message{
+				Kind: raft.Append, From: w.leader().ID, To: f.ID, Term: st.Role.Term,
+				Index: st.Last.Index, LogTerm: st.Last.Term, Chain: raft.Chain{'z'},
+				Entries: []raft.Entry{{Index: st.Last.Index + 1, Term: st.Role.Term}},
+			}}})
+		}},
+		{"a call is dropped", "latency", "without an answer", func(w *World) {
+			w.Checks.Calling(&w.leader().Server, replica.Calls{List: []replica.Call{{Command: chat.Void{}}}})
+			w.run(w.now + 3*time.Second)
+		}},
+		{"a leader does not notice that its disk hangs", "hung-disk", "still leads", func(w *World) {
+			s := w.leader()
+			s.clock.run(w.now, -990_000)
+			w.strike(plan.Fault{ID: 1, Kind: plan.StallUnderLoad, On: s.Name, For: plan.Span(time.Minute)})
+			w.run(w.now + 2*timing.HungDiskLimit)
+		}},
+		{"a backup lacks a row", "restore", "begin", func(w *World) {
+			d := w.leader().Disk
+			w.runUntil(time.Minute, func() bool { return d.Applied > 5 })
+			r, _ := d.AnyRow(session.Tables()[0], w.dice.Roll(diskPurpose, 0))
+			d.Remove(r, nil)
+			w.strike(plan.Fault{ID: 1, Kind: plan.BackupRestore, On: plan.TheLeader})
+			w.epilogue()
+		}},
+		{"disks never finish again", "liveness", "two minutes after all healed", func(w *World) {
+			w.Plan.Knobs.SaveMin, w.Plan.Knobs.SaveMax = plan.Span(time.Hour), plan.Span(2*time.Hour)
+		}},
+		{"an acknowledged message is not in the history that was read", "history", "", func(w *World) {
+			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })
+		}},
+		{"a push shows another body", "history", "", func(w *World) {
+			spoil(w, func(e *lin.Event) bool { return e.E == lin.Push && e.Body != "" }, func(e *lin.Event) { e.Body += "?" })
+		}},
+	} {
+		t.Run(bug.name, func(t *testing.T) {
+			w := start(calm(3))
+			w.run(1500 * time.Millisecond)
+			if w.failure != nil {
+				t.Fatalf("before the bug: %v", w.failure)
+			}
+			bug.plant(w)
+			w.run(2500 * time.Millisecond)
+			w.recover()
+			r := w.Result()
+			switch {
+			case bug.checker == "":
+				if r.Failure != nil {
+					t.Errorf("a calm world fails: %v", r.Failure)
+				}
+			case r.Failure == nil:
+				t.Error("nobody noticed")
+			case r.Failure.Checker != bug.checker || !strings.Contains(r.Failure.Text, bug.says):
+				t.Errorf("%v; want checker %q to say %q", r.Failure, bug.checker, bug.says)
+			}
+		})
+	}
+}
+
+// misfeed delivers to the first client that is attached and has had an event another, which stands so
+// far from the one it expects.
+func misfeed(w *World, by int) {
+	for range 1000 {
+		for _, c := range w.Clients {
+			if f := &c.feed; f.sub != 0 && c.cursor > 0 {
+				c.pushed(f.stream, replica.Push{Sub: f.asked, Event: chat.Event{N: uint64(int(c.cursor+1) + by)}})
+				return
+			}
+		}
+		w.run(w.now + time.Millisecond)
+	}
+	w.fail("test", "nobody attaches")
+}
+
+// spoil alters the first recorded event of a kind.
+func spoil(w *World, which func(*lin.Event) bool, alter func(*lin.Event)) {
+	for i := range w.history.h.Events {
+		if e := &w.history.h.Events[i]; which(e) {
+			alter(e)
+			return
+		}
+	}
+	w.fail("test", "no event to spoil")
+}

@@ -1,0 +1,445 @@
+package world
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/feed"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// Client is one person with one device at a time: the production client machine, an outbox that
+// survives crashes, a feed with its cursor, and a script. Devices come and go; what each leaves
+// unanswered is recorded as unknown.
+type Client struct {
+	World  *World
+	Number int
+	Name   plan.Target
+	life   int
+	up     bool
+	cut    [plan.MaxMachines]int // servers it does not reach, by place: faults that are on
+	slow   int
+
+	// What its files hold: crashes leave it alone.
+	dev     identity
+	box     session.ClientRecovered
+	cursor  uint64
+	seen    session.Pos // of the last event
+	Placed  bool        // cursor is known: this device was attached before
+	script  []plan.Op
+	item    int    // the next one
+	returns uint64 // how often it came back in the epilogue
+
+	feedAnchor    session.Anchor // stored with the cursor
+	ofLostHistory lostKnowledge  // the checker's
+
+	machine *session.Client
+	out     session.ClientOutput
+	clock   clock
+	tickAt  time.Duration
+	ticks   uint64
+	saving  *session.Save
+	streams []*stream       // by place of the server
+	replies []replica.Reply // what the machine carries as bytes: places in here
+	queries map[uint64]replica.Query
+	numbers map[uint64]uint64       // of attempts
+	shown   map[uint64]shownHistory // likewise
+	voids   map[uint64]bool         // attempts that carry a Void
+	open    map[uint64]*pending     // by ID of the Submit, Ask, …; looked up only
+	lastID  uint64
+	retried []uint64 // numbers taken up again after a crash
+
+	user    // what it is about to do
+	feed    subscription
+	second  secondFeed
+	seconds uint64
+	fedBy   int            // the server that fed this device last, by place; -1: none
+	places  map[uint64]int // where each number was sent last
+	ops     []*pending     // every command of this device without an answer, for the history
+	draws   draws
+	steps   uint64 // of its machine and its files, in all its lives
+}
+
+// draws counts what a client has drawn for, so that each draw has an address.
+type draws struct{ attach, ack, outbox uint64 }
+
+// identity is a device: its id and the hash of its secret.
+type identity struct {
+	id    session.DeviceID
+	token session.Token
+	count uint64
+}
+
+// subscription is the feed as the client sees it.
+type subscription struct {
+	reader  feed.Reader
+	sub     uint64 // the history's number of it; 0: not attached
+	asked   uint64 // the client's own number of the last Attach
+	stream  *stream
+	over    bool // the device is done: no attaching any more
+	marks   []chat.Mark
+	acked   uint64
+	waiting bool // an attach is about to be tried
+}
+
+// Roll is for what the client does in the how-manieth case of something.
+func (c *Client) Roll(what string, nth uint64) *plan.Roll {
+	return c.World.dice.Roll(opPurpose, plan.HashText(what)^uint64(c.Number)<<48^nth)
+}
+
+// abandon records that the commands without an answer will get none.
+func (c *Client) abandon(why string) {
+	for _, e := range c.ops {
+		if e.op != nil {
+			c.World.history.unknown(e.op, why)
+			c.World.history.abandoned = append(c.World.history.abandoned, abandoned{e, c.dev.id})
+		}
+	}
+}
+
+// newDevice draws another identity; nothing of the old one is of use.
+func (c *Client) newDevice() {
+	c.abandon("device given up")
+	c.endFeed("device given up")
+	c.dev.count++
+	for i := range 4 {
+		x := c.World.dice.Draw(clockPurpose, uint64(c.Number)<<32|1<<63, c.dev.count<<8|uint64(i))
+		binary.BigEndian.PutUint64(c.dev.token[8*i:], x)
+		if i < 2 {
+			binary.BigEndian.PutUint64(c.dev.id[8*i:], plan.Mix(x))
+		}
+	}
+	if c.box.Pos.Epoch != c.World.epoch && c.World.epoch > 1 || c.World.wentBack {
+		c.box.Pos, c.seen = session.Pos{}, session.Pos{}
+	}
+	c.box = session.ClientRecovered{NextDSeq: 1, Pos: c.box.Pos, Server: c.box.Server}
+	c.feedAnchor, c.ofLostHistory = session.Anchor{}, lostKnowledge{}
+	c.World.tape.device(c)
+	c.cursor, c.Placed, c.again, c.ops, c.fedBy = 0, false, false, nil, -1
+	c.begin()
+}
+
+// begin makes a machine of what the outbox holds.
+func (c *Client) begin() {
+	w := c.World
+	c.life++
+	c.HangUp()
+	c.streams = make([]*stream, len(w.Servers))
+	c.open, c.queries, c.saving, c.replies = map[uint64]*pending{}, map[uint64]replica.Query{}, nil, nil
+	c.second, c.places = secondFeed{}, map[uint64]int{}
+	c.numbers, c.shown, c.voids = map[uint64]uint64{}, map[uint64]shownHistory{}, map[uint64]bool{}
+	c.lastID, c.retried = 0, nil
+	c.feed = subscription{reader: feed.Reader{Cursor: c.cursor}, over: c.feed.over}
+	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
+	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
+	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,
+		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows()}
+	c.up = true
+	c.tickAt = noTick
+	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life)})
+	c.machine = session.NewClient(cfg, c.box, c.clock.local(w.now))
+	c.take(session.Tick{})
+}
+
+// crash ends a life. What the outbox was writing is there or not.
+func (c *Client) crash() {
+	if !c.up {
+		return
+	}
+	if c.saving != nil {
+		c.World.Mark(coverage.ClientDiedSaving, c.Name)
+		if c.Roll("crash", uint64(c.life)).UpTo(2) == 0 {
+			c.stored(*c.saving)
+		}
+	}
+	if len(c.box.Lines) > 0 {
+		c.World.Mark(coverage.ClientDiedOwing, c.Name)
+	}
+	c.endFeed("crash")
+	c.up = false
+	c.World.tape.Tell(tape.Fact{Kind: tape.FactDied, On: tape.Client(c.Number)})
+	c.HangUp()
+	var kept []*pending
+	for _, e := range c.ops {
+		if e.op == nil {
+			continue
+		}
+		if !slices.ContainsFunc(c.box.Lines, func(l session.Line) bool { return l.DSeq == e.dseq }) {
+			c.World.history.fail(e.op, "crashed before it was in the outbox")
+			continue
+		}
+		c.World.history.unknown(e.op, "crash")
+		if slices.ContainsFunc(c.box.Lines, func(l session.Line) bool { return l.DSeq == e.dseq && l.Void }) {
+			c.World.history.never(e.op) // it was refused, and the crash came before the caller was told
+			continue
+		}
+		kept = append(kept, e)
+	}
+	c.ops = kept
+	c.entering = c.awaitsLogin()
+	// Reads die with the process; nobody saw their answers.
+	c.abandonReads()
+	c.asking, c.resting = false, false
+	c.machine = nil
+}
+
+func (c *Client) awaitsLogin() bool {
+	return slices.ContainsFunc(c.ops, func(e *pending) bool { return check.IsLogin(e.cmd) })
+}
+
+// restart brings the client back with what its files hold. What it had asked for goes on by itself;
+// if nothing was under way, the person does.
+func (c *Client) restart() {
+	c.World.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life) + 1})
+	c.begin()
+	c.reattach()
+	c.next()
+}
+
+// state says what the client is doing, for people.
+func (c *Client) state() string {
+	stopped := ""
+	if c.machine != nil {
+		stopped = c.machine.Stopped()
+	}
+	return fmt.Sprintf("c%d: up %t, member %t, entering %t, item %d of %d, asking %t, resting %t, stopped %q, %d commands without an answer, outbox %d",
+		c.Number, c.up, c.member, c.entering, c.item, len(c.script), c.asking, c.resting, stopped, len(c.ops), len(c.box.Lines))
+}
+
+func (c *Client) abandonReads() {
+	for id := uint64(1); id <= c.lastID; id++ {
+		if e := c.open[id]; e != nil && e.op != nil && e.cmd == nil {
+			c.World.history.unknown(e.op, "crash")
+		}
+	}
+}
+
+// take steps the machine and does what it asks for.
+func (c *Client) take(in session.ClientInput) {
+	w := c.World
+	if !c.up {
+		return
+	}
+	c.machine.Step(c.clock.local(w.now), in, &c.out)
+	if err := c.machine.Check(); err != nil {
+		w.fail("client", "c%d: %v", c.Number, err)
+		return
+	}
+	w.trace.client(c, in)
+	w.tape.took(c, in)
+	out := c.out
+	c.out = session.ClientOutput{}
+	c.moments(&out)
+	c.steps++
+	if out.Save != nil {
+		c.save(out.Save)
+	}
+	for i := range out.Sends {
+		c.send(&out.Sends[i])
+	}
+	for i := range out.Done {
+		c.done(&out.Done[i])
+	}
+	for _, n := range out.Notes {
+		c.note(n)
+	}
+	c.schedule()
+}
+
+func (c *Client) schedule() {
+	d := c.machine.Deadline()
+	if d == c.tickAt || d == session.Never {
+		return
+	}
+	c.tickAt = d
+	c.ticks++
+	gen := c.ticks
+	c.Later(c.clock.when(d, c.World.now), "client-tick", func() {
+		if c.ticks == gen {
+			c.tickAt = noTick
+			c.take(session.Tick{})
+		}
+	})
+}
+
+// Later makes something happen to this life of the client.
+func (c *Client) Later(d time.Duration, name string, do func()) {
+	life := c.life
+	c.World.After(d, name, uint64(c.Number), func() {
+		if c.up && c.life == life {
+			do()
+		}
+	})
+}
+
+func (c *Client) save(s *session.Save) {
+	if c.saving != nil {
+		c.World.fail("client", "c%d: save %d while %d is out", c.Number, s.Seq, c.saving.Seq)
+		return
+	}
+	c.saving = s
+	c.draws.outbox++
+	d := c.Roll("outbox", c.draws.outbox).Between(50*time.Microsecond, max(3*time.Millisecond, time.Duration(c.World.Plan.Knobs.Outbox)))
+	c.Later(d, "outbox", func() {
+		c.steps++
+		c.World.Mark(coverage.OutboxUntold, c.Name) // a fault that waits for it strikes a nanosecond later: the save is there, or not quite
+		c.Later(2, "outbox-stored", func() {
+			c.saving = nil
+			c.stored(*s)
+			c.take(session.StoredOutbox{Seq: s.Seq})
+		})
+	})
+}
+
+// stored is what an outbox file does with a Save.
+func (c *Client) stored(s session.Save) {
+	c.crossOutbox(&s)
+	drop := func(dseq uint64) {
+		c.box.Lines = slices.DeleteFunc(c.box.Lines, func(l session.Line) bool { return l.DSeq == dseq })
+	}
+	for _, d := range s.Settle {
+		drop(d)
+	}
+	for _, l := range s.Add {
+		drop(l.DSeq)
+		c.box.Lines = append(c.box.Lines, l)
+	}
+	slices.SortFunc(c.box.Lines, func(a, b session.Line) int { return int(int64(a.DSeq) - int64(b.DSeq)) })
+	for _, l := range slices.Backward(s.Add) { // numbers only grow: the last one moves first
+		if e := c.lineOf(l); e != nil {
+			c.numbered(e, l.DSeq)
+		}
+	}
+	c.box.NextDSeq, c.box.Through, c.box.Pos, c.box.History = s.Next, s.Through, s.Pos, s.History
+}
+
+// send puts an attempt on the stream to its server.
+func (c *Client) send(s *session.ClientSend) {
+	t := c.stream(s.Server)
+	in := replica.Call{Conn: t.id, ID: s.ID, Device: c.dev.id, Token: c.dev.token, DSeq: s.DSeq, Through: s.Through,
+		Pos: replica.Pos{Epoch: s.MinPos.Epoch, Index: raftIndex(s.MinPos.Index)}, Secret: s.Secret,
+		Origin: string(c.Name), Anchor: s.Anchor}
+	if s.Command != nil {
+		cmd, err := chat.DecodeCommand(s.Command)
+		if err != nil {
+			c.World.fail("client", "c%d sends what cannot be read: %v", c.Number, err)
+			return
+		}
+		in.Command, in.Invite = cmd, c.inviteFor(cmd)
+	} else {
+		in.Query = c.queries[binary.BigEndian.Uint64(s.Query)]
+	}
+	c.World.stats.Attempts++
+	if s.DSeq != 0 {
+		if was, again := c.places[s.DSeq]; again && was != s.Server {
+			c.World.Mark(coverage.RetriedElsewhere, c.Name)
+		}
+		c.places[s.DSeq] = s.Server
+	}
+	c.numbers[s.ID], c.shown[s.ID] = s.DSeq, shownHistory{s.MinPos.Epoch, s.Anchor}
+	if _, void := in.Command.(chat.Void); void {
+		c.voids[s.ID] = true
+		c.sentVoid(s)
+	}
+	if c.overconfirms && in.Through+1 == in.DSeq {
+		c.overconfirms, in.Through = false, in.DSeq+s.ID%100
+	}
+	if t.server.Older && replica.NeedsRooms(in.Command, in.Query) { // the real client knows that from the server's hello
+		c.Later(0, "older", func() {
+			c.answered(t, replica.Reply{ID: s.ID, Class: session.NotApplied, Code: string(replica.OlderServer)})
+		})
+		return
+	}
+	typed := c.typed(&in)
+	t.toServer(func() replica.Input {
+		if in.Secret {
+			t.server.passwords[call{in.Conn, in.ID}] = typed
+		}
+		in.Date = t.server.date()
+		return replica.Calls{List: []replica.Call{in}}
+	})
+}
+
+func (c *Client) stream(place int) *stream {
+	if t := c.streams[place]; t != nil {
+		return t
+	}
+	t := c.World.dial(c, place)
+	c.streams[place] = t
+	return t
+}
+
+// HangUp breaks all connections.
+func (c *Client) HangUp() {
+	for _, t := range c.streams {
+		if t != nil {
+			t.breakOff()
+		}
+	}
+}
+
+// lost learns that a stream broke.
+func (c *Client) lost(t *stream) {
+	if c.streams[t.place] == t {
+		c.streams[t.place] = nil
+	}
+	if c.second.stream == t {
+		c.second = secondFeed{}
+	}
+	if c.feed.stream == t {
+		c.endFeed("reset")
+		c.reattach()
+	}
+	c.take(session.ServerDown{Server: t.place})
+}
+
+// answered gives the machine a reply.
+func (c *Client) answered(t *stream, r replica.Reply) {
+	c.World.Checks.ReplyHeard(&r)
+	if r.Code == string(replica.BadPassword) || r.Code == string(replica.Guesses) {
+		c.Mistypes, c.retried = false, nil
+	}
+	if r.ID >= repeatsFrom {
+		c.asideAnswered(&r)
+		return
+	}
+	c.judgeReply(t.server, &r)
+	c.replies = append(c.replies, r)
+	leader := -1
+	if r.Leader != 0 {
+		leader = int(r.Leader) - 1
+	}
+	c.take(session.Answered{Server: t.place, Reply: session.Reply{
+		ID: r.ID, DSeq: c.numbers[r.ID], Class: r.Class, Code: r.Code, Leader: leader, Expected: r.Expected, AfterMs: r.AfterMs,
+		Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)}, Replayed: r.Replayed, Check: r.Check,
+		Body: binary.BigEndian.AppendUint64(nil, uint64(len(c.replies)-1)),
+	}})
+}
+
+// typed is what a person types for a call: the right password or, after DoMistype, the one before.
+func (c *Client) typed(in *replica.Call) passwords {
+	if !in.Secret {
+		return passwords{}
+	}
+	list, p := c.World.Checks.Ledger.PasswordsFor(in), passwords{"wrong", check.NewPassword(in.Device, in.DSeq)}
+	if n := len(list) - int(bit(c.Mistypes)); n > 0 {
+		p.old = list[n-1].Text
+	}
+	return p
+}
+
+// UID is the account of the client's device, as it was told; 0: it was not.
+func (c *Client) UID() chat.UID { return c.World.Checks.Owners[c.dev.id] }
+
+// knowsRooms is false for a device of the released version. Every other device of the fourth person attaches as one.
+func (c *Client) knowsRooms() bool {
+	return c.World.Checks.Rooms.On && (c.Number != 3 || c.dev.count%2 == 0)
+}

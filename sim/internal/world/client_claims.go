@@ -1,0 +1,68 @@
+package world
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// Clients that claim to have what they have not: events, messages, answers, a position, a device.
+
+// Overclaim makes one false claim.
+func (c *Client) Overclaim(r *plan.Roll) {
+	c.World.Mark(coverage.Overclaimed, c.Name)
+	switch place := r.UpTo(len(c.World.Servers)); r.UpTo(5) {
+	case 0, 1:
+		c.overacknowledge(uint64(r.LogUpTo(1000)))
+	case 2:
+		in := replica.Attach{Sub: falseSub, Device: c.dev.id, Token: c.dev.token}
+		switch r.UpTo(3) {
+		case 0:
+			in.After = farAhead
+		case 1:
+			in.Pos = replica.Pos{Epoch: c.World.epoch, Index: farAhead}
+		default:
+			in.Token[0]++
+		}
+		t := c.stream(place)
+		in.Conn = t.id
+		t.toServer(func() replica.Input { return in })
+	case 3:
+		c.overconfirms = true
+	default:
+		in := replica.Call{Device: c.dev.id, Token: c.dev.token, Query: replica.Whoami{}}
+		if n := len(c.settled); n > 0 && r.UpTo(2) == 0 {
+			last := &c.settled[n-1]
+			in = replica.Call{Device: last.dev.id, Token: last.dev.token, DSeq: last.dseq, Command: last.cmd}
+		}
+		in.Token[0]++
+		c.aside(place, in)
+	}
+}
+
+const (
+	farAhead = 1 << 40        // no feed, log or device gets so far
+	falseSub = secondFrom - 1 // the subscription that must never be granted
+)
+
+// overacknowledge confirms events and messages that do not exist yet. Of those that are on their way to the client a server
+// cannot know better; so if there are such, the client tells the truth.
+func (c *Client) overacknowledge(by uint64) {
+	if c.feed.sub == 0 {
+		return
+	}
+	t, dev := c.feed.stream, chat.DeviceID(c.dev.id)
+	in := replica.Ack{Conn: t.id, Sub: c.feed.asked, N: c.cursor, Marks: slices.Clone(c.feed.marks), Now: true}
+	t.toServer(func() replica.Input {
+		if a, code := c.World.Checks.Ledger.Chat.Attach(dev); code == chat.OK && a.Length == in.N && !t.server.Paused {
+			in.N += by
+			for i := range in.Marks {
+				in.Marks[i].Seq += by
+			}
+		}
+		return in
+	})
+}

@@ -1,0 +1,289 @@
+package world
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// user is the person behind a client: what it is up to, crash or no crash.
+type user struct {
+	Account       int  // whose account it uses; its own, or somebody else's for a while
+	member        bool // logged in, as far as it knows
+	relogin       bool // fenced: logs in again on the same device
+	again         bool // did so
+	signup        bool // believes that the account does not exist
+	takeover      bool
+	visit         int  // items left as somebody else
+	entering      bool // a login or signup is under way …
+	entrance      int  // … this one: what comes of an earlier one means nothing any more
+	asking        bool
+	resting       bool
+	finished      bool
+	Conversations [][2]chat.UID // conversations it has met
+	settled       []settledCall
+	repeats       uint64
+	Invite        chat.InviteHash // with which it signs up as a guest
+	Missed        chat.Event      // the last catch-up event of a room, until it reads there
+
+	Mistypes     bool // its password, until a server has said so
+	overconfirms bool // its next command claims that its own answer has come
+}
+
+func raftIndex(i uint64) raft.Index { return raft.Index(i) }
+
+// next goes on with whatever is next, unless something is under way.
+func (c *Client) next() {
+	c.awake()
+	held := !c.member && c.machine != nil && c.machine.Stopped() != "" // what is left waits for a login
+	switch {
+	case !c.up || c.finished || c.asking || c.resting || c.entering || len(c.ops) > 0 && !held:
+	case !c.member:
+		c.enter()
+	case c.Account != c.Number && c.visit == 0:
+		c.leave()
+	case c.item < len(c.script):
+		op := c.script[c.item]
+		c.item++
+		c.visit = max(0, c.visit-1)
+		c.rest(time.Duration(op.Rest), func() { c.Do(op) })
+	default:
+		c.finished = true
+	}
+}
+
+// awake notices what the answer to a forgotten command has told the machine.
+func (c *Client) awake() {
+	if c.machine == nil || !c.member {
+		return
+	}
+	switch c.machine.Stopped() {
+	case string(chat.Fenced):
+		c.member, c.relogin, c.takeover = false, true, true
+	case string(replica.WrongEpoch):
+		c.startOver()
+	case string(session.NoSession):
+		c.member, c.relogin, c.signup = false, false, false
+	}
+}
+
+func (c *Client) rest(d time.Duration, then func()) {
+	c.resting = true
+	c.Later(d, "rested", func() {
+		c.resting = false
+		then()
+	})
+}
+
+// pause is a rest for nothing, unless there is one already.
+func (c *Client) pause(d time.Duration) {
+	if !c.resting {
+		c.rest(d, c.next)
+	}
+}
+
+// Do carries out an operation, and goes on when nothing of it is under way any more.
+func (c *Client) Do(op plan.Op) {
+	if do := c.World.ops[op.Kind]; do != nil {
+		do(c, c.Roll("op", op.ID), op)
+	}
+	c.next()
+}
+
+// Send submits a command. The client goes on with its script when all its commands are answered.
+func (c *Client) Send(cmd chat.Command) { c.Submit(cmd, false, c.Answered) }
+
+// Visit has the client use another account for its next three operations: it signs up under that name, or else logs in.
+func (c *Client) Visit(account int, signup, takeover bool) {
+	c.Account, c.visit, c.member, c.relogin, c.signup, c.takeover = account, 3, false, false, signup, takeover
+}
+
+// Device returns the id and the token of the client's present device.
+func (c *Client) Device() (session.DeviceID, session.Token) { return c.dev.id, c.dev.token }
+
+// ReadUnjudged sends a query for which the judge has no model, and gives the reply to a function if there is one.
+func (c *Client) ReadUnjudged(q replica.Query, then func(*replica.Reply)) {
+	c.asking = true
+	c.ask(q, func(reply *replica.Reply, code string) {
+		c.asking = false
+		if reply != nil {
+			then(reply)
+		}
+		c.Answered(nil, code)
+	})
+}
+
+// Read sends a query, and goes on with the script when it is answered.
+func (c *Client) Read(q replica.Query) {
+	c.asking = true
+	c.ask(q, func(r *replica.Reply, code string) {
+		c.asking = false
+		c.Answered(r, code)
+	})
+}
+
+// everything lists the reads that show all that the person has met.
+func (c *Client) everything() (list []replica.Query) {
+	for _, f := range c.World.features {
+		if f.FinalReads != nil {
+			list = append(list, f.FinalReads(c)...)
+		}
+	}
+	return list
+}
+
+// readAll asks one query after the other, and is then finished.
+func (c *Client) readAll(list []replica.Query) {
+	if c.asking, c.finished = len(list) > 0, len(list) == 0; c.asking {
+		c.ask(list[0], func(*replica.Reply, string) { c.readAll(list[1:]) })
+	}
+}
+
+// Answered draws the conclusions from an answer.
+func (c *Client) Answered(r *replica.Reply, code string) {
+	switch code {
+	case string(chat.Fenced):
+		c.member, c.relogin, c.takeover = false, true, true
+	case string(replica.WrongEpoch):
+		c.startOver()
+	case string(session.NoSession):
+		c.member, c.relogin, c.signup = false, false, false
+	case string(chat.QueueFull):
+		c.pause(2 * time.Second)
+	}
+	if r != nil && r.Result.Members[0] != 0 && code == "" {
+		c.meet(r.Result.Members)
+	}
+	c.next()
+}
+
+func (c *Client) meet(conv [2]chat.UID) {
+	for _, k := range c.Conversations {
+		if k == conv {
+			return
+		}
+	}
+	c.Conversations = append(c.Conversations, conv)
+}
+
+// enter signs up or logs in.
+func (c *Client) enter() {
+	if !c.relogin {
+		c.newDevice()
+	}
+	label := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
+	var cmd chat.Command = chat.Login{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label, Takeover: c.takeover}
+	if c.signup && !c.relogin {
+		cmd = chat.Signup{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
+	}
+	c.entering = true
+	c.entrance++
+	nth := c.entrance
+	c.Submit(cmd, c.relogin, func(r *replica.Reply, code string) {
+		if nth != c.entrance {
+			c.entering = c.entering && c.awaitsLogin() // the later one may have died before it was in the outbox
+			c.next()
+			return
+		}
+		c.entered(code)
+	})
+}
+
+func (c *Client) entered(code string) {
+	was := c.relogin
+	c.relogin, c.entering = false, false
+	switch code {
+	case "":
+		c.member, c.takeover = true, false
+		c.feed.over = false
+		if c.again = c.again || was; was {
+			c.take(session.Resume{})
+			c.retrySecrets()
+		}
+		c.reattach()
+	case string(chat.NameTaken):
+		c.signup = false
+	case string(chat.NoSuchUser):
+		if c.Account != c.Number {
+			c.Account = c.Number
+		} else {
+			c.signup = true
+		}
+	case string(chat.LoggedInElsewhere):
+		c.takeover = c.Roll("takeover", uint64(c.entrance)).UpTo(3) > 0
+		c.pause(200 * time.Millisecond)
+		return
+	case string(chat.Suspended), string(chat.NoSuchInvite), string(chat.RegistrationClosed), string(chat.InviteNeeded):
+		c.shutOut()
+	case string(chat.TooManyDevices):
+		c.finished, c.Account = c.Account == c.Number, c.Number
+	case string(replica.Guesses):
+		c.pause(time.Second)
+	case string(chat.Fenced): // what the machine held back while it was stopped
+		c.relogin, c.takeover = was, true
+	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse):
+	default:
+		c.World.fail("client", "c%d: login answered with %q", c.Number, code)
+		return
+	}
+	c.next()
+}
+
+// leave ends a visit.
+func (c *Client) leave() {
+	c.Submit(chat.Logout{}, false, func(r *replica.Reply, code string) {
+		c.Account, c.member, c.relogin, c.takeover = c.Number, false, false, true
+		c.next()
+	})
+}
+
+// concluded notes what a Logout or DeleteAccount that succeeded means.
+func (c *Client) concluded(cmd chat.Command) {
+	switch cmd.(type) {
+	case chat.Passwd:
+		c.World.Mark(coverage.PasswordChanged, c.Name)
+	case chat.ResetPassword:
+		c.World.Mark(coverage.PasswordReset, c.Name)
+	case chat.Logout:
+		c.member, c.relogin = false, false
+	case chat.DeleteAccount:
+		c.member, c.relogin, c.signup = false, false, true
+	}
+}
+
+// AccountName is the name of the account of that number.
+func AccountName(account int) string { return fmt.Sprintf("u%d", account) }
+
+// shutOut has a person try their own account a little later. Each try costs a part of the script: nobody may ever resume it.
+func (c *Client) shutOut() {
+	if c.Number >= c.World.Plan.Clients { // the probe of the liveness phase has to get in
+		for i, s := range c.World.core() {
+			s.Operate(c.Roll("reopen", uint64(c.entrance<<8|i)), chat.Set{Name: "registration", Value: "open"})
+		}
+		c.pause(50 * time.Millisecond)
+		return
+	}
+	if c.Account == c.Number {
+		c.item = min(c.item+3, len(c.script))
+		c.finished = c.item == len(c.script)
+	}
+	c.Account, c.signup, c.takeover = c.Number, false, true
+	c.pause(300 * time.Millisecond)
+}
+
+// inviteFor is the invite that goes with a command.
+func (c *Client) inviteFor(cmd chat.Command) chat.InviteHash {
+	if _, signup := cmd.(chat.Signup); signup && c.Account >= FirstGuest {
+		return c.Invite
+	}
+	return chat.InviteHash{}
+}
+
+// The accounts of guests are few, so that some find their name taken.
+const FirstGuest, Guests = 1000, 16

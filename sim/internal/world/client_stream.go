@@ -1,0 +1,193 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// The fault model of a client's connection: a stream. What is sent arrives in order, or the stream
+// breaks: then what was in flight is lost, and the two ends learn of it at different times. A client
+// may reach a server that its peers cannot.
+
+// streams numbers the connections of a world, and those between each two.
+type streams struct {
+	last  replica.Conn
+	count map[[2]int]uint64
+}
+
+type stream struct {
+	w       *World
+	id      replica.Conn
+	server  *Server
+	life    int // of the server
+	client  *Client
+	age     int // life of the client
+	place   int // of the server, as the client counts
+	roll    *plan.Roll
+	broken  bool
+	greedy  bool          // what comes down is not taken
+	gap     bool          // something was sent that will never arrive, so nothing after it may
+	up      time.Duration // nothing sent to the server arrives before
+	down    time.Duration
+	untaken int // long answers
+}
+
+func (w *World) dial(c *Client, place int) *stream {
+	w.streams.last++
+	ends := [2]int{c.Number, place}
+	w.streams.count[ends]++
+	s := w.Servers[place]
+	return &stream{w: w, id: w.streams.last, server: s, life: s.Life, client: c, age: c.life, place: place,
+		roll: w.dice.Roll(streamPurpose, uint64(c.Number)<<8|uint64(place)|w.streams.count[ends]<<16)}
+}
+
+// toServer delivers something to the server, or breaks the stream.
+func (t *stream) toServer(make func() replica.Input) {
+	w := t.w
+	if t.lost() {
+		w.Mark(coverage.ClientStranded, t.client.Name)
+		return
+	}
+	t.up = max(t.up+1, w.now+t.delay())
+	w.After(t.up-w.now, "request", uint64(t.server.ID), func() {
+		s := t.server
+		switch {
+		case t.broken:
+		case !s.Up || s.Life != t.life:
+			t.breakOff()
+		default:
+			t.join()
+			s.take(make())
+		}
+	})
+}
+
+// lost says that what is sent now goes nowhere, and nobody is told.
+func (t *stream) lost() bool {
+	t.gap = t.gap || !t.w.healed && t.client.cut[t.place] > 0
+	return t.gap
+}
+
+func (t *stream) delay() time.Duration {
+	n := &t.w.Plan.Network
+	delays := n.PeerDelays()
+	if n.Clients != nil {
+		delays = *n.Clients
+	}
+	d := delays.Draw(t.roll)
+	switch {
+	case t.w.healed:
+	case t.client.slow > 0:
+		d += t.roll.Between(0, time.Second)
+	case t.roll.Ppm(n.SlowPpm):
+		d *= time.Duration(1 + t.roll.UpTo(100))
+	}
+	return d
+}
+
+// join makes the server aware of the connection.
+func (t *stream) join() {
+	for _, c := range t.server.conns {
+		if c == t {
+			return
+		}
+	}
+	t.server.conns = append(t.server.conns, t)
+}
+
+// toClient delivers something to the client.
+func (t *stream) toClient(do func(c *Client)) {
+	w := t.w
+	if t.lost() {
+		return
+	}
+	t.down = max(t.down+1, w.now+t.delay())
+	w.After(t.down-w.now, "reply", uint64(t.client.Number), func() {
+		if !t.broken && t.client.up && t.client.life == t.age {
+			do(t.client)
+		}
+	})
+}
+
+// breakOff resets the stream.
+func (t *stream) breakOff() {
+	if t.broken {
+		return
+	}
+	t.broken = true
+	w := t.w
+	w.After(t.roll.Between(0, 3*time.Millisecond), "reset", uint64(t.client.Number), func() {
+		if !t.greedy && t.client.up && t.client.life == t.age {
+			t.client.lost(t)
+		}
+	})
+	w.After(t.roll.Between(0, 30*time.Millisecond), "hangup", uint64(t.server.ID), func() {
+		if s := t.server; s.Up && s.Life == t.life {
+			s.leave(t)
+			s.take(replica.Hangup{Conn: t.id})
+		}
+	})
+}
+
+func (s *Server) leave(t *stream) {
+	for i, c := range s.conns {
+		if c == t {
+			s.conns = append(s.conns[:i:i], s.conns[i+1:]...)
+			return
+		}
+	}
+}
+
+func (s *Server) conn(id replica.Conn) *stream {
+	for _, c := range s.conns {
+		if c.id == id {
+			return c
+		}
+	}
+	return nil
+}
+
+// toClients sends what an Output holds for clients, in the order that input.go demands.
+func (s *Server) toClients(out *replica.Output) {
+	for _, a := range out.Attached {
+		if t := s.conn(a.Conn); t != nil {
+			t.toClient(func(c *Client) { c.attached(t, a) })
+		}
+	}
+	for _, p := range out.Pushes {
+		if t := s.conn(p.Conn); t != nil {
+			t.toClient(func(c *Client) { c.pushed(t, p) })
+		}
+	}
+	for _, r := range out.Replies {
+		t := s.conn(r.Conn)
+		if t != nil && r.Long {
+			t.untaken++
+		}
+		if t != nil && !t.greedy {
+			t.toClient(func(c *Client) {
+				if r.Long {
+					t.toServer(func() replica.Input {
+						t.untaken, s.untaken = t.untaken-1, s.w.now
+						return replica.Taken{Conn: t.id, ID: r.ID}
+					})
+				}
+				c.answered(t, r)
+			})
+		}
+	}
+	for _, id := range out.Cuts {
+		if t := s.conn(id); t != nil {
+			s.w.Mark(coverage.ConnectionCut, s.Name)
+			t.breakOff()
+		}
+	}
+	for _, e := range out.Closings {
+		if t := s.conn(e.Conn); t != nil {
+			t.toClient(func(c *Client) { c.closed(t, e) })
+		}
+	}
+}

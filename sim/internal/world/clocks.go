@@ -1,0 +1,120 @@
+package world
+
+import (
+	"time"
+
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// clock is a node's monotonic clock.
+type clock struct {
+	start time.Duration // what it showed …
+	since time.Duration // … at this time of the world
+	ppm   int64
+}
+
+func (c clock) local(t time.Duration) time.Duration {
+	t -= c.since
+	return c.start + t + time.Duration(int64(t)/1_000_000*c.ppm)
+}
+
+// run sets another rate; the clock goes on from what it shows.
+func (c *clock) run(now time.Duration, ppm int64) {
+	c.start, c.since, c.ppm = c.local(now), now, ppm
+}
+
+// when is the world's time at which the clock will show at least local.
+func (c clock) when(local, now time.Duration) time.Duration {
+	ahead := local - c.local(now)
+	if ahead <= 0 {
+		return 0
+	}
+	if ahead > time.Hour {
+		return time.Hour
+	}
+	return ahead*1_000_000/time.Duration(1_000_000+c.ppm) + 1
+}
+
+// wall is a node's wall clock.
+type wall struct {
+	ahead  time.Duration // of the world
+	frozen []int64       // readings at which faults hold it
+}
+
+// date is what a server's wall clock shows.
+func (s *Server) date() int64 {
+	if n := len(s.wall.frozen); n > 0 && !s.w.healed {
+		return s.wall.frozen[n-1]
+	}
+	return timing.WallClockStart + s.w.now.Milliseconds() + s.wall.ahead.Milliseconds()
+}
+
+// ClockFaults is the feature of clocks that jump, freeze and drift.
+func ClockFaults() Feature {
+	return Feature{Name: "clock faults", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.ClockJump, Aim: aJump}, (*World).jumpClock},
+		{plan.FaultSpec{Kind: plan.ClockFreeze, Aim: someServer}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			s.wall.frozen = append(s.wall.frozen, s.date())
+			w.Mark(coverage.ClockFroze, s.Name)
+			w.After(time.Duration(f.For), "relief", f.ID, func() { s.wall.frozen = s.wall.frozen[1:] })
+		}},
+		{plan.FaultSpec{Kind: plan.ClockDrift, Aim: aDrift, Shortest: 300 * time.Millisecond}, (*World).driftClock},
+	}}
+}
+
+// aJump draws how far, in milliseconds; the lowest bit of Arg says back, the next that it stays so.
+func aJump(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	someServer(r, p, f)
+	f.Arg = uint64(9+r.LogUpTo(3_600_000))<<2 | uint64(r.UpTo(4))
+}
+
+func aDrift(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	someServer(r, p, f)
+	f.Arg = uint64(r.UpTo(2*timing.MaxDriftPpm + 1))
+}
+
+func (w *World) jumpClock(f plan.Fault) {
+	s := w.serverOf(f)
+	by := time.Duration(f.Arg>>2%3_600_010) * time.Millisecond
+	if f.Arg&1 == 1 {
+		by = -by
+	}
+	set := func(by time.Duration) {
+		s.wall.ahead += by
+		if by < 0 {
+			w.Mark(coverage.ClockJumpedBack, s.Name)
+		} else {
+			w.Mark(coverage.ClockJumpedAhead, s.Name)
+		}
+	}
+	set(by)
+	if f.Arg&2 == 0 {
+		w.After(time.Duration(f.For), "relief", f.ID, func() { set(-by) })
+	}
+}
+
+func (w *World) driftClock(f plan.Fault) {
+	s := w.serverOf(f)
+	was := s.clock.ppm
+	s.setRate(int64(f.Arg%(2*timing.MaxDriftPpm+1)) - timing.MaxDriftPpm)
+	w.Mark(coverage.ClockDrifted, s.Name)
+	life := s.Life
+	w.After(time.Duration(f.For), "relief", f.ID, func() {
+		if s.Life == life {
+			s.setRate(was)
+		}
+	})
+}
+
+// setRate also looks anew when the next deadline is.
+func (s *Server) setRate(ppm int64) {
+	if !s.Up || s.frozen != 0 {
+		return
+	}
+	s.clock.run(s.w.now, ppm)
+	s.tickAt = noTick
+	s.schedule()
+}

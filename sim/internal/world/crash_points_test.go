@@ -1,0 +1,36 @@
+package world
+
+import (
+	"testing"
+	"time"
+
+	"parley/sim/plan"
+)
+
+// A disk is found as the death says, and the next life begins with what is legal.
+func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
+	p := calm(1)
+	for _, at := range start(p).Points() {
+		if !at.Saving {
+			continue
+		}
+		for r := range plan.RemainsKinds {
+			p.Faults = []plan.Fault{{ID: 1, At: at.At, For: plan.Span(time.Hour), Kind: plan.Die, On: at.On, Arg: uint64(r)}}
+			w := start(p)
+			s := w.serverOf(plan.Fault{On: at.On})
+			w.run(time.Duration(at.At) - 1)
+			before := s.Disk.Seq
+			w.run(time.Duration(at.At))
+			d := s.Disk
+			there, want := d.Seq > before, r == plan.AllThere || r == plan.OnlyVisible
+			if s.Up || d.InFlight != nil || there != want || d.Torn != (r == plan.HalfThere) || (d.Unsynced != nil) != (r == plan.OnlyVisible) {
+				t.Fatalf("%+v, %v: up %t, save there %t, torn %t, not synced %t", at, r, s.Up, there, d.Torn, d.Unsynced != nil)
+			}
+			if err := d.Reopen(); err != nil || d.Torn || d.Unsynced != nil {
+				t.Fatalf("%+v, %v: opened with %v, torn %t, not synced %t", at, r, err, d.Torn, d.Unsynced != nil)
+			}
+		}
+		return
+	}
+	t.Fatal("nobody ever saves")
+}

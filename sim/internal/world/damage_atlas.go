@@ -1,0 +1,183 @@
+package world
+
+import (
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/row"
+	"parley/sim/internal/check"
+	"parley/sim/internal/disk"
+)
+
+// atlas knows which copy of what is damaged or missing where. Whoever wants to damage something asks
+// it first, and it refuses what the protocol does not promise to survive: as long as a majority of
+// disks is intact, what is committed has an intact copy, and a majority can go on without the rest.
+// Checkers ask it, too: a copy that was there when it was acknowledged, and is damaged since, was
+// promised honestly; and only who has damage may halt.
+type atlas struct{ w *World }
+
+// allows says whether the disk of s may be damaged. A plan that goes beyond may do anything: then
+// right answers and loud halts are all that is asked for.
+func (a atlas) allows(s *Server) bool {
+	return s.member() && (a.w.Plan.Beyond || !a.undecided() && 2*a.lost(s) < a.fewestVoters(s, nil))
+}
+
+// allowsRemoval says whether those that are left would still have an intact majority.
+func (a atlas) allowsRemoval(ids []raft.ID) bool {
+	return a.w.Plan.Beyond || !a.undecided() && 2*a.lost(nil) < a.fewestVoters(nil, ids)
+}
+
+// lost counts the members that nobody can rely on, if also is one of them.
+func (a atlas) lost(also *Server) int {
+	return a.w.those(func(s *Server) bool { return s == also || a.unreliable(s) }).Size()
+}
+
+func (a atlas) unreliable(s *Server) bool {
+	d := s.Disk.Durable() // a power cut may undo a repair
+	return s.member() && (a.damaged(s) || d.Condemned || len(d.Scars) > 0)
+}
+
+// fewestVoters is how few there may come to be while all lost ones stay, if these are removed as well.
+func (a atlas) fewestVoters(lost *Server, removed []raft.ID) int {
+	c := a.w.Checks.Members()
+	n := len(c.Voters)
+	if c.Joint() {
+		n = min(n, len(c.Old))
+	}
+	reliable := a.w.those(func(s *Server) bool { return c.Has(s.ID) && s != lost && !a.unreliable(s) })
+	return max(1, n-(reliable&(check.GroupOf(a.w.operators.removing...)|check.GroupOf(removed...))).Size())
+}
+
+// allowsAstray says whether s may get a row that the log does not ask for. Whoever has it may hand it on in a
+// snapshot, to any number of others. Whether anybody can then know who is right depends on who got what from
+// whom (even); nothing else may be astray, and the voters must be an odd number that stays.
+func (a atlas) allowsAstray(s *Server) bool {
+	sound := len(a.w.Checks.Members().Voters)%2 == 1 && !slices.ContainsFunc(a.w.Servers, a.damaged) &&
+		!slices.ContainsFunc(a.w.operators.removing, a.w.Checks.Members().Has)
+	return (sound || a.w.Plan.Beyond) && a.allows(s)
+}
+
+// undecided says that some have rows that went astray and others do not, or may come to that: by a snapshot
+// that is on its way, or a power cut.
+func (a atlas) undecided() bool {
+	return slices.ContainsFunc(a.w.astray, func(r row.Row) bool {
+		first := a.w.members()[0].Disk.Holds(r)
+		return slices.ContainsFunc(a.w.members(), func(o *Server) bool {
+			return o.Disk.Holds(r) != first || o.Disk.Unsynced != nil || len(o.spools) > 0 || len(o.Disk.Staged.Data) > 0
+		})
+	})
+}
+
+// damaged says that a member's disk does not hold what its replica was told is saved, or holds other rows than the log makes.
+func (a atlas) damaged(s *Server) bool {
+	return s.member() && (a.broken(s) || s.Disk.Condemned || a.astray(s))
+}
+
+// broken says that a disk does not hold what its replica was told is saved.
+func (a atlas) broken(s *Server) bool {
+	return s.Halted != "" && s.Halted != notJoined && s.Halted != wasRemoved || s.Disk.Wiped || s.Disk.Foreign != 0 || s.RolledBack || len(s.Disk.Scars) > 0
+}
+
+// excuses says whether a replica has a reason to halt: a broken disk of its own or, in a plan that goes beyond, of
+// anybody's, because what a forgetful peer says contradicts what was. Wrong rows are none: who has them is refilled.
+func (a atlas) excuses(s *Server) bool {
+	return a.broken(s) || a.w.Plan.Beyond && slices.ContainsFunc(a.w.Servers, a.broken)
+}
+
+// holds says whether the disk of s durably holds entry i, or did until it was damaged. It may be
+// compacted away there.
+func (a atlas) holds(s *Server, i raft.Index, chain raft.Chain) bool {
+	has := func(d *disk.Image) bool {
+		if scar := d.ScarAt(i); scar != nil {
+			return scar.Mark.Chain == chain
+		}
+		e, ok := d.Entry(i)
+		return ok && e.Chain == chain || d.Compact.Index >= i
+	}
+	return has(s.Disk.Durable()) || s.had != nil && has(s.had)
+}
+
+// wouldTell says that there are others, and that all have seen s in a life after the boot-th.
+func (a atlas) wouldTell(s *Server, boot uint64) bool {
+	return len(a.w.Servers) > 1 && !slices.ContainsFunc(a.w.Servers, func(o *Server) bool {
+		return o != s && o.Halted != wasRemoved && o.knows(s.ID).Boot <= boot
+	})
+}
+
+// excused says that nothing more can be asked of this cluster: it went beyond what is survived, and no
+// majority is left that has not halted, with one among them that could serve; or nobody can know whose rows are
+// right. Where members change, a plan that goes beyond is held to safety alone.
+func (a atlas) excused() bool {
+	differ := func(s *Server) bool { return s.Up && s.Status.Diverged }
+	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() ||
+		a.w.Plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.Servers, a.couldServe) || slices.ContainsFunc(a.w.Servers, differ))
+}
+
+// even says that nobody can know whether a row that went astray is right: neither those that have it nor those that
+// have not are a majority. Who is outside the core may say anything, or nothing.
+func (a atlas) even(r row.Row) bool {
+	core := a.w.voting(a.w.core())
+	with, without := voices(core, r)
+	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by one that differed, and has left the core since
+		return s.Up && s.Status.Diverged && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
+			return o.Disk.Holds(r) != s.Disk.Holds(r) || a.w.exiles.holds(o.ID) && a.w.lastHeardDiffered(s, o, r)
+		})
+	})
+	return (min(with, without) > 0 || stopped) && 2*max(with, without) <= with+without+len(a.w.voting(a.w.Servers))-len(core)
+}
+
+// stoppedByDamage says that writes have stopped for the digest of a damaged disk, and the core has too few voices to outvote it.
+// A store that overwrites a lost row cannot take the old one out of its digest.
+func (a atlas) stoppedByDamage() bool {
+	if !a.w.damagedDigest {
+		return false
+	}
+	core, originals, stopped := a.w.voting(a.w.core()), 0, false
+	for _, s := range core {
+		stopped = stopped || s.Up && s.Status.Diverged
+		if !s.Status.Copy {
+			originals++
+		}
+	}
+	return stopped && max(1, originals) <= len(a.w.voting(a.w.Servers))-len(core)
+}
+
+// voices counts those that speak for a row and against it. A replica that has its rows from another has no voice of its
+// own, and those that agree with nobody else have one together (core/replica/digests.go).
+func voices(of []*Server, r row.Row) (with, without int) {
+	var own, copies [2]int // without the row, and with it
+	for _, s := range of {
+		side := bit(s.Disk.Holds(r))
+		if s.Status.Copy {
+			copies[side] = 1
+		} else {
+			own[side]++
+		}
+	}
+	return max(own[1], copies[1]), max(own[0], copies[0])
+}
+
+// readable says that somebody who has not halted could give others an entry.
+func (a atlas) readable(i raft.Index) bool {
+	return slices.ContainsFunc(a.w.standing(), func(s *Server) bool {
+		_, there := s.Disk.Entry(i)
+		return there && s.Disk.ScarAt(i) == nil
+	})
+}
+
+// couldServe says that a replica has rows, and could come to lead: a majority has not halted and can vote, and the rest
+// of the log, if others have more of it, is still to be had.
+func (a atlas) couldServe(s *Server) bool {
+	votes, newest := 0, s
+	for _, o := range a.w.standing() {
+		if slices.ContainsFunc(o.Disk.Scars, func(c disk.Scar) bool { return c.Index > s.Disk.Last() && !a.readable(c.Index) }) {
+			continue // it is waiting for that entry, and says nothing
+		}
+		votes++
+		if mine, its := newest.Disk.LastTerm(), o.Disk.LastTerm(); its > mine || its == mine && o.Disk.Last() > newest.Disk.Last() {
+			newest = o
+		}
+	}
+	return s.Halted == "" && s.Disk.RowDamage() == "" && s.Disk.Hole() == 0 && 2*votes > len(a.w.Servers) &&
+		(newest == s || newest.Disk.Compact.Index <= s.Disk.Last() && a.holds(s, newest.Disk.Compact.Index, newest.Disk.Compact.Chain))
+}

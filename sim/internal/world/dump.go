@@ -1,0 +1,77 @@
+package world
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/core/raft"
+	"parley/sim/internal/describe"
+)
+
+// dump is the state of everybody, for people.
+func (w *World) dump() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "after event %d, at %v, %d entries are committed\n", w.stats.Events, w.now, len(w.Checks.Log))
+	for _, s := range w.Servers {
+		s.dump(&b)
+	}
+	for _, c := range w.Clients {
+		b.WriteString(c.state() + "\n")
+		for _, l := range c.box.Lines {
+			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.Encoded(l.Command))
+		}
+		fmt.Fprintf(&b, "   feed at %d, attached %t, account u%d, device %s\n", c.cursor, c.feed.sub != 0, c.Account, describe.ShortDevice(c.dev.id))
+	}
+	return b.String()
+}
+
+func (s *Server) dump(b *strings.Builder) {
+	d := s.Disk
+	state := "down"
+	switch {
+	case s.Up && s.Paused:
+		state = fmt.Sprintf("paused with %d inputs waiting", len(s.inbox))
+	case s.Up:
+		state = "up"
+	}
+	fmt.Fprintf(b, "n%d %s, life %d\n", s.ID, state, s.Life)
+	fmt.Fprintf(b, "   disk   term %d, vote %v, commit %d, log %d…%d, applied %d, save %d\n", d.Hard.Term, d.Hard.Vote, d.Hard.Commit,
+		d.Compact.Index+1, d.Last(), d.Applied, d.Seq)
+	if d.InFlight != nil {
+		fmt.Fprintf(b, "   save %d is in flight: %s\n", d.InFlight.Seq, describe.Save(d.InFlight))
+	}
+	if !s.Up {
+		return
+	}
+	st := s.Machine.Status()
+	r := &st.Raft
+	fmt.Fprintf(b, "   memory %v, vote %v, commit %d, log %d…%d (saved %d), applied %d, feeds %d\n", r.Role, r.Vote, r.Commit,
+		r.Compact.Index+1, r.Last.Index, r.Saved, st.Applied, st.Feeds)
+	for _, p := range r.Progress {
+		fmt.Fprintf(b, "   %v has %d, gets %d next, snapshot %t\n", p.Peer, p.Match, p.Next, p.Snapshot)
+	}
+	for _, e := range d.Log[max(0, len(d.Log)-3):] {
+		fmt.Fprintf(b, "   entry  %d/%d %s\n", e.Index, e.Term, describe.Entry(e))
+	}
+}
+
+// line is the state of a replica in one.
+func (s *Server) line() string {
+	d := s.Disk
+	disk := fmt.Sprintf("disk: term %d, log to %d, commit %d", d.Hard.Term, d.Last(), d.Hard.Commit)
+	if d.InFlight != nil {
+		disk += fmt.Sprintf(", save %d in flight", d.InFlight.Seq)
+	}
+	if !s.Up || s.Machine == nil {
+		return fmt.Sprintf("n%d down; %s", s.ID, disk)
+	}
+	r := s.Machine.Status().Raft
+	part := fmt.Sprintf("%v in term %d", r.Role.Kind, r.Role.Term)
+	if r.Role.Kind == raft.Leader {
+		part = fmt.Sprintf("leads term %d", r.Role.Term)
+	}
+	if s.Paused {
+		part = "paused, " + part
+	}
+	return fmt.Sprintf("n%d %s, log to %d, commit %d; %s", s.ID, part, r.Last.Index, r.Commit, disk)
+}

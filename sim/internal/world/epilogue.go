@@ -1,0 +1,105 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/sim/plan"
+)
+
+// epilogue is what a world goes through when its history is complete: a restore, a rollback, and then the epilogues of features.
+// The judge sees none of it; all other checkers go on.
+func (w *World) epilogue() {
+	var due []*Epilogue
+	for _, f := range w.features {
+		if f.Epilogue != nil && f.Epilogue.Due(w) {
+			due = append(due, f.Epilogue)
+		}
+	}
+	rollback := w.stats.Faults[plan.ClusterRollback] > 0
+	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() || w.backup == nil && !rollback && len(due) == 0 {
+		return
+	}
+	w.dismiss()
+	w.close()
+	complete := w.history
+	w.history = recorder{}
+	defer func() { w.history = complete }()
+	if w.backup != nil {
+		w.restore()
+		w.dismiss()
+	}
+	if rollback && w.failure == nil && !slices.ContainsFunc(w.Servers, w.atlas.damaged) {
+		w.rollBackAll()
+		w.dismiss()
+	}
+	for _, e := range due {
+		if w.failure == nil {
+			e.Run(w)
+		}
+	}
+}
+
+// announce tells cards and pages what the epilogue does next. To them it is a fault without an id.
+func (w *World) announce(format string, args ...any) {
+	w.beginStep("epilogue", -1)
+	w.tape.fault(plan.Fault{Kind: plan.FaultKind(fmt.Sprintf(format, args...))})
+}
+
+// canFailOver says that the cluster is whole, could go on without its leader, and has a device to give commands.
+func (w *World) canFailOver() bool {
+	return w.failure == nil && len(w.Checks.Members().Voters) >= 3 && !slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.Open(0)) > 0
+}
+
+// succeeded says that another leads, and has committed an entry.
+func (w *World) succeeded(old *Server) bool {
+	s := w.leader()
+	return s != nil && s != old && s.FirstCommit == s.Leads()
+}
+
+// plainReplicas are plain knobs, but for those that are fixed at the cluster's birth.
+func plainReplicas(k *plan.Knobs) plan.Knobs {
+	plain := plan.PlainKnobs()
+	plain.MaxQueue, plain.Lease, plain.MaxDevices, plain.DigestEvery = k.MaxQueue, k.Lease, k.MaxDevices, k.DigestEvery
+	return plain
+}
+
+// dismiss ends all clients without a word in the history.
+func (w *World) dismiss() {
+	for _, c := range w.Clients {
+		c.up, c.ops, c.feed = false, nil, subscription{}
+		c.HangUp()
+	}
+}
+
+// calm waits until all replicas follow one leader and have applied its whole log, and says that nothing was found.
+func (w *World) calm() bool {
+	if !w.runUntil(time.Minute, w.agreed) {
+		w.fail("liveness", "a minute without faults or clients, and there is no leader whose log all have applied")
+	}
+	return w.failure == nil
+}
+
+func (w *World) agreed() bool {
+	lead := w.leader()
+	return lead != nil && len(w.Checks.Calls[lead.ID]) == 0 && !slices.ContainsFunc(w.members(), func(s *Server) bool {
+		return s.Halted == "" && (!s.Up || s.Status.Raft.Role.Leader != lead.ID || s.Status.Applied != lead.Status.Raft.Last.Index || s.Status.Quarantine != "")
+	})
+}
+
+// shutDown ends all replicas, and drops what is under way.
+func (w *World) shutDown() {
+	for _, s := range w.Servers {
+		s.crash()
+	}
+	w.queue = queue{births: w.queue.births}
+	w.everyLink(func(l *link) { *l = link{from: l.from, to: l.to, packets: l.packets} })
+}
+
+func (w *World) restartAll() {
+	w.shutDown()
+	for _, s := range w.Servers {
+		s.start()
+	}
+}

@@ -1,0 +1,86 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// Aging is the feature of days and months of cluster time.
+func Aging() Feature {
+	return Feature{
+		Name: "aging",
+		Faults: []FaultType{
+			{plan.FaultSpec{Kind: plan.DaysPass, Chance: 250_000,
+				Aim: func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+					at(coverage.CommandProposed, 4)(r, p, f)
+					f.Arg = uint64(r.LogUpTo(100))
+				}},
+				func(w *World, f plan.Fault) {
+					by := min(time.Duration(f.Arg%1000)*time.Hour, check.AnswersKept-check.Day-w.aged)
+					w.aged += by
+					w.serverOf(f).leap(by)
+				}},
+		},
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.aged > 0 }, Run: (*World).growOld},
+	}
+}
+
+// leap moves the clock of a server on. A command comes before the next tick, so that an entry has the new time even if the
+// leader then misses its followers and steps down.
+func (s *Server) leap(by time.Duration) {
+	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
+		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
+		s.clock.start, s.tickAt = s.clock.start+by, noTick
+		s.trouble(0)
+		s.void(open[0], farAhead+s.w.calls)
+	}
+}
+
+// growOld lets days and weeks pass. Each time a replica restarts, every device asks for its last answer again, and every other
+// one that is open gives a new command.
+func (w *World) growOld() {
+	k, r := w.Checks, w.dice.Roll(clockPurpose, plan.HashText("old"))
+	w.restartAll() // no feed is reported any more
+	deserted := raft.Index(len(k.Log))
+	for _, by := range []time.Duration{check.AnswersKept - w.aged - time.Hour, r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {
+		if !w.calm() {
+			return
+		}
+		w.announce("the cluster grows older")
+		w.leader().leap(by)
+		w.run(w.now + timing.Heartbeat)
+		standing := w.standing()
+		w.kill(standing[r.UpTo(len(standing))], time.Millisecond)
+		if !w.calm() {
+			return
+		}
+		lead := w.leader()
+		for i, d := range k.Ledger.All {
+			if last := uint64(len(d.Decisions)); lead.Up {
+				lead.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: last + bit(d.Closed == 0 && i%2 == 0), Through: last - 1,
+					Command: chat.Void{}, Origin: describe.Device(d.ID)})
+			}
+		}
+	}
+	if !w.runUntil(time.Minute, func() bool { return k.IdleDevice(deserted) == "" }) {
+		w.fail("accounts", "%s", k.IdleDevice(deserted))
+	}
+	s := w.standing()[0]
+	if w.runUntil(time.Minute, func() bool { return s.Status.Durable == s.Status.Applied }) {
+		k.AllWritten(&s.Server)
+	} else if s.Up {
+		w.fail("digest", "n%d has not written the rows of entry %d in a quiet minute", s.ID, s.Status.Applied)
+	}
+	if w.calm() {
+		k.Settled()
+	}
+}

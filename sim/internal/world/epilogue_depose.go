@@ -1,0 +1,64 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// DeposedLeaders is the feature of leaders that are cut off with commands under way.
+func DeposedLeaders() Feature {
+	return Feature{
+		Name: "deposed leaders",
+		Faults: []FaultType{
+			{plan.FaultSpec{Kind: plan.Depose, Chance: 250_000, Shortest: 500 * time.Millisecond, Aim: at(coverage.CommandProposed, 20)}, func(w *World, f plan.Fault) {
+				w.sever(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
+			}},
+		},
+		Epilogue: &Epilogue{
+			Due: func(w *World) bool { return w.stats.Faults[plan.Depose] > 0 },
+			Run: (*World).depose,
+		},
+	}
+}
+
+// depose leaves a leader with commands that its successor commits, and with more that nobody else gets. It learns which are
+// which from a snapshot or, in one world of three, from a log that stays shorter than its own was. The checkers "answers" and
+// "latency" see what it tells the callers.
+func (w *World) depose() {
+	if !w.canFailOver() {
+		return
+	}
+	saved := w.Plan
+	defer func() { w.Plan = saved }()
+	compacts := w.Roll("depose", 0).UpTo(3) > 0
+	if w.Plan.Knobs = plainReplicas(&saved.Knobs); compacts {
+		w.Plan.Knobs.KeepEntries = 1
+	}
+	if w.restartAll(); !w.calm() {
+		return
+	}
+	old, d := w.leader(), w.Checks.Ledger.Open(0)[0]
+	w.announce("n%d is cut off from its peers, with commands under way", old.ID)
+	for i := range uint64(6) {
+		for _, s := range w.Servers {
+			w.exiles.cut[s.ID][old.ID], w.exiles.cut[old.ID][s.ID] = true, i > 0
+		}
+		next := uint64(len(d.Decisions)) + 1
+		old.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: next + i, Through: next - 1, Command: chat.Void{}})
+		w.run(w.now + healedFar)
+	}
+	w.runUntil(5*time.Second, func() bool { return w.succeeded(old) })
+	if lead, end := w.leader(), old.Status.Raft.Last.Index; compacts && lead != nil {
+		w.load(lead, func() bool { return lead.Status.Raft.Last.Index <= end })
+		w.runUntil(5*time.Second, func() bool { return lead.Status.Raft.Compact.Index > end })
+	}
+	w.pardon()
+	if !w.runUntil(time.Minute, func() bool { return len(w.Checks.Calls[old.ID]) == 0 || !old.Up }) && len(w.Checks.Calls[old.ID]) > 0 {
+		w.fail("answers", "n%d has been back with its peers for a minute, and has not answered %v", old.ID, w.Checks.Calls[old.ID][0])
+	}
+}

@@ -1,0 +1,111 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/result"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// How soon a leader is found. The limits of liveness allow for the worst luck, and so let pass a cluster that always takes
+// three times as long. So a world ends with failovers under conditions that are the same in all worlds. One that is slow
+// proves nothing; a fleet compares many with what is usual.
+
+// TimedFailovers is the feature that measures how soon a leader is found.
+func TimedFailovers() Feature {
+	return Feature{Name: "timed failovers", Epilogue: &Epilogue{
+		Due: func(w *World) bool { return w.Plan.Failovers },
+		Run: (*World).timeFailovers,
+	}}
+}
+
+// stagger is the time between the turns of two followers to stand: raft.Config.Stagger.
+const stagger = 25 * time.Millisecond
+
+// timeFailovers takes the leader away in four ways, one after the other.
+func (w *World) timeFailovers() {
+	if !w.canFailOver() {
+		return
+	}
+	saved := w.Plan
+	defer func() { w.Plan = saved }()
+	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&saved.Knobs)
+	w.Plan.Network.Streams = true
+	w.restartAll() // nobody remembers who was slow
+
+	// An election takes at most 13 packets and saves of a millisecond, and a hint 5 ms. The first in rank stands within one
+	// stagger, the second within another.
+	const election = 20 * time.Millisecond
+	w.timeFailover("crash", 2*stagger+election, (*Server).crash)
+	w.timeFailover("hand-over", election, func(s *Server) { s.take(replica.Resign{}) })
+	w.timeFailover("silence", timing.ElectionBase+2*stagger+election, func(s *Server) { s.Paused = true })
+	w.timeFailover("hung disk", timing.ElectionBase+timing.Heartbeat+election, func(s *Server) {
+		s.Stalled++
+		w.load(s, func() bool { return s.Stalled > 0 })
+	})
+	w.takeOver()
+}
+
+// takeOver starts all servers at about the same time. Then the leader dies while it writes, and one follower is a little behind.
+func (w *World) takeOver() {
+	if !w.calm() {
+		return
+	}
+	r := w.Roll("take over", 0)
+	w.announce("all replicas start within a timeout")
+	w.shutDown()
+	for _, s := range w.members() {
+		w.After(r.Between(0, timing.ElectionBase), "birth", uint64(s.ID), s.start)
+	}
+	if w.lowestLeads(); !w.calm() {
+		return
+	}
+	old, voters := w.leader(), w.voting(w.Servers)
+	w.announce("n%d dies while it writes", old.ID)
+	w.exiles.cut[old.ID][voters[r.UpTo(len(voters))].ID] = true
+	w.load(old, func() bool { return true })
+	w.run(w.now + 2*loadEvery)
+	w.pardon()
+	old.crash()
+	w.lowestLeads()
+	old.start()
+}
+
+// lowestLeads waits for a leader that stays, and demands that no lower voter runs.
+func (w *World) lowestLeads() {
+	w.Checks.Looked("liveness")
+	if !w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin }) {
+		w.fail("liveness", "a minute without faults, and no leader stays")
+		return
+	}
+	lead, lowest := w.leader(), w.best(func(s *Server) uint64 { return bit(w.Checks.Members().Votes(s.ID)) })
+	switch {
+	case lead == lowest:
+		w.Mark(coverage.LowestLeads, lead.Name)
+	case w.Plan.Prefer:
+		w.fail("liveness", "the lowest voter does not take over: n%d leads, and n%d runs", lead.ID, lowest.ID)
+	default:
+		w.Mark(coverage.HigherLeads, lead.Name)
+	}
+}
+
+func (w *World) timeFailover(cause string, usual time.Duration, strike func(*Server)) {
+	if !w.calm() {
+		return
+	}
+	old, began := w.leader(), w.now
+	w.announce("a failover is timed: %s of n%d", cause, old.ID)
+	strike(old)
+	if !w.runUntil(time.Minute, func() bool { return w.succeeded(old) }) {
+		w.fail("liveness", "no successor a minute after the leader's %s", cause)
+		return
+	}
+	w.stats.Failovers = append(w.stats.Failovers, result.Failover{Cause: cause, Took: w.now - began, Usual: usual})
+	old.crash()
+	old.mendDisk()
+	w.run(w.now + stagger) // until all have heard of that
+	old.start()
+}

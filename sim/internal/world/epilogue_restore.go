@@ -1,0 +1,181 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// opsAfterRestore is about how much all clients together do in the new cluster.
+const opsAfterRestore = 40
+
+// Restores is the feature of backups, and a new cluster that begins with one.
+func Restores() Feature {
+	return Feature{Name: "restores", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.BackupRestore, Aim: aServer, Chance: 200_000, Once: true}, func(w *World, f plan.Fault) {
+			d := w.serverOf(f).Disk
+			if d.Applied == 0 || d.Trouble.Spoiled || slices.ContainsFunc(w.astray, d.Holds) {
+				return
+			}
+			if backup, err := d.Snapshot(); err == nil {
+				w.backup = backup
+			}
+		}},
+	}}
+}
+
+// restore makes the new cluster, and lets it live: one founder comes late, and a leader dies.
+func (w *World) restore() {
+	w.shutDown()
+	w.keepFounders()
+	w.announce("a new cluster begins with the backup of entry %d", w.backup.Of.Mark.Index)
+	chain := w.chain
+	chain[len(chain)-1]++
+	w.Checks.Rewind(w.backup.Of.Mark.Index, chain)
+	w.chain, w.epoch, w.astray, w.digests = chain, w.epoch+1, nil, digests{}
+	w.watcher = coverage.NewWatcher(w.Mark)
+	for i := range w.own {
+		w.own[i].Watch = w.own[i].Begin()
+	}
+	r := w.Roll("restore", 0)
+	late := r.UpTo(len(w.Servers))
+	for i, s := range w.Servers {
+		*s = Server{w: w, Server: view.Server{ID: s.ID, Name: s.Name, Life: s.Life, Disk: w.restoredDisk()}}
+		w.After(time.Duration(bit(i == late))*r.Between(0, time.Second), "birth", uint64(s.ID), s.start)
+	}
+	w.Checks.Restored(w.views[0])
+	if w.upgrades() {
+		w.demand(0)
+	}
+	w.Clients = w.Clients[:w.Plan.Clients]
+	for _, c := range w.Clients {
+		c.box.Lines = nil
+		if c.follows() && c.member && r.UpTo(4) > 0 {
+			c.unsettle()
+		}
+		c.comeBack(r, 0)
+	}
+	w.run(w.now + r.Between(300*time.Millisecond, time.Second))
+	if s := w.leader(); s != nil && w.failure == nil {
+		w.kill(s, 50*time.Millisecond)
+	}
+	w.run(w.now + time.Second)
+	w.recover()
+}
+
+// restoredDisk is that of a founder.
+func (w *World) restoredDisk() *disk.Disk {
+	d, begin := disk.New(w.chain, nil), replica.Restored(w.backup.Of, w.chain)
+	d.Hard, d.Compact, d.Applied = begin.Hard, begin.Compact, begin.Applied
+	if err := replica.ReadSnapshot(w.backup.Of, w.backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil }); err != nil {
+		w.fail("restore", "the backup cannot be read: %v", err)
+	}
+	return d
+}
+
+// comeBack starts a client with the files that it had, and more to do. It stays away for a while first.
+func (c *Client) comeBack(r *plan.Roll, away time.Duration) {
+	c.script = slices.Clip(c.script[:c.item])
+	for _, op := range plan.DrawOps(r, c.Number, 1+opsAfterRestore/len(c.World.Clients), len(c.World.Clients)) {
+		op.ID |= 1<<31 | c.returns<<28
+		c.script = append(c.script, op)
+	}
+	first := plan.Op{ID: 1<<30 | c.returns<<28}
+	c.returns++
+	c.user = user{Account: c.Number, member: c.member && c.box.Pos.Epoch != 0, takeover: true, repeats: c.repeats}
+	c.begin()
+	c.Later(away, "back", c.reattach)
+	c.rest(away+r.Between(0, 500*time.Millisecond), func() {
+		if c.member {
+			first.Kind = []plan.OpKind{plan.DoSend, plan.DoList}[r.UpTo(2)]
+			c.Do(first)
+		}
+		c.next()
+	})
+}
+
+// startOver is what a person does who is told that the cluster is another one: log in on a new device.
+func (c *Client) startOver() {
+	if c.World.epoch == 1 && !c.World.wentBack {
+		c.World.fail("client", "c%d is told that it has seen another history, and nothing was restored", c.Number)
+	}
+	if c.follows() {
+		c.World.fail("restore", "c%d has to log in again after the restore", c.Number)
+	}
+	c.World.Mark(coverage.ToldOfRestore, c.Name)
+	c.member, c.relogin = false, false
+}
+
+// Most devices go on after a restore, as core/session/epoch.go says. The others stop, as older programs do, and log in anew.
+
+// follows tells whether the client goes on with a restored cluster.
+func (c *Client) follows() bool { return (c.World.epoch > 1 || c.World.wentBack) && c.Number%4 != 1 }
+
+// unsettle puts the device's last message in the backup back into the outbox, as if the device had crashed before it saved the
+// answer. The checker "exactly-once" notices if it is sent under another number.
+func (c *Client) unsettle() {
+	d := c.World.Checks.Ledger.Devices[c.dev.id]
+	for _, s := range c.settled {
+		if _, send := s.cmd.(chat.Send); send && s.dev == c.dev && d.Decided(s.dseq) != nil && d.Decided(s.dseq+1) == nil && d.Closed == 0 {
+			c.box.Lines, c.box.Through = []session.Line{{DSeq: s.dseq, Command: chat.EncodeCommand(s.cmd)}}, s.dseq-1
+		}
+	}
+}
+
+// crossed is called when the machine goes on in the new epoch. The client may crash before or after its outbox knows.
+func (c *Client) crossed() {
+	c.World.Mark(coverage.FollowedRestore, c.Name)
+	c.crossFeed()
+	if r := c.Roll("crossed", uint64(c.life)); r.UpTo(3) == 0 {
+		c.Later(r.Between(0, 10*time.Millisecond), "crash", func() {
+			c.crash()
+			c.restart()
+		})
+	}
+}
+
+// crossFeed has the feed go on from the restored cursor.
+func (c *Client) crossFeed() {
+	if c.machine.History().Left != 0 && c.seen.Epoch != c.World.epoch {
+		c.feed.asked++
+		c.seen, c.cursor, c.Placed, c.feed.over = session.Pos{Epoch: c.World.epoch}, 0, false, false
+		c.feedAnchor, c.ofLostHistory.feed = session.Anchor{}, false
+		c.reattach()
+	}
+}
+
+// crossOutbox looks at the Save that takes an outbox into the new epoch: its numbers must go on where the backup ends.
+func (c *Client) crossOutbox(s *session.Save) {
+	if c.box.Pos.Epoch == 0 || s.Pos.Epoch == c.box.Pos.Epoch && s.History.Crossings == c.box.History.Crossings {
+		return
+	}
+	c.ofLostHistory.outbox = false
+	k := c.World.Checks
+	k.Looked("restore")
+	first := s.Next
+	if len(s.Add) > 0 {
+		first = s.Add[0].DSeq
+	}
+	if d := k.Ledger.Devices[c.dev.id]; d.Decided(first) != nil || first > 1 && d.Decided(first-1) == nil {
+		c.World.fail("restore", "c%d goes on with number %d, which is not the first free one of device %s", c.Number, first, describe.Device(c.dev.id))
+	}
+	for _, l := range c.box.Lines {
+		if l.DSeq >= first && !slices.Contains(s.Settle, l.DSeq) {
+			c.World.fail("restore", "c%d keeps a line under number %d of the old epoch: a crash would have it sent twice", c.Number, l.DSeq)
+		}
+	}
+	for _, e := range c.ops {
+		if slices.Contains(s.Settle, e.dseq) {
+			e.dseq = 0
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package world
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/plan"
+)
+
+// Rollbacks is the feature of a whole cluster that is put back to older copies.
+func Rollbacks() Feature {
+	return Feature{Name: "rollbacks", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.ClusterRollback, Aim: aServer, Chance: 100_000, Once: true}, func(*World, plan.Fault) {}},
+	}}
+}
+
+// machineImage is what a snapshot has of a server.
+type machineImage struct {
+	disk  disk.Image
+	boot  uint64
+	lives []replica.Life
+	known known
+}
+
+func (s *Server) snapshot() machineImage {
+	m := machineImage{disk: s.Disk.Copy(), boot: s.Disk.Boot, lives: slices.Clone(s.Disk.Lives), known: known{}}
+	for _, id := range slices.Sorted(maps.Keys(s.known)) {
+		k := *s.known[id]
+		k.refused = slices.Clone(k.refused)
+		m.known[id] = &k
+	}
+	return m
+}
+
+func (s *Server) putBack(m machineImage) {
+	d := s.Disk
+	d.Image, d.Boot, d.Lives, d.Unsynced, d.Staged = m.disk, m.boot, m.lives, nil, replica.Held{}
+	s.known = m.known
+}
+
+// rollBackAll makes the copies, lets the future happen that will be lost, and puts the copies back.
+func (w *World) rollBackAll() {
+	w.demand(0) // stretches need the newest level
+	stored := func() bool {
+		return w.lagging() == "" && w.agreed() &&
+			!slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })
+	}
+	if !w.runUntil(time.Minute, stored) {
+		return
+	}
+	at := raft.Index(len(w.Checks.Log))
+	w.announce("all disks are copied at entry %d", at)
+	var images []machineImage
+	for _, s := range w.Servers {
+		images = append(images, s.snapshot())
+	}
+	r := w.Roll("rollback", 0)
+	w.Clients = w.Clients[:w.Plan.Clients]
+	for _, c := range w.Clients {
+		c.comeBack(r, 0)
+	}
+	w.run(w.now + r.Between(200*time.Millisecond, 2*time.Second))
+	if w.failure != nil {
+		return
+	}
+
+	w.dismiss()
+	w.shutDown()
+	w.announce("all servers are put back to their copies: entries %d to %d are lost", at+1, len(w.Checks.Log))
+	w.Checks.RolledBack(at)
+	w.astray, w.digests, w.wentBack = nil, digests{}, true
+	for i := range w.own {
+		w.own[i].Watch = w.own[i].Begin()
+	}
+	for i, s := range w.Servers {
+		s.putBack(images[i])
+	}
+	w.restartAll()
+	for _, c := range w.Clients {
+		c.ofLostHistory = lostKnowledge{outbox: c.box.History.Anchor.Index > uint64(at), feed: c.Placed && c.seen.Index > uint64(at),
+			any: max(c.box.Pos.Index, c.feedAnchor.Index) > uint64(at)}
+		c.box.Lines = slices.DeleteFunc(c.box.Lines, func(l session.Line) bool { return l.Secret || l.First })
+		c.comeBack(r, time.Duration(r.UpTo(2))*r.Between(0, 3*time.Second))
+	}
+	w.run(w.now + 4*time.Second)
+	w.recover()
+}
+
+// lostKnowledge says where a client has something of the lost history, until it is told.
+type lostKnowledge struct {
+	outbox, feed bool
+	any          bool // it may be told, now or after a crash
+}
+
+// toldOfRollback is called when a server tells a client that the cluster went back in time.
+func (c *Client) toldOfRollback(s *Server, shown session.Anchor) {
+	c.World.Checks.Looked("restore")
+	if !c.ofLostHistory.any {
+		c.World.fail("restore", "n%d tells c%d that the cluster went back in time, and it has seen nothing that is lost", s.ID, c.Number)
+	}
+	c.World.Mark(coverage.NoticedRollback, c.Name)
+	c.World.MarkIf(s.Status.Applied >= raft.Index(shown.Index), coverage.RollbackWasPassed, c.Name)
+	c.World.MarkIf(s.Status.Raft.Compact.Index > raft.Index(shown.Index), coverage.RollbackWasCompact, c.Name)
+}
+
+// shownHistory is what an attempt has shown.
+type shownHistory struct {
+	epoch  uint64
+	anchor session.Anchor
+}
+
+// judgeReply looks at an answer before the client's machine does.
+func (c *Client) judgeReply(s *Server, r *replica.Reply) {
+	sent := c.shown[r.ID]
+	switch anchor := sent.anchor; {
+	case r.Code == string(replica.WrongEpoch) && r.Pos.Epoch == sent.epoch:
+		c.toldOfRollback(s, anchor)
+	case c.ofLostHistory.outbox && anchor == c.box.History.Anchor && r.Check != 0 && !r.Replayed:
+		c.World.fail("restore", "n%d serves c%d, which has seen the lost entry %d, and does not tell it", s.ID, c.Number, anchor.Index)
+	}
+}
+
+// anchorOfFeed is what an Attach shows.
+func (c *Client) anchorOfFeed() session.Anchor {
+	if c.Placed && c.feedAnchor.Index != 0 {
+		return c.feedAnchor
+	}
+	if pos, anchor := c.machine.Shown(); !c.seen.After(pos) || c.seen.Epoch == pos.Epoch {
+		return anchor
+	}
+	return session.Anchor{}
+}
+
+// anchorFeed takes in the check that came with a grant or an event.
+func (c *Client) anchorFeed(s *Server, pos replica.Pos, check uint64) {
+	if c.ofLostHistory.feed {
+		c.World.fail("restore", "n%d lets the feed of c%d go on behind event %d, which is lost: it skips what has those numbers now", s.ID, c.Number, c.cursor)
+	}
+	if uint64(pos.Index) > c.feedAnchor.Index && check != 0 {
+		c.feedAnchor = session.Anchor{Index: uint64(pos.Index), Check: check}
+	}
+}
+
+// rewindFeed has the feed begin again at the cluster's cursor.
+func (c *Client) rewindFeed() {
+	c.seen, c.cursor, c.Placed, c.feedAnchor, c.ofLostHistory.feed = session.Pos{}, 0, false, session.Anchor{}, false
+}

@@ -1,0 +1,84 @@
+package world
+
+import (
+	"time"
+
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// schedule puts the plan's faults into the queue.
+func (w *World) schedule() {
+	for _, f := range w.Plan.Faults {
+		if f.When != "" {
+			w.lurking = append(w.lurking, waitingFault{f, f.Nth})
+			continue
+		}
+		w.After(time.Duration(f.At), "fault", f.ID, func() {
+			if !w.healed {
+				w.strike(f)
+			}
+		})
+	}
+}
+
+// strike lets a fault happen to whom it is aimed at, and notes who that was.
+func (w *World) strike(f plan.Fault) {
+	on, ok := w.resolve(f.On)
+	if kind, n := on.Place(); !ok || kind == 'n' && (n > len(w.Servers) || w.Servers[n-1].Halted == notJoined) {
+		w.say(tape.Who{}, "%v: nobody fits", f)
+		return
+	}
+	if kind, _ := on.Place(); kind != w.strikes[f.Kind].victim {
+		return // the mark was about somebody of another kind
+	}
+	f.On, f.At, f.When, f.Nth = on, plan.Span(w.now), "", 0
+	w.pinned = append(w.pinned, f)
+	w.hit(f)
+}
+
+// hit lets a fault happen to somebody who is known.
+func (w *World) hit(f plan.Fault) {
+	w.stats.Faults[f.Kind]++
+	w.history.fault(f)
+	w.tape.fault(f)
+	w.strikes[f.Kind].do(w, f)
+}
+
+// heal ends all faults.
+func (w *World) heal() {
+	w.healed = true
+	w.beginStep("heal", -1)
+	w.tape.Tell(tape.Fact{Kind: tape.FactHealed})
+	w.everyLink(w.reopen)
+	for _, s := range w.Servers {
+		s.mendDisk()
+	}
+	for _, s := range w.Servers {
+		if s.Older {
+			s.crash()
+		}
+		switch {
+		case !s.Up:
+			s.start()
+		case s.Paused:
+			s.resume()
+		}
+	}
+	for _, s := range w.Servers {
+		if w.operators.active {
+			w.greet(s)
+		}
+	}
+	for _, c := range w.Clients {
+		for _, t := range c.streams {
+			if t != nil && t.gap {
+				t.breakOff()
+			}
+		}
+		if !c.up {
+			c.restart()
+		}
+	}
+	w.history.phase("healed")
+}

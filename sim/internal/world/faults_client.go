@@ -1,0 +1,32 @@
+package world
+
+import (
+	"time"
+
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+func clientMoments() []moment {
+	return []moment{{coverage.OutboxWriting, 40}, {coverage.OutboxUntold, 40}, {coverage.CommandSent, 40}, {coverage.AnswerUnsaved, 40}, {coverage.GivenUp, 1}, {coverage.EventUnacked, 20}}
+}
+
+// ClientCrashes is the feature of crashes of clients between two steps.
+func ClientCrashes() Feature {
+	return Feature{Name: "client crashes", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.ClientCrashWhen, Times: 4, Longest: 300 * time.Millisecond, Client: true,
+			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+				m := clientMoments()[r.UpTo(len(clientMoments()))]
+				f.On, f.When, f.Nth = plan.ThatOne, m.mark, r.LogUpTo(m.nth)
+			}},
+			func(w *World, f plan.Fault) { w.killClient(w.clientOf(f), time.Duration(f.For)) }},
+		{plan.FaultSpec{Kind: plan.ClientDie, Aim: aClient, ByHand: true}, func(w *World, f plan.Fault) {
+			c := w.clientOf(f)
+			if c.up && c.saving != nil && plan.Remains(f.Arg) == plan.AllThere {
+				c.stored(*c.saving)
+			}
+			c.saving = nil
+			w.killClient(c, time.Duration(f.For))
+		}},
+	}}
+}

@@ -1,0 +1,155 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// Crashes is the feature of crashes, restarts and pauses of servers and clients.
+func Crashes() Feature {
+	return Feature{Name: "crashes", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.Crash, Aim: someServer}, (*World).strikeCrash},
+		{plan.FaultSpec{Kind: plan.CrashLeader, Aim: theLeader}, (*World).strikeCrash},
+		{plan.FaultSpec{Kind: plan.CrashLoop, Aim: someServer, Shortest: 300 * time.Millisecond}, (*World).crashLoop},
+		{plan.FaultSpec{Kind: plan.KillWinners, Aim: nobody, Shortest: time.Second, Lasting: 1}, func(w *World, f plan.Fault) {
+			w.hunts = append(w.hunts, hunt{f, w.now + time.Duration(f.For), w.dice.Roll(lifePurpose, 1<<58|f.ID)})
+		}},
+		{plan.FaultSpec{Kind: plan.Rolling, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).rolling},
+		{plan.FaultSpec{Kind: plan.PowerCut, Aim: nobody}, func(w *World, f plan.Fault) {
+			for _, s := range w.Servers {
+				r := w.dice.Roll(lifePurpose, f.ID<<8|uint64(s.ID))
+				w.kill(s, time.Duration(f.For)+r.Between(0, 50*time.Millisecond))
+				s.losePower()
+			}
+		}},
+		{plan.FaultSpec{Kind: plan.Pause, Aim: someServer}, func(w *World, f plan.Fault) { w.pause(w.serverOf(f), time.Duration(f.For)) }},
+		{plan.FaultSpec{Kind: plan.PauseLeader, Aim: theLeader, Shortest: 250 * time.Millisecond}, func(w *World, f plan.Fault) {
+			w.pause(w.serverOf(f), time.Duration(f.For))
+		}},
+		// Long enough for a successor.
+		{plan.FaultSpec{Kind: plan.Suspend, Aim: theLeader, Shortest: 250 * time.Millisecond, Times: 2}, (*World).suspend},
+		{plan.FaultSpec{Kind: plan.Resign, Aim: someServer}, func(w *World, f plan.Fault) { w.stop(w.serverOf(f), time.Duration(f.For)) }},
+		{plan.FaultSpec{Kind: plan.ClientCrash, Aim: aClient}, func(w *World, f plan.Fault) { w.killClient(w.clientOf(f), time.Duration(f.For)) }},
+	}}
+}
+
+func (w *World) strikeCrash(f plan.Fault) { w.kill(w.serverOf(f), time.Duration(f.For)) }
+
+// hunt is after the winners of elections.
+type hunt struct {
+	fault plan.Fault
+	until time.Duration
+	roll  *plan.Roll
+}
+
+// won lets those who hunt have the winner, after a moment: before its first entry is saved, or after
+// it has committed some.
+func (w *World) won(s *Server) {
+	s.won = w.now
+	for _, h := range w.hunts {
+		if w.healed || w.now >= h.until {
+			continue
+		}
+		wait, down := h.roll.Between(0, 40*time.Millisecond), h.roll.Between(50*time.Millisecond, 800*time.Millisecond)
+		s.later(wait, "hunted", func() {
+			if !w.healed {
+				w.Mark(coverage.WinnerKilled, s.Name)
+				w.kill(s, down)
+			}
+		})
+	}
+}
+
+func (w *World) crashLoop(f plan.Fault) {
+	s, end := w.serverOf(f), w.now+time.Duration(f.For)
+	r := w.dice.Roll(lifePurpose, 1<<59|f.ID)
+	var again func()
+	again = func() {
+		if w.healed || w.now > end {
+			return
+		}
+		w.kill(s, r.Between(time.Millisecond, 100*time.Millisecond))
+		w.After(r.Between(20*time.Millisecond, 300*time.Millisecond), "crash-loop", f.ID, again)
+	}
+	again()
+}
+
+func (w *World) rolling(f plan.Fault) {
+	gap := time.Duration(f.For) / time.Duration(len(w.Servers))
+	for i, s := range w.shuffled(f) {
+		r := w.dice.Roll(lifePurpose, 1<<60|f.ID<<8|uint64(s.ID))
+		w.After(time.Duration(i)*gap, "rolling", f.ID, func() {
+			switch {
+			case w.healed:
+			case f.ID%2 == 0:
+				w.stop(s, r.Between(gap/2, gap))
+			default:
+				w.kill(s, r.Between(gap/2, gap))
+			}
+		})
+	}
+}
+
+func (w *World) suspend(f plan.Fault) {
+	s := w.serverOf(f)
+	if !s.Up || s.Paused {
+		return
+	}
+	s.frozen = w.now
+	w.pause(s, time.Duration(f.For))
+	// What is on its way arrives yet, and waits: an old acknowledgement is read after a new request.
+	cut := f
+	cut.For += plan.Span(w.dice.Roll(linkPurpose, f.ID).Between(0, 400*time.Millisecond))
+	w.After(20*time.Millisecond, "cut", f.ID, func() { w.isolate(s, cut) })
+}
+
+func (w *World) kill(s *Server, down time.Duration) {
+	if !s.Up {
+		return
+	}
+	s.crash()
+	if w.best(func(*Server) uint64 { return 1 }) == nil {
+		w.Mark(coverage.AllDown, s.Name)
+	}
+	w.After(down, "restart", uint64(s.ID), func() {
+		if !s.Up {
+			s.start()
+		}
+	})
+}
+
+func (w *World) pause(s *Server, d time.Duration) {
+	if !s.Up || s.Paused {
+		return
+	}
+	s.Paused, s.led = true, s.Leads()
+	w.tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.ID), M: uint64(d)})
+	s.later(d, "resume", s.resume)
+}
+
+// stop ends a server as an operator does: it hands over, and goes when nothing is owed, or after
+// five seconds.
+func (w *World) stop(s *Server, down time.Duration) {
+	if !s.Up || s.Paused || s.leaving {
+		return
+	}
+	s.leaving, s.away, s.led = true, down, s.Leads()
+	s.later(5*time.Second, "stop", func() { w.kill(s, down) })
+	s.take(replica.Resign{})
+}
+
+func (w *World) killClient(c *Client, down time.Duration) {
+	if !c.up {
+		return
+	}
+	c.crash()
+	w.After(down, "client-restart", uint64(c.Number), func() {
+		if !c.up {
+			c.restart()
+		}
+	})
+}

@@ -1,0 +1,172 @@
+package world
+
+import (
+	"math/bits"
+	"time"
+
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// DiskFaults is the feature of disks that are slow, fail or get damaged.
+func DiskFaults() Feature {
+	return Feature{Name: "disk faults", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.SlowDisk, Aim: aServer}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			s.slow++
+			w.After(time.Duration(f.For), "relief", f.ID, func() { s.slow = max(0, s.slow-1) })
+		}},
+		{plan.FaultSpec{Kind: plan.Stall, Aim: aServerForLong}, func(w *World, f plan.Fault) { w.serverOf(f).stall(f) }},
+		{plan.FaultSpec{Kind: plan.TornSave, Aim: aServer}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			s.dangers.tear = append(s.dangers.tear, f)
+			s.tear()
+		}},
+		{plan.FaultSpec{Kind: plan.FsyncError, Aim: aServerWith(4)}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			s.dangers.sync = append(s.dangers.sync, f)
+		}},
+		{plan.FaultSpec{Kind: plan.NoSpace, Aim: aServerWith(2 * softSpace)}, (*World).fill},
+		{plan.FaultSpec{Kind: plan.ReadError, Aim: aServerWith(256), Lasting: 1}, func(w *World, f plan.Fault) { w.failReads(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.BadExport, Aim: aServer}, func(w *World, f plan.Fault) { w.serverOf(f).Disk.Trouble.Spoiled = true }},
+		{plan.FaultSpec{Kind: plan.Rot, Aim: aServerWith(len(disk.Rots()) * 2), Chance: damageChance, Damage: true}, (*World).rot},
+		{plan.FaultSpec{Kind: plan.Wipe, Aim: aServer, Chance: damageChance, Damage: true}, (*World).wipe},
+		{plan.FaultSpec{Kind: plan.WrongRow, Aim: aServer, Chance: damageChance, Damage: true}, (*World).goAstray},
+		{plan.FaultSpec{Kind: plan.LostRow, Aim: aServer, Chance: damageChance, Damage: true}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			if !w.mayDamage(s) {
+				return
+			}
+			w.kill(s, time.Duration(f.For))
+			disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID))
+		}},
+		{plan.FaultSpec{Kind: plan.LostSuffix, Aim: aServer, ByHand: true}, func(w *World, f plan.Fault) { w.goBack(f, false) }},
+		{plan.FaultSpec{Kind: plan.OldImage, Aim: aServerTold, Longest: 5 * time.Second, Chance: damageChance, Damage: true},
+			func(w *World, f plan.Fault) { w.goBack(f, true) }},
+		{plan.FaultSpec{Kind: plan.Clone, Aim: aServer, Chance: damageChance, Damage: true}, func(w *World, f plan.Fault) {
+			if s := w.serverOf(f); w.mayDamage(s) {
+				w.kill(s, time.Duration(f.For))
+				s.Disk.Foreign = w.Servers[int(s.ID)%len(w.Servers)].ID
+			}
+		}},
+		{plan.FaultSpec{Kind: plan.BadStart, Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.Arg = r.Next() }}, func(w *World, f plan.Fault) {
+			arg := f.Arg
+			for _, s := range w.Servers {
+				w.kill(s, 50*time.Millisecond)
+				if f.Arg = bits.RotateLeft64(arg, 8*int(s.ID)); f.Arg%4 != 0 {
+					w.failReads(s, f)
+				}
+			}
+		}},
+		{plan.FaultSpec{Kind: plan.NoFiles, Aim: aServer}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			s.Disk.Trouble.NoFiles++
+			w.After(time.Duration(f.For), "relief", f.ID, func() { s.Disk.Trouble.NoFiles = max(0, s.Disk.Trouble.NoFiles-1) })
+			w.kill(s, 50*time.Millisecond)
+		}},
+	}}
+}
+
+// failReads lets reads fail for a while. Arg says what a store is told meanwhile.
+func (w *World) failReads(s *Server, f plan.Fault) {
+	t := &s.Disk.Trouble
+	t.Failing, t.Answers = t.Failing+1, uint8(f.Arg)
+	w.After(time.Duration(f.For), "relief", f.ID, func() { t.Failing = max(0, t.Failing-1) })
+}
+
+// damageChance is how many seeds in a million have a kind of damage: a replica that halts for it is
+// missing for the rest of the run.
+const damageChance = 150_000
+
+// aServerForLong is long enough for a successor, and now and then for the patience with a disk to end.
+func aServerForLong(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aServer(r, p, f)
+	f.For = plan.Span(r.Between(300*time.Millisecond, 6*time.Second))
+	if r.Ppm(100_000) {
+		f.For *= 6
+	}
+}
+
+// aServerTold is one whose peers know that it has lived since.
+func aServerTold(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	aServer(r, p, f)
+	f.Arg = uint64(1 + r.UpTo(3))
+}
+
+func aServerWith(n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
+	return func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+		aServer(r, p, f)
+		f.Arg = uint64(r.UpTo(n))
+	}
+}
+
+// rot lets something on a disk go bad: Arg says what, and whether while the replica runs (even) or
+// while it is down.
+func (w *World) rot(f plan.Fault) {
+	s, kinds := w.serverOf(f), disk.Rots()
+	kind := kinds[f.Arg/2%uint64(len(kinds))]
+	if !w.mayDamage(s) {
+		return
+	}
+	if f.Arg%2 == 1 {
+		w.kill(s, time.Duration(f.For))
+	}
+	if kind.Spoil(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID)) {
+		w.say(tape.Node(s.ID), "%s", kind.Name)
+	}
+}
+
+func (w *World) wipe(f plan.Fault) {
+	if s := w.serverOf(f); w.mayDamage(s) {
+		w.kill(s, time.Duration(f.For))
+		s.Disk.Wiped = true
+	}
+}
+
+func (w *World) mayDamage(s *Server) bool {
+	ok := w.atlas.allows(s)
+	w.MarkIf(!ok, coverage.DamageForbidden, s.Name)
+	return ok
+}
+
+// goBack takes a picture of a disk now, and puts it back after the time of the fault: all of it, or all
+// but the boot number. With an Arg the replica lives on in so many other lives first, and the picture is put back only if
+// all others have seen one of them: then the first that it meets stops it. Without, nobody asks the atlas, and it may not
+// be survived.
+func (w *World) goBack(f plan.Fault, boot bool) {
+	s := w.serverOf(f)
+	then := s.Disk.Copy()
+	was := s.Disk.Boot
+	for i := range f.Arg {
+		w.After(time.Duration(i)*time.Duration(f.For)/4, "lives on", f.ID, func() {
+			if !w.healed {
+				w.kill(s, 50*time.Millisecond)
+			}
+		})
+	}
+	w.After(time.Duration(f.For), "back", f.ID, func() {
+		if f.Arg > 0 && (w.healed || s.Halted != "" || !w.mayDamage(s) || !w.atlas.wouldTell(s, was)) {
+			return
+		}
+		w.kill(s, 50*time.Millisecond)
+		if f.Arg > 0 {
+			had := *s.Disk.Durable()
+			s.had = &had
+		}
+		s.Disk.Image, s.Disk.Unsynced = then, nil
+		s.RolledBack = true
+		if boot {
+			s.Disk.Boot, s.Disk.Lives = was, s.Disk.Lives[:was+1]
+		}
+		w.Checks.DiskPutBack(&s.Server)
+	})
+}
+
+// LyingDisks is the feature of the fault of canaries, which no seed draws.
+func LyingDisks() Feature {
+	return Feature{Name: "lying disks", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aServer}, func(w *World, f plan.Fault) { w.serverOf(f).Disk.Lies = true }},
+	}}
+}

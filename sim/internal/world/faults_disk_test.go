@@ -1,0 +1,392 @@
+package world
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/plan"
+)
+
+// Each trouble of a disk does what it says, and is survived.
+func TestTroublesOfADisk(t *testing.T) {
+	for _, c := range []struct {
+		fault plan.Fault
+		on    func(*World) *Server
+		marks []plan.Mark
+	}{
+		{plan.Fault{Kind: plan.Stall, For: plan.Span(3 * time.Second)}, (*World).leader, []plan.Mark{coverage.StallOutlasted}},
+		{plan.Fault{Kind: plan.Stall, For: plan.Span(25 * time.Second)}, (*World).leader, []plan.Mark{coverage.StallOutlasted, coverage.SaveOverdue}},
+		{plan.Fault{Kind: plan.TornSave, For: plan.Span(200 * time.Millisecond)}, follower, []plan.Mark{coverage.TornDropped}},
+		{plan.Fault{Kind: plan.FsyncError, Arg: 0}, follower, []plan.Mark{coverage.SaveFailed}},
+		{plan.Fault{Kind: plan.FsyncError, Arg: 1}, follower, []plan.Mark{coverage.SaveFailed, coverage.VisibleNotDurable}},
+		{plan.Fault{Kind: plan.FsyncError, Arg: 3}, follower, []plan.Mark{coverage.SaveFailed, coverage.VisibleLost}},
+		{plan.Fault{Kind: plan.FsyncError, Arg: 3}, (*World).leader, []plan.Mark{coverage.SaveFailed, coverage.VisibleLost}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(2 * time.Second)}, follower, []plan.Mark{coverage.SaveFailed, coverage.OutOfSpace, coverage.RefusedForSpace}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(2 * time.Second)}, (*World).leader, []plan.Mark{coverage.SaveFailed, coverage.OutOfSpace, coverage.RefusedForSpace}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: hardSpace - 1}, follower, []plan.Mark{coverage.EntriesDeclined}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: hardSpace - 1}, (*World).leader, []plan.Mark{coverage.FullHandOver, coverage.EntriesDeclined}},
+		{plan.Fault{Kind: plan.NoSpace, For: plan.Span(3 * time.Second), Arg: softSpace}, (*World).leader, []plan.Mark{coverage.CommandRefusedForSpace}},
+	} {
+		w := underWay(t, 7, nil)
+		s := c.on(w)
+		c.fault.ID, c.fault.On = 1, s.Name
+		life := s.Life
+		w.strike(c.fault)
+		w.run(w.now + time.Duration(c.fault.For) + 2*time.Second)
+		for _, m := range c.marks {
+			if w.stats.Marks[m] == 0 {
+				t.Errorf("%v: %q was not seen; seen: %v", c.fault, m, w.stats.Marks)
+			}
+		}
+		if lives := c.fault.For == plan.Span(3*time.Second); lives != (s.Life == life) {
+			t.Errorf("%v: life %d after %d", c.fault, s.Life, life)
+		}
+		w.recover()
+		if w.failure != nil || s.Halted != "" {
+			t.Errorf("%v: %v %s", c.fault, w.failure, s.Halted)
+		}
+	}
+}
+
+// A disk that cannot be read ends the life that wants to read, and refuses starts as long as it lasts.
+func TestADiskThatCannotBeRead(t *testing.T) {
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	w.strike(plan.Fault{ID: 1, Kind: plan.ReadError, On: s.Name, For: plan.Span(2 * time.Second), Arg: 0x55})
+	s.fetch(replica.Fetch{ID: 1 << 40})
+	if s.Up {
+		t.Error("it read on")
+	}
+	w.run(w.now + 1900*time.Millisecond)
+	if s.Up || w.stats.Marks[coverage.RefusedUnreadable] == 0 {
+		t.Errorf("up: %t, starts refused: %d", s.Up, w.stats.Marks[coverage.RefusedUnreadable])
+	}
+	w.recover()
+	if w.failure != nil {
+		t.Error(w.failure)
+	}
+}
+
+// While all replicas start their disks cannot be read, and SQLite calls some of that damage. Nothing is repaired for it,
+// whatever the stores are told: each waits until its disk answers, and then all that was there is there.
+func TestADiskThatDoesNotAnswerIsNotDamaged(t *testing.T) {
+	for _, c := range []struct {
+		answers uint64
+		mark    plan.Mark
+	}{
+		{0x5555555555555555, coverage.RefusedUnreadable}, // the system's error
+		{0xaaaaaaaaaaaaaaaa, coverage.RefusedUnreadable}, // damage, and the error
+		{0x3333333333333333, coverage.DamageUnconfirmed}, // damage, and a moment later none
+		{0xffffffffffffffff, coverage.RefusedUnreadable}, // damage, and the next time an error beside it
+	} {
+		w := underWay(t, 7, nil)
+		had := len(w.Checks.Log)
+		w.strike(plan.Fault{ID: 1, Kind: plan.BadStart, For: plan.Span(5 * time.Second), Arg: c.answers})
+		w.run(w.now + 4*time.Second)
+		marks := w.stats.Marks
+		if marks[c.mark] < len(w.Servers) || len(w.Checks.Log) != had && c.mark == coverage.RefusedUnreadable {
+			t.Errorf("%x: refused %d times; %d entries are committed, before %d", c.answers, marks[c.mark], len(w.Checks.Log), had)
+		}
+		w.recover()
+		if marks = w.stats.Marks; w.failure != nil || marks[coverage.StartedDamaged]+marks[coverage.StartedWithHoles]+marks[coverage.HaltedForDamage] > 0 {
+			t.Errorf("%x: %v, marks %v", c.answers, w.failure, marks)
+		}
+	}
+}
+
+// A server that ends in order closes its store, and leaves what a crash would have left: after it was asked to stop, and after
+// a save that failed and may be visible without being durable.
+func TestAnOrderlyEndLeavesWhatACrashWould(t *testing.T) {
+	for _, asked := range []bool{true, false} {
+		w := underWay(t, 7, nil)
+		s := follower(w)
+		looked := new(w.statistics().Checks).Of("repair")
+		if asked {
+			w.stop(s, time.Minute)
+		} else {
+			s.dangers.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
+		}
+		w.runUntil(5*time.Second, func() bool { return !s.Up })
+		if visible := s.Disk.Unsynced != nil; w.failure != nil || s.Up || visible == asked || new(w.statistics().Checks).Of("repair") == looked {
+			t.Errorf("asked to stop: %t: %v; up: %t, visible and not durable: %t", asked, w.failure, s.Up, visible)
+		}
+	}
+}
+
+// A disk that cannot be read for long makes its server give up, and a person starts that again.
+func TestAPersonLooksAtADiskThatDoesNotAnswer(t *testing.T) {
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	w.strike(plan.Fault{ID: 1, Kind: plan.ReadError, On: s.Name, For: plan.Span(90 * time.Second), Arg: 0x55})
+	w.kill(s, 50*time.Millisecond)
+	w.run(w.now + 2*time.Minute)
+	if w.failure != nil || !s.Up || s.Halted != "" || w.stats.Marks[coverage.PersonCame] != 1 {
+		t.Errorf("%v; up: %t, halted: %q, persons: %d", w.failure, s.Up, s.Halted, w.stats.Marks[coverage.PersonCame])
+	}
+}
+
+// A server that cannot open its files for want of descriptors starts once it can.
+func TestNoFilesToOpen(t *testing.T) {
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	w.strike(plan.Fault{ID: 1, Kind: plan.NoFiles, On: s.Name, For: plan.Span(2 * time.Second)})
+	w.run(w.now + 1900*time.Millisecond)
+	if s.Up || w.stats.Marks[coverage.RefusedForFiles] == 0 {
+		t.Errorf("up: %t, starts refused: %d", s.Up, w.stats.Marks[coverage.RefusedForFiles])
+	}
+	w.run(w.now + 3*time.Second)
+	if w.failure != nil || !s.Up {
+		t.Errorf("%v, up: %t", w.failure, s.Up)
+	}
+}
+
+// What rots on a replica is found when it is next opened. Damaged rows and entries are replaced; without its
+// vote it stops, with the reason, and the others go on without it.
+func TestRotIsFound(t *testing.T) {
+	t.Parallel()
+	for i, kind := range disk.Rots() {
+		for seed := range uint64(3) {
+			w := underWay(t, seed, nil)
+			s := follower(w)
+			w.strike(plan.Fault{ID: 40 + seed, Kind: plan.Rot, On: s.Name, Arg: uint64(2*i + 1), For: plan.Span(100 * time.Millisecond)})
+			if n := len(s.Disk.Scars); n != 1 && kind.Outcome != disk.Restored || n == 0 {
+				t.Fatalf("%s, seed %d: %d scars", kind.Name, seed, n)
+			}
+			w.recover()
+			if w.failure != nil {
+				t.Errorf("%s, seed %d: %v", kind.Name, seed, w.failure)
+			}
+			found := map[string]bool{
+				disk.Heals:     w.stats.Marks[coverage.StartedDamaged] == 1 && w.stats.Marks[coverage.QuarantineEnds] == 1,
+				disk.Refetched: w.stats.Marks[coverage.StartedWithHoles] == 1,
+				disk.Restored:  w.stats.Marks[coverage.StartedWithHoles] == 1 && w.stats.Marks[coverage.StartedDamaged] == 1,
+			}
+			mended, can := found[kind.Outcome]
+			switch {
+			case can && (!mended || len(s.Disk.Scars) > 0 || s.Halted != ""):
+				t.Errorf("%s, seed %d: it has %d scars and halts for %q; marks %v", kind.Name, seed, len(s.Disk.Scars), s.Halted, w.stats.Marks)
+			case !can && (s.Halted == "" || s.Up || !strings.Contains(s.Halted, kind.Says)):
+				t.Errorf("%s, seed %d: it halts for %q, want %q; up: %t", kind.Name, seed, s.Halted, kind.Says, s.Up)
+			}
+		}
+	}
+}
+
+// A rotten row that is not held in memory stops the replica that reads it, whoever asks. It is started again,
+// and mended.
+func TestARottenRowIsNotServed(t *testing.T) {
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	for _, table := range s.Disk.Tables {
+		r, ok := s.Disk.AnyRow(table, w.dice.Roll(diskPurpose, 1))
+		if table.Hot || !ok {
+			continue
+		}
+		s.Disk.AddScar(disk.ChangeRow(s.Disk, r))
+		s.export(1 << 40)
+		break
+	}
+	if s.Up || w.stats.Marks[coverage.StoppedForDamage] != 1 {
+		t.Errorf("up: %t, marks %v", s.Up, w.stats.Marks)
+	}
+	w.recover()
+	if w.failure != nil || w.stats.Marks[coverage.QuarantineEnds] != 1 {
+		t.Errorf("%v, marks %v", w.failure, w.stats.Marks)
+	}
+}
+
+// An empty directory is not a new replica.
+func TestAWipedDirectoryRefusesToStart(t *testing.T) {
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	w.strike(plan.Fault{ID: 1, Kind: plan.Wipe, On: s.Name, For: plan.Span(100 * time.Millisecond)})
+	w.recover()
+	if w.failure != nil || s.Up || !strings.Contains(s.Halted, "there is no store") {
+		t.Errorf("%v, up: %t, halted: %q", w.failure, s.Up, s.Halted)
+	}
+}
+
+// A copy of another server's directory is not this one's.
+func TestACopiedDirectoryRefusesToStart(t *testing.T) {
+	w := underWay(t, 7, nil)
+	s := follower(w)
+	w.strike(plan.Fault{ID: 1, Kind: plan.Clone, On: s.Name, For: plan.Span(100 * time.Millisecond)})
+	w.recover()
+	if w.failure != nil || s.Up || !strings.Contains(s.Halted, "this is the store of") {
+		t.Errorf("%v, up: %t, halted: %q", w.failure, s.Up, s.Halted)
+	}
+}
+
+// Who is to live a few lives more before its old image is put back dies no more once all has healed.
+func TestNobodyLivesOnWhenAllHasHealed(t *testing.T) {
+	w := underWay(t, 1, nil)
+	s := w.leader()
+	w.strike(plan.Fault{ID: 1, Kind: plan.OldImage, On: s.Name, For: plan.Span(4 * time.Second), Arg: 3})
+	w.run(w.now + 500*time.Millisecond)
+	w.heal()
+	life := s.Life
+	w.run(w.now + 5*time.Second)
+	if w.failure != nil || life == 1 || s.Life != life || s.RolledBack {
+		t.Errorf("%v; life %d after %d, rolled back: %t", w.failure, s.Life, life, s.RolledBack)
+	}
+}
+
+// An old copy that seeds put back is one that all others have seen more of: the first that it meets stops it, and the
+// rest goes on. Where one of them has not, nothing is put back.
+func TestAnOldImageOfASeedIsAlwaysNoticed(t *testing.T) {
+	for _, unseen := range []bool{false, true} {
+		w := underWay(t, 7, nil)
+		s := follower(w)
+		w.strike(plan.Fault{ID: 1, Kind: plan.OldImage, On: s.Name, For: plan.Span(2 * time.Second), Arg: 2})
+		if unseen {
+			w.kill(w.Servers[6-int(s.ID)-int(w.leader().ID)-1], 4*time.Second)
+		}
+		w.run(w.now + 3*time.Second)
+		w.recover()
+		if w.failure != nil || unseen != (s.Halted == "") || !unseen && !strings.Contains(s.Halted, "seen it opened") {
+			t.Errorf("somebody has not seen it: %t: %v, halted: %q", unseen, w.failure, s.Halted)
+		}
+	}
+}
+
+// A snapshot that comes off the disk changed is not taken; another one is sent.
+func TestAChangedSnapshotIsNotTaken(t *testing.T) {
+	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
+	s := follower(w)
+	for _, o := range w.Servers {
+		w.strike(plan.Fault{ID: uint64(o.ID), Kind: plan.BadExport, On: o.Name})
+	}
+	w.kill(s, 1500*time.Millisecond)
+	w.run(w.now + 3*time.Second)
+	if w.stats.Marks[coverage.SnapshotSpoiled] == 0 {
+		t.Fatal("no snapshot was changed")
+	}
+	w.recover()
+	if w.failure != nil || s.Halted != "" || s.Disk.Compact.Index == 0 {
+		t.Errorf("%v, halted: %q, snapshot at %d", w.failure, s.Halted, s.Disk.Compact.Index)
+	}
+}
+
+// A row that is gone without a trace is missed by the digest when the store is opened.
+func TestALostRowIsMissedAtStart(t *testing.T) {
+	for seed := range uint64(6) {
+		w := underWay(t, seed, nil)
+		s := follower(w)
+		w.strike(plan.Fault{ID: 3, Kind: plan.LostRow, On: s.Name, For: plan.Span(50 * time.Millisecond)})
+		w.run(w.now + 51*time.Millisecond)
+		if why := s.Status.Quarantine; !strings.Contains(why, "digest") {
+			t.Errorf("seed %d: in quarantine for %q", seed, why)
+		}
+		w.recover()
+		if w.failure != nil || w.stats.Marks[coverage.QuarantineEnds] != 1 {
+			t.Errorf("seed %d: %v, marks %v", seed, w.failure, w.stats.Marks)
+		}
+	}
+}
+
+// Saves that are gone without a trace are not noticed by the store, and what was acknowledged can be
+// lost: the checkers say so.
+func TestALostSuffixIsNotSurvived(t *testing.T) {
+	w := underWay(t, 7, nil)
+	lead, forgetful := w.leader(), follower(w)
+	other := w.Servers[6-int(lead.ID)-int(forgetful.ID)-1]
+	cut := func(a, b *Server, by int) {
+		w.shutLink(a.ID, b.ID, by)
+		w.shutLink(b.ID, a.ID, by)
+	}
+	cut(lead, other, 1)
+	cut(forgetful, other, 1)
+	w.run(w.now + 50*time.Millisecond)
+	w.strike(plan.Fault{ID: 1, Kind: plan.LostSuffix, On: forgetful.Name, For: plan.Span(time.Second)})
+	w.run(w.now + 990*time.Millisecond)
+	had := forgetful.Disk.Last()
+	w.run(w.now + 10*time.Millisecond)
+	lead.crash()
+	cut(forgetful, other, -1)
+	w.run(w.now + 70*time.Millisecond)
+	if !forgetful.Up || forgetful.Halted != "" || forgetful.Disk.Last() >= had {
+		t.Fatalf("up: %t, halted: %q, its log ended with %d, now with %d", forgetful.Up, forgetful.Halted, had, forgetful.Disk.Last())
+	}
+	w.run(w.now + 5*time.Second)
+	if w.failure == nil {
+		t.Fatal("nobody noticed")
+	}
+	if c := w.failure.Checker; c != "completeness" && c != "raft" && c != "durable-ack" {
+		t.Errorf("%v", w.failure)
+	}
+}
+
+// Who was put back from a copy hears from the first who has seen more of it that it has forgotten something,
+// and is silent for good: also if it was opened so often since that its boot number gives nothing away, and if the
+// copy was made and put back within one life, whose term and entries then tell.
+func TestAnOldImageIsNoticed(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		lives, more int // after the copy was made, and after it was put back, unseen by anybody
+		want        string
+	}{
+		{"fewer lives than were seen", 2, 0, "has seen it opened for the 3rd time, and now it is the 2nd"},
+		{"as many", 1, 0, "in another life"},
+		{"more", 1, 4, "in another life"},
+		{"the same life", 0, 0, "it acknowledged entry"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := underWay(t, 7, nil)
+			s, back := follower(w), w.now+2*time.Second
+			w.strike(plan.Fault{ID: 1, Kind: plan.OldImage, On: s.Name, For: plan.Span(2 * time.Second)})
+			for range c.lives {
+				w.kill(s, 50*time.Millisecond)
+				w.run(w.now + 300*time.Millisecond)
+			}
+			w.run(back - time.Millisecond)
+			alone := func(by int) {
+				for _, o := range w.Servers {
+					if o != s {
+						w.shutLink(o.ID, s.ID, by)
+						w.shutLink(s.ID, o.ID, by)
+					}
+				}
+			}
+			alone(1)
+			w.run(back + 300*time.Millisecond)
+			for range c.more {
+				w.kill(s, 50*time.Millisecond)
+				w.run(w.now + 300*time.Millisecond)
+			}
+			if !s.Up {
+				t.Fatalf("noticed by itself: %q", s.Halted)
+			}
+			alone(-1)
+			w.run(w.now + time.Second)
+			if !strings.Contains(s.Halted, c.want) {
+				t.Errorf("halted: %q, want %q", s.Halted, c.want)
+			}
+			if w.failure != nil || w.leader() == nil {
+				t.Errorf("the others do not go on: %v", w.failure)
+			}
+		})
+	}
+}
+
+// Damage stays within what is survived, unless the plan goes beyond; then those that are left ask for
+// nothing.
+func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
+	for _, beyond := range []bool{false, true} {
+		w := underWay(t, 7, func(p *plan.Plan) { p.Beyond = beyond })
+		for _, s := range w.Servers {
+			w.strike(plan.Fault{ID: uint64(s.ID), Kind: plan.Wipe, On: s.Name, For: plan.Span(50 * time.Millisecond)})
+		}
+		w.run(w.now + 100*time.Millisecond)
+		w.recover()
+		if left := len(w.standing()); w.failure != nil || beyond != (left == 0) || !beyond && left != 2 {
+			t.Errorf("beyond: %t: %d are left, %v", beyond, left, w.failure)
+		}
+		if beyond != (w.stats.Marks[coverage.BeyondExcused] > 0) || beyond == (w.stats.Marks[coverage.DamageForbidden] > 0) {
+			t.Errorf("beyond: %t: marks %v", beyond, w.stats.Marks)
+		}
+	}
+}

@@ -1,0 +1,293 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// NetworkFaults is the feature of partitions, and links that lose, repeat or delay packets.
+func NetworkFaults() Feature {
+	return Feature{Name: "network faults", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.Partition, Aim: nobody, Lasting: 1}, func(w *World, f plan.Fault) {
+			sides := w.dice.Draw(linkPurpose, 0, f.ID)
+			w.sever(f, func(a, b raft.ID) bool { return sides>>a&1 != sides>>b&1 })
+		}},
+		{plan.FaultSpec{Kind: plan.Groups, Aim: nobody}, (*World).groups},
+		{plan.FaultSpec{Kind: plan.Bridge, Aim: someServer, Lasting: 1}, (*World).bridge},
+		{plan.FaultSpec{Kind: plan.Ring, Aim: nobody, Lasting: 1}, (*World).ring},
+		{plan.FaultSpec{Kind: plan.OneWay, Aim: someServer, Lasting: 1}, func(w *World, f plan.Fault) {
+			w.sever(f, func(from, _ raft.ID) bool { return from == w.serverOf(f).ID })
+		}},
+		{plan.FaultSpec{Kind: plan.Deaf, Aim: someServer, Lasting: 1}, func(w *World, f plan.Fault) {
+			w.sever(f, func(_, to raft.ID) bool { return to == w.serverOf(f).ID })
+		}},
+		{plan.FaultSpec{Kind: plan.CutLink, Aim: aLink, Lasting: 1}, func(w *World, f plan.Fault) {
+			a, b := w.serverOf(f).ID, w.otherEnd(f)
+			w.sever(f, func(from, to raft.ID) bool { return from == a && to == b || f.Arg&1 == 1 && from == b && to == a })
+		}},
+		{plan.FaultSpec{Kind: plan.Flap, Aim: aLink, Shortest: 200 * time.Millisecond}, (*World).flap},
+		{plan.FaultSpec{Kind: plan.Isolate, Aim: theLeader}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.IsolateNext, Aim: theNext}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.Clog, Aim: someScope}, func(w *World, f plan.Fault) {
+			w.during(f, w.scope(f), func(l *link) { l.clogged++ }, w.unclog)
+		}},
+		{plan.FaultSpec{Kind: plan.Swizzle, Aim: nobody, Shortest: 200 * time.Millisecond}, (*World).swizzle},
+		{plan.FaultSpec{Kind: plan.LossBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.loss })},
+		{plan.FaultSpec{Kind: plan.DupBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.dup })},
+		{plan.FaultSpec{Kind: plan.LateBurst, Aim: someScope}, storm(func(wx *weather) *uint32 { return &wx.late })},
+		{plan.FaultSpec{Kind: plan.SlowBurst, Aim: someScope}, (*World).stretch},
+		{plan.FaultSpec{Kind: plan.LateAcks, Aim: theLeaderEarly, Shortest: time.Second, Longest: 4 * time.Second, Times: 2}, (*World).lateAcks},
+		{plan.FaultSpec{Kind: plan.PeerReset, Aim: someScope}, (*World).resetPeers},
+
+		{plan.FaultSpec{Kind: plan.StreamReset, Aim: aClient}, func(w *World, f plan.Fault) { w.clientOf(f).HangUp() }},
+		{plan.FaultSpec{Kind: plan.ClientCut, Aim: aClient}, (*World).cutClient},
+		{plan.FaultSpec{Kind: plan.ClientSlow, Aim: aClient}, func(w *World, f plan.Fault) {
+			c := w.clientOf(f)
+			c.slow++
+			w.After(time.Duration(f.For), "relief", f.ID, func() { c.slow-- })
+		}},
+	}}
+}
+
+// theLeaderEarly leaves time for what takes long.
+func theLeaderEarly(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	theLeader(r, p, f)
+	f.At, f.For = f.At/2, min(f.For, p.Chaos/4)
+}
+
+// aLink aims at a server and one of its peers; the lowest bit of Arg says whether both ways.
+func aLink(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	someServer(r, p, f)
+	f.Arg = uint64(r.UpTo(2 * plan.MaxVoters))
+}
+
+// otherEnd is which peer Arg means.
+func (w *World) otherEnd(f plan.Fault) raft.ID {
+	n := uint64(len(w.Servers))
+	return raft.ID((uint64(w.serverOf(f).ID)-1+1+f.Arg>>1%max(1, n-1))%n + 1)
+}
+
+// someScope aims at links: the lowest two bits of Arg say which, the rest how many packets in a million.
+func someScope(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	someServer(r, p, f)
+	f.Arg = uint64(r.LogUpTo(900_000))<<2 | uint64(r.UpTo(4))
+}
+
+// scope is which links Arg means: to the server, from it, both, or all there are.
+func (w *World) scope(f plan.Fault) func(l *link) bool {
+	id := w.serverOf(f).ID
+	return func(l *link) bool {
+		switch f.Arg & 3 {
+		case 0:
+			return l.to == id
+		case 1:
+			return l.from == id
+		case 2:
+			return l.to == id || l.from == id
+		}
+		return true
+	}
+}
+
+// during changes some links, and changes them back when the fault is over.
+func (w *World) during(f plan.Fault, which func(l *link) bool, begin, end func(l *link)) {
+	var hit []*link
+	w.everyLink(func(l *link) {
+		if which(l) {
+			hit = append(hit, l)
+			begin(l)
+		}
+	})
+	w.After(time.Duration(f.For), "relief", f.ID, func() {
+		for _, l := range hit {
+			end(l)
+		}
+	})
+}
+
+// sever shuts links for a while.
+func (w *World) sever(f plan.Fault, cut func(from, to raft.ID) bool) {
+	w.during(f, func(l *link) bool { return cut(l.from, l.to) },
+		func(l *link) { w.shutLink(l.from, l.to, 1) }, func(l *link) { w.shutLink(l.from, l.to, -1) })
+}
+
+// isolate cuts a server off from its peers.
+func (w *World) isolate(s *Server, f plan.Fault) {
+	w.sever(f, func(a, b raft.ID) bool { return a == s.ID || b == s.ID })
+}
+
+// shuffled are the servers in an order that the fault draws.
+func (w *World) shuffled(f plan.Fault) []*Server {
+	r := w.dice.Roll(linkPurpose, 1<<56|f.ID)
+	all := slices.Clone(w.Servers)
+	for i := range all {
+		j := i + r.UpTo(len(all)-i)
+		all[i], all[j] = all[j], all[i]
+	}
+	return all
+}
+
+func (w *World) groups(f plan.Fault) {
+	r := w.dice.Roll(linkPurpose, 1<<57|f.ID)
+	k := 3 + r.UpTo(3)
+	group := map[raft.ID]int{}
+	for i, s := range w.shuffled(f) {
+		group[s.ID] = i % k
+	}
+	w.sever(f, func(a, b raft.ID) bool { return group[a] != group[b] })
+}
+
+// bridge: of the others each half sees only itself and the one that the fault is on.
+func (w *World) bridge(f plan.Fault) {
+	middle := w.serverOf(f).ID
+	side, n := map[raft.ID]int{}, 0
+	for _, s := range w.shuffled(f) {
+		if s.ID != middle {
+			n++
+			side[s.ID] = n % 2
+		}
+	}
+	w.sever(f, func(a, b raft.ID) bool { return a != middle && b != middle && side[a] != side[b] })
+	w.afterFault(f, coverage.BridgeHealed, w.server(middle))
+}
+
+// ring: in a circle, everybody sees so many neighbours to each side that it is a majority.
+func (w *World) ring(f plan.Fault) {
+	n := len(w.Servers)
+	place := map[raft.ID]int{}
+	for i, s := range w.shuffled(f) {
+		place[s.ID] = i
+	}
+	reach := (n/2 + 1) / 2
+	w.sever(f, func(a, b raft.ID) bool {
+		d := (place[a] - place[b] + n) % n
+		return min(d, n-d) > reach
+	})
+	w.afterFault(f, coverage.RingHealed, w.Servers[0])
+}
+
+func (w *World) afterFault(f plan.Fault, m plan.Mark, s *Server) {
+	w.After(time.Duration(f.For), "relief", f.ID, func() {
+		if !w.healed {
+			w.Mark(m, s.Name)
+		}
+	})
+}
+
+func (w *World) flap(f plan.Fault) {
+	a, b := w.serverOf(f).ID, w.otherEnd(f)
+	r := w.dice.Roll(linkPurpose, 1<<58|f.ID)
+	period := r.Between(20*time.Millisecond, 300*time.Millisecond)
+	end := w.now + time.Duration(f.For)
+	if a == b {
+		return
+	}
+	var turn func(by int)
+	turn = func(by int) {
+		w.shutLink(a, b, by)
+		w.shutLink(b, a, by)
+		if by < 0 && (w.now >= end || w.healed) {
+			w.Mark(coverage.FlapEnded, w.server(a).Name)
+			return
+		}
+		w.After(r.Between(period/2, period), "flap", f.ID, func() { turn(-by) })
+	}
+	turn(1)
+}
+
+func (w *World) unclog(l *link) {
+	l.clogged--
+	w.reopen(l)
+}
+
+// swizzle clogs a random half of the servers one by one, and lets them go in another order.
+func (w *World) swizzle(f plan.Fault) {
+	chosen := w.shuffled(f)
+	chosen = chosen[:(len(chosen)+1)/2]
+	r := w.dice.Roll(linkPurpose, 1<<59|f.ID)
+	half := time.Duration(f.For) / 2
+	for _, s := range chosen {
+		part := f
+		begin := r.Between(0, half)
+		part.For = plan.Span(r.Between(half, time.Duration(f.For)) - begin)
+		w.After(begin, "swizzle", f.ID, func() {
+			w.during(part, func(l *link) bool { return l.from == s.ID || l.to == s.ID }, func(l *link) { l.clogged++ }, w.unclog)
+		})
+	}
+}
+
+// storm makes one kind of trouble with packets more frequent.
+func storm(which func(*weather) *uint32) func(*World, plan.Fault) {
+	return func(w *World, f plan.Fault) {
+		ppm := uint32(f.Arg >> 2 % 1_000_001)
+		w.during(f, w.scope(f), func(l *link) { *which(&l.weather) += ppm }, func(l *link) { *which(&l.weather) -= ppm })
+	}
+}
+
+// stretch makes each packet take up to some longer time of its own.
+func (w *World) stretch(f plan.Fault) {
+	most := time.Duration(f.Arg>>2%1_000_001) * 2 * time.Microsecond
+	w.during(f, w.scope(f), func(l *link) { l.weather.stretch += most }, func(l *link) { l.weather.stretch -= most })
+}
+
+// lateAcks lets what a leader hears grow older and older, so slowly that it goes on leading, and then
+// cuts what it says. For a while it hears the acknowledgements of those who have another leader by
+// then. (https://github.com/etcd-io/etcd/issues/20418 is what that can do to a read.)
+func (w *World) lateAcks(f plan.Fault) {
+	s := w.serverOf(f)
+	lag := time.Duration(f.For)
+	slow := f
+	slow.For = plan.Span(3 * lag)
+	w.during(slow, func(l *link) bool { return l.to == s.ID },
+		func(l *link) { l.weather.lag, l.weather.lagging = max(l.weather.lag, lag), w.now },
+		func(l *link) { l.weather.lag = 0 })
+	w.After(lag, "cut", f.ID, func() {
+		if w.healed || !s.Up {
+			return
+		}
+		cut := f
+		cut.For = plan.Span(2 * lag)
+		w.Mark(coverage.HearsThePast, s.Name)
+		w.sever(cut, func(from, _ raft.ID) bool { return from == s.ID })
+	})
+}
+
+// resetPeers breaks connections between servers; datagrams have none, but both ends may believe it.
+func (w *World) resetPeers(f plan.Fault) {
+	in := w.scope(f)
+	w.everyLink(func(l *link) {
+		if !in(l) {
+			return
+		}
+		if w.Plan.Network.Streams {
+			w.resetLink(l)
+			w.Mark(coverage.PeerStreamReset, w.server(l.to).Name)
+		}
+		r := w.dice.Roll(linkPurpose, 1<<60|f.ID<<8|uint64(l.from)<<4|uint64(l.to))
+		w.hint(w.server(l.to), l.from, 30*time.Millisecond, r)
+		w.hint(w.server(l.from), l.to, 300*time.Millisecond, r)
+	})
+}
+
+// cutClient keeps a client from reaching some servers, but not all.
+func (w *World) cutClient(f plan.Fault) {
+	c := w.clientOf(f)
+	r := w.dice.Roll(linkPurpose, 1<<61|f.ID)
+	left := r.UpTo(len(w.Servers))
+	for place := range w.Servers {
+		if place == left || r.UpTo(3) == 0 {
+			continue
+		}
+		c.cut[place]++
+		w.After(time.Duration(f.For), "relief", f.ID, func() {
+			c.cut[place]--
+			if t := c.streams[place]; t != nil && t.gap {
+				t.breakOff() // what was sent meanwhile is missing in it
+			}
+		})
+	}
+}

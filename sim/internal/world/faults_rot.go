@@ -1,0 +1,113 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// scrubEvery is the pause of the scrubber.
+func (w *World) scrubEvery() time.Duration {
+	return cmp.Or(time.Duration(w.Plan.Knobs.Scrub), 2*time.Second)
+}
+
+// TimedDamage is the feature of damage at the moments at which it matters.
+func TimedDamage() Feature {
+	return Feature{Name: "timed damage", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.RotRead, Aim: aServer, Times: 3, Chance: 250_000}, (*World).rotAndRead},
+		{plan.FaultSpec{Kind: plan.RotExport, Aim: at(coverage.SnapshotWritten, 2), Chance: 250_000}, func(w *World, f plan.Fault) { w.rotMeanwhile(f) }},
+		{plan.FaultSpec{Kind: plan.RotInstall, Aim: at(coverage.SnapshotInstalling, 2), Chance: 250_000}, func(w *World, f plan.Fault) {
+			if s := w.serverOf(f); w.rotMeanwhile(f) {
+				s.afterScrub(func() {
+					s.later(time.Duration(f.For)/10, "rot-restart", func() {
+						if !w.healed {
+							w.kill(s, 50*time.Millisecond)
+						}
+					})
+				})
+			}
+		}},
+		{plan.FaultSpec{Kind: plan.RotStage, Aim: at(coverage.SnapshotStaged, 4), Chance: 250_000, Longest: 200 * time.Millisecond}, func(w *World, f plan.Fault) {
+			s := w.serverOf(f)
+			w.kill(s, time.Duration(f.For))
+			if data := s.Disk.Staged.Data; len(data) > 0 {
+				data[len(data)/2] ^= 1
+			}
+		}},
+	}}
+}
+
+// rotAndRead damages a row that a client's conversation or feed needs, and has the client read just there.
+func (w *World) rotAndRead(f plan.Fault) {
+	s, r, l := w.serverOf(f), w.dice.Roll(diskPurpose, 1<<63|f.ID), &w.Checks.Ledger
+	readers := slices.DeleteFunc(slices.Clone(w.Clients), func(c *Client) bool {
+		_, code := l.Chat.Access(chat.DeviceID(c.dev.id))
+		return !c.up || !c.member || c.cursor == 0 || code != chat.OK
+	})
+	if !s.Up || len(readers) == 0 || !w.mayDamage(s) {
+		return
+	}
+	c, there := readers[r.UpTo(len(readers))], int(s.ID)-1
+	uid, n := l.Devices[c.dev.id].UID, 1+r.Next()%c.cursor
+	event, byFeed := w.Checks.FeedEvent(uid, n), r.UpTo(2) == 0
+	where := []row.Range{chat.MessageAt(event.Index), chat.ThreadRange(event.Conversation, event.From, event.From)}
+	if byFeed {
+		where[1] = chat.FeedRange(uid, n, n)
+	}
+	rows, err := s.Disk.Scan(where[r.UpTo(3)/2])
+	if err != nil || len(rows) == 0 || event.Kind != chat.MessageEvent {
+		return
+	}
+	how := []func(*disk.Disk, row.Row) disk.Scar{disk.RemoveRow, disk.RemoveRow, disk.ChangeRow}[r.UpTo(3)]
+	s.Disk.AddScar(how(s.Disk, rows[0]))
+	w.say(tape.Node(s.ID), "a row of table %s is damaged", rows[0].Table.Name)
+	w.Mark(coverage.DamagedRowRead, s.Name)
+	if byFeed {
+		c.EndSecondFeed()
+		c.BeginSecondFeed(there, n-1)
+		return
+	}
+	members, direct := l.Chat.Members(event.Conversation)
+	page := replica.History{Members: members, Before: event.From + 1 + r.Next()%2, Limit: w.Plan.Knobs.Page}
+	if !direct {
+		page.Conversation = event.Conversation
+	}
+	c.aside(there, replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: page})
+}
+
+// rotMeanwhile loses a row, and has the snapshot that the disk is busy with take until the scrubber comes by.
+func (w *World) rotMeanwhile(f plan.Fault) bool {
+	s := w.serverOf(f)
+	if !s.Up || s.Status.Quarantine != "" || s.Status.Mending != "" || !w.mayDamage(s) || !disk.LoseRow(s.Disk, w.dice.Roll(diskPurpose, 1<<63|f.ID)) {
+		return false
+	}
+	w.say(tape.Node(s.ID), "a row is gone")
+	s.unscrubbed = []func(){}
+	s.later(2*w.scrubEvery(), "relief", s.scrubbed)
+	return true
+}
+
+// afterScrub does something now or, after rotMeanwhile, when the scrubber has come by.
+func (s *Server) afterScrub(do func()) {
+	if s.unscrubbed == nil {
+		do()
+		return
+	}
+	s.unscrubbed = append(s.unscrubbed, do)
+}
+
+// scrubbed lets go what has waited. It races with what the scrubber has to say.
+func (s *Server) scrubbed() {
+	for _, do := range s.unscrubbed {
+		s.later(2*s.shellDelay(), "snapshot-done", do)
+	}
+	s.unscrubbed = nil
+}

@@ -1,0 +1,120 @@
+package world
+
+import (
+	"fmt"
+
+	"parley/core/raft"
+	"parley/sim/plan"
+)
+
+func aServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	f.On = plan.Target(fmt.Sprintf("n%d", 1+r.UpTo(p.Voters+p.Spares/2)))
+}
+
+func aClient(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	f.On = plan.Target(fmt.Sprintf("c%d", r.UpTo(max(1, p.Clients))))
+}
+
+func theLeader(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheLeader }
+
+func theNext(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
+
+func nobody(*plan.Roll, *plan.Plan, *plan.Fault) {}
+
+// someServer aims at any server, or at one in an interesting place.
+func someServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	if r.Ppm(500_000) {
+		aServer(r, p, f)
+		return
+	}
+	f.On = plan.RoleTargets()[r.UpTo(len(plan.RoleTargets()))]
+}
+
+// resolve finds whom a target means now.
+func (w *World) resolve(t plan.Target) (plan.Target, bool) {
+	var s *Server
+	switch t {
+	case plan.TheLeader:
+		s = w.leader()
+	case plan.TheNext:
+		s = w.next()
+	case plan.TheLongest:
+		s = w.best(func(s *Server) uint64 { return uint64(s.Status.Raft.Last.Term)<<40 | uint64(s.Status.Raft.Last.Index) })
+	case plan.TheSaver:
+		s = w.best(func(s *Server) uint64 {
+			if s.Disk.InFlight == nil {
+				return 0
+			}
+			return uint64(len(s.Disk.InFlight.Append)) + 1
+		})
+	case plan.TheSole:
+		s = w.best(func(s *Server) uint64 { return uint64(w.held(s)) })
+	case plan.TheLaggard:
+		lead := w.leader()
+		s = w.best(func(s *Server) uint64 {
+			if lead == nil || s == lead || s.Status.Raft.Last.Index >= lead.Status.Raft.Last.Index {
+				return 0
+			}
+			return uint64(lead.Status.Raft.Last.Index - s.Status.Raft.Last.Index)
+		})
+	default:
+		return t, true
+	}
+	if s == nil {
+		return "", false
+	}
+	return s.Name, true
+}
+
+// best is the live server with the highest score above nothing, the lowest id of several.
+func (w *World) best(score func(*Server) uint64) *Server {
+	var best *Server
+	most := uint64(0)
+	for _, s := range w.Servers {
+		if s.Up {
+			if n := score(s); n > most {
+				best, most = s, n
+			}
+		}
+	}
+	return best
+}
+
+// next is who leads next if nothing comes in between.
+func (w *World) next() *Server {
+	lead := w.leader()
+	if lead == nil {
+		return nil
+	}
+	for _, s := range w.Servers {
+		if s.Up && s != lead {
+			return s
+		}
+	}
+	return nil
+}
+
+// held is how many entries at the end of a server's disk no other disk has.
+func (w *World) held(s *Server) int {
+	n := 0
+	for i := s.Disk.Last(); i > s.Disk.Compact.Index; i-- {
+		e, _ := s.Disk.Entry(i)
+		for _, o := range w.Servers {
+			if other, ok := o.Disk.Entry(i); o != s && (ok && other.Chain == e.Chain || o.Disk.Compact.Index >= i) {
+				return n
+			}
+		}
+		n++
+	}
+	return n
+}
+
+func (w *World) serverOf(f plan.Fault) *Server {
+	_, id := f.On.Place()
+	return w.server(raft.ID(id))
+}
+
+func (w *World) clientOf(f plan.Fault) *Client {
+	_, n := f.On.Place()
+	return w.Clients[n]
+}

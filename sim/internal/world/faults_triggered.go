@@ -1,0 +1,81 @@
+package world
+
+import (
+	"time"
+
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// Faults that wait for a mark before they strike: random times rarely hit a narrow moment.
+
+// moment is one to wait for, and of how many in a row one is drawn.
+type moment struct {
+	mark plan.Mark
+	nth  int
+}
+
+func moments() []moment {
+	return []moment{{coverage.ElectionWon, 6}, {coverage.LeaderUnsaved, 4}, {coverage.LeaderCommitted, 4}, {coverage.LeaderDeposed, 4}, {coverage.CampaignBegun, 6}, {coverage.VoteUnsaved, 8},
+		{coverage.VoteTold, 8}, {coverage.SaveUntold, 300}, {coverage.TransferBegun, 2}, {coverage.ReadWaiting, 60}, {coverage.SnapshotSending, 4}, {coverage.SnapshotHalf, 4},
+		{coverage.SnapshotInstalling, 4}}
+}
+
+func aMoment(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+	m := moments()[r.UpTo(len(moments()))]
+	f.On, f.When, f.Nth = plan.ThatOne, m.mark, r.LogUpTo(m.nth)
+	f.At /= 4 // it may have to wait
+}
+
+func anInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+	f.On, f.When, f.Nth = plan.ThatOne, coverage.SnapshotInstalling, r.LogUpTo(4)
+	f.At /= 4
+}
+
+// at aims at whom a mark is about, one of the first n times that it is made.
+func at(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
+	return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+		f.On, f.When, f.Nth, f.At = plan.ThatOne, m, r.LogUpTo(n), f.At/2
+	}
+}
+
+// TriggeredFaults is the feature of faults that wait for a mark.
+func TriggeredFaults() Feature {
+	return Feature{Name: "triggered faults", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.CrashWhen, Aim: aMoment, Times: 2}, (*World).strikeCrash},
+		{plan.FaultSpec{Kind: plan.PauseWhen, Aim: aMoment}, func(w *World, f plan.Fault) { w.pause(w.serverOf(f), time.Duration(f.For)) }},
+		{plan.FaultSpec{Kind: plan.IsolateWhen, Aim: aMoment}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.CrashMidway, Aim: someServer}, func(w *World, f plan.Fault) {
+			if s := w.serverOf(f); s.Up {
+				s.midway = &f
+			}
+		}},
+		{plan.FaultSpec{Kind: plan.Orphan, Aim: anInstall, Shortest: 300 * time.Millisecond}, func(w *World, f plan.Fault) {
+			w.serverOf(f).stall(f)
+			if lead := w.leader(); lead != nil {
+				w.kill(lead, time.Duration(f.For))
+			}
+		}},
+	}}
+}
+
+// dieMidway cuts an output short at a drawn place. What is left may be done in any order, so every
+// subset could have been.
+func (s *Server) dieMidway() bool {
+	f, out := s.midway, &s.Out
+	if f == nil || s.w.healed || out.Save == nil && len(out.Replies) == 0 {
+		return false
+	}
+	s.midway = nil
+	r := s.w.dice.Roll(lifePurpose, 1<<57|f.ID)
+	out.Sends = out.Sends[:r.UpTo(len(out.Sends)+1)]
+	if r.UpTo(2) == 0 {
+		out.Save = nil
+	}
+	if r.UpTo(2) == 0 {
+		out.Attached, out.Pushes, out.Closings = nil, nil, nil
+		out.Replies = nil
+	}
+	s.w.Mark(coverage.DiedMidway, s.Name)
+	return true
+}

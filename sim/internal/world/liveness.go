@@ -1,0 +1,419 @@
+package world
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/result"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// The checker "liveness". In the second phase of a run the core owes what is promised, and each debt has a
+// time within which it is to be paid. One that is overdue is a failure that names the debt, unless the
+// world knows an excuse: a small proof that can be checked (liveness_minority.go).
+
+// needlessAtMost elections with an excuse are allowed, for each exile.
+const needlessAtMost = 2
+
+// living is the second phase while it lasts.
+type living struct {
+	began   time.Duration
+	limits  limits
+	leader  raft.ID       // settled: all of the core follow it; 0: not yet
+	term    raft.Term     // then
+	late    time.Duration // when a stream of the core last carried what was sent before all healed
+	haunted time.Duration // when one of the core last took a late copy for a sign of life from its leader
+	handing bool          // the leader was asked to hand over: an election is due
+	heir    raft.ID       // outside the core, who was told to stand
+	lateFor raft.Term     // a server was told to stand for this term before all healed, and heard it afterwards
+	excused int
+	commit  debt                        // of the leader's log
+	applied [plan.MaxMachines + 1]debt  // by replica
+	chunks  [plan.MaxMachines + 1]piece // the last of a snapshot that each has got …
+	pieces  uint64                      // … and how many there were
+}
+
+// debt is something to be reached, and since when nothing has been done about it.
+type debt struct {
+	goal  raft.Index
+	got   raft.Index // of the way there
+	since time.Duration
+}
+
+// open notes how far it has got, and gives how long it has been since the last step. A goal that is reached
+// gives way to the next.
+func (d *debt) open(got, next raft.Index, now time.Duration) time.Duration {
+	if got > d.got { // some worlds send one entry at a time
+		d.got, d.since = got, now
+	}
+	if got >= d.goal {
+		d.goal, d.since = next, now
+	}
+	if got >= d.goal {
+		return 0
+	}
+	return now - d.since
+}
+
+// piece is how far a snapshot has come.
+type piece struct {
+	at     raft.Index
+	offset uint64
+}
+
+// duty is the second phase, or several.
+func (w *World) duty() {
+	for _, l := range w.Plan.Phases() {
+		w.trial(&l)
+	}
+}
+
+func (w *World) trial(l *plan.Liveness) {
+	if w.failure != nil || l.For == 0 {
+		return
+	}
+	w.heal()
+	if !w.Plan.Beyond && w.outnumbered() { // and only a minority can be kept down
+		w.findAll(w.condemned)
+	}
+	if w.failure != nil || w.Plan.Beyond || w.atlas.excused() { // nothing is promised
+		return
+	}
+	w.banish(l.Exiles)
+	w.level(l.Even)
+	for _, s := range w.core() {
+		if s.leaving { // what was ordered during the chaos is over, too
+			s.crash()
+			s.start()
+		}
+	}
+	w.history.phase("liveness")
+	w.finishChanges()
+	w.living = &living{began: w.now, limits: w.limits()}
+	probe := w.probe(time.Duration(l.For)) // who has nothing to save may lead for ever with a disk that is worn
+	w.await(result.LeaderDeadline, w.unsettled)
+	w.tempt(w.now + time.Duration(l.For))
+	w.run(w.now + time.Duration(l.For))
+	if w.living.leader == 0 { // nobody could know whose rows are right, and so there was no debt
+		w.await(result.LeaderDeadline, w.unsettled)
+	}
+	w.handOver()
+	probe.script = probe.script[:probe.item]
+	owed := func() string { return w.owed(probe) }
+	w.await(result.AnswerDeadline, owed)
+	w.living, w.even = nil, false
+	w.pardon()
+	for _, s := range w.Servers {
+		if s.Up && s.Status.Resigning {
+			s.crash()
+		}
+	}
+}
+
+// level makes all links and clocks alike, if that is wanted.
+func (w *World) level(even bool) {
+	w.even = even
+	for _, s := range w.Servers {
+		if even {
+			s.setRate(0)
+		}
+	}
+}
+
+// caughtUp counts what the core has applied, and pieces of snapshots: who gets more, however slowly, is
+// catching up.
+func (w *World) caughtUp() uint64 {
+	n := w.living.pieces
+	for _, s := range w.core() {
+		n += uint64(s.Status.Applied)
+	}
+	return n
+}
+
+// await lets the world go on until nothing is owed any more. While the core applies more, however slowly, it
+// is on its way. Nobody owes anything while nobody can know whose rows are right: then writes stop.
+func (w *World) await(kind result.Deadline, debt func() string) {
+	owed := func() string {
+		if w.atlas.excused() {
+			return ""
+		}
+		return debt()
+	}
+	w.Checks.Looked("liveness")
+	limit := w.living.limits.of(kind)
+	since, had, hottest := w.now, w.caughtUp(), time.Duration(0)
+	paid := w.failure == nil && w.runUntil(time.Hour, func() bool {
+		if now := w.caughtUp(); kind != result.HandOverDeadline && now > had {
+			since, had = w.now, now
+		}
+		if kind == result.LeaderDeadline {
+			since = max(since, w.living.haunted)
+		}
+		hottest = max(hottest, w.now-since)
+		return owed() == "" || w.now-since > limit
+	}) && owed() == ""
+	if !paid {
+		w.fail("liveness", "%s: %v after it was due, with %s: %s", result.DeadlineNames[kind], limit, w.wrong(), owed())
+	}
+	w.took(kind, hottest, limit)
+}
+
+// haunts notes that one of the core has heard a late copy of what its leader sent in this term. Nobody can tell that
+// from a leader that lives, so nobody stands until the copies end; streams, which production has, carry none.
+func (w *World) haunts(s *Server, p *packet) {
+	m, role := p.msg.Raft, s.Status.Raft.Role
+	if w.living != nil && !w.exiles.holds(s.ID) && p.which == tape.Late &&
+		m != nil && m.Kind == raft.Append && m.Term == role.Term && m.From == role.Leader {
+		w.living.haunted = w.now
+	}
+}
+
+// noteLateTransfer notes a TimeoutNow that was on its way when all healed. Its receiver cannot know that the transfer was given up.
+func (w *World) noteLateTransfer(p *packet) {
+	if l, m := w.living, p.msg.Raft; l != nil && m != nil && m.Kind == raft.TimeoutNow && p.sent < l.began {
+		l.lateFor = max(l.lateFor, m.Term+1)
+	}
+}
+
+// wrong says what is wrong for good.
+func (w *World) wrong() string {
+	text := ""
+	for _, s := range w.Servers {
+		if how := w.exiles.how[s.ID]; how != "" {
+			text += fmt.Sprintf("n%d %s, ", s.ID, how)
+		}
+	}
+	if text == "" {
+		return "nothing wrong"
+	}
+	return text[:len(text)-2]
+}
+
+// unsettled says why there is no leader yet that all of the core follow.
+func (w *World) unsettled() string {
+	l := w.living
+	l.leader = 0
+	lead := w.leader()
+	switch {
+	case lead == nil:
+		return "nobody leads"
+	case w.now < l.began+w.patience():
+		return "a leader may still resign for what it did not hear before all healed"
+	case w.exiles.holds(lead.ID):
+		return fmt.Sprintf("n%d leads, from outside the core", lead.ID)
+	case lead.Status.Quarantine != "": // core/raft/unfit.go
+		return fmt.Sprintf("n%d leads in quarantine, until another has its log", lead.ID)
+	case w.Plan.Prefer && (w.now < lead.won+timing.PreferWithin || lead.Status.Raft.Transfer != 0):
+		return fmt.Sprintf("n%d has only just won, and may hand over to a lower voter", lead.ID)
+	case lead.FirstCommit != lead.Status.Raft.Role.Term:
+		return fmt.Sprintf("n%d leads term %d and has committed nothing in it", lead.ID, lead.Status.Raft.Role.Term)
+	}
+	role := lead.Status.Raft.Role
+	for _, s := range w.core() {
+		switch r := s.Status.Raft.Role; {
+		case r.Term != role.Term || r.Leader != lead.ID:
+			return fmt.Sprintf("n%d leads term %d; n%d is in term %d and follows n%d", lead.ID, role.Term, s.ID, r.Term, r.Leader)
+		case s.Disk.InFlight != nil && s.SaveAt < l.began:
+			return fmt.Sprintf("n%d still saves what it began before all healed", s.ID)
+		}
+		for _, o := range w.core() { // a stream keeps its order, so what is sent now waits for what was
+			if late := w.link(s.ID, o.ID).last - w.now; late > timing.ElectionBase/10 {
+				l.late = w.now
+				return fmt.Sprintf("the stream from n%d to n%d still carries what was sent before all healed, for %v", s.ID, o.ID, late)
+			}
+		}
+	}
+	if w.now-l.late < w.patience() { // what a leader has heard since then counts
+		return "the streams have only just come up to date"
+	}
+	l.leader, l.term, l.handing = lead.ID, role.Term, false
+	l.commit = debt{since: w.now}
+	for i := range l.applied {
+		l.applied[i] = debt{since: w.now}
+	}
+	return ""
+}
+
+// lively looks at a replica that has just taken a step in the second phase.
+func (w *World) lively(s *Server, in replica.Input) {
+	l := w.living
+	if l == nil || w.exiles.holds(s.ID) || !s.member() || w.atlas.excused() {
+		return
+	}
+	if l.fed(s, in) {
+		l.applied[s.ID].since = w.now
+	}
+	if l.leader == 0 {
+		return
+	}
+	w.Checks.Looked("liveness")
+	if l.handing && s.ID == l.leader {
+		l.heirs(w, s.Out.Sends)
+	}
+	st := &s.Status.Raft
+	switch {
+	case l.handing || w.server(l.leader).Status.Resigning: // it may take more than one heir
+	case st.Role.Term > l.term, s.ID == l.leader && st.Role.Kind != raft.Leader:
+		w.needless(s)
+		return
+	case s.ID == l.leader:
+		open := l.commit.open(st.Commit, st.Last.Index, w.now)
+		if !w.abreast(st.Commit) { // it waits for one who owes catching up
+			l.commit.since, open = w.now, 0
+		}
+		if w.took(result.CommitDeadline, open, l.limits.commit); open > l.limits.commit {
+			w.fail("liveness", "commit: n%d leads term %d with %s, and entry %d is not committed after %v (commit %d)",
+				s.ID, l.term, w.wrong(), l.commit.goal, open, st.Commit)
+		}
+	}
+	w.catchesUp(s)
+}
+
+// abreast says that a majority has all up to an entry and can save more, by the core alone.
+func (w *World) abreast(i raft.Index) bool {
+	return w.those(func(s *Server) bool {
+		return !w.exiles.holds(s.ID) && s.Up && s.Status.Raft.Last.Index >= i && !s.Status.Crowded
+	}).Decides(w.Checks.Members())
+}
+
+// catchesUp demands of a replica that it gets on with what is committed.
+func (w *World) catchesUp(s *Server) {
+	l := w.living
+	d := &l.applied[s.ID]
+	open := d.open(s.Status.Applied, raft.Index(len(w.Checks.Log)), w.now)
+	if open > l.limits.catchUp {
+		if why := w.lastCopyOutside(s.Status.Applied + 1); why != "" {
+			d.since = w.now
+			return
+		}
+		w.fail("liveness", "catch-up: with %s, n%d has applied %d entries; entry %d was committed %v ago", w.wrong(), s.ID,
+			s.Status.Applied, d.goal, open)
+	}
+	w.took(result.CatchUpDeadline, open, l.limits.catchUp)
+}
+
+// fed says that a replica has got something new of a snapshot.
+func (l *living) fed(s *Server, in replica.Input) bool {
+	p, ok := in.(replica.Peer)
+	if !ok || p.Message.Chunk == nil {
+		return false
+	}
+	c, was := p.Message.Chunk, &l.chunks[s.ID]
+	now := piece{c.Mark.Index, c.Offset + uint64(len(c.Data))}
+	if now.at < was.at || now.at == was.at && now.offset <= was.offset {
+		return false
+	}
+	*was = now
+	l.pieces++
+	return true
+}
+
+// heirs notes who is told to stand.
+func (l *living) heirs(w *World, sends []replica.PeerMessage) {
+	for i := range sends {
+		if m := sends[i].Raft; m != nil && m.Kind == raft.TimeoutNow && w.exiles.holds(m.To) {
+			l.heir = m.To
+		}
+	}
+}
+
+// needless: the core had a leader that all could hear, and elects again.
+func (w *World) needless(s *Server) {
+	l, role := w.living, s.Status.Raft.Role
+	why := w.termFromOutside(role.Term)
+	l.excused++
+	switch {
+	case why == "" && role.Term == l.lateFor:
+		why = "a TimeoutNow was on its way when all healed"
+		l.excused-- // the limit is for what exiles cause
+	case why == "":
+		w.fail("liveness", "needless election: n%d led term %d with %s, and now n%d is a %v in term %d", l.leader, l.term, w.wrong(), s.ID, role.Kind, role.Term)
+	case l.excused > needlessAtMost*len(w.exiled):
+		w.fail("liveness", "elections without end: %d, of which the last is excused (%s)", l.excused, why)
+	}
+	w.say(tape.Who{}, "an election, excused: %s", why)
+	l.leader, l.handing = 0, false
+	w.After(0, "unsettled", 0, func() { w.await(result.LeaderDeadline, w.unsettled) })
+}
+
+// handOver has the leader of the core resign, under load: a transfer must come to its end.
+func (w *World) handOver() {
+	l := w.living
+	if w.failure != nil || l.leader == 0 || len(w.voting(w.core())) < 2 {
+		return
+	}
+	old := w.server(l.leader)
+	l.handing = true
+	w.say(tape.Who{}, "n%d is asked to hand over", old.ID)
+	old.take(replica.Resign{})
+	kind := result.HandOverDeadline
+	if len(w.exiled) > 0 {
+		kind = result.LeaderDeadline // the heir may be an exile, who takes a term and cannot win it
+	}
+	w.await(kind, func() string {
+		if why := w.heirOutside(); why != "" {
+			w.say(tape.Who{}, "a transfer, excused: %s", why)
+			return ""
+		}
+		if lead := w.leader(); lead == nil || lead == old {
+			return fmt.Sprintf("transfer: n%d was asked to hand over and nobody else leads (its last entry is %d, commit %d, transfer to n%d)",
+				old.ID, old.Status.Raft.Last.Index, old.Status.Raft.Commit, old.Status.Raft.Transfer)
+		}
+		return ""
+	})
+	old.later(timing.StopLimit, "stop-limit", func() { // else successors that prefer it could hand back to it for ever
+		if w.living == l && l.leader == 0 {
+			old.crash()
+			old.start()
+		}
+	})
+	w.await(result.LeaderDeadline, w.unsettled)
+}
+
+// owed says what the core still owes after the load has ended.
+func (w *World) owed(probe *Client) string {
+	if !probe.member || len(probe.ops) > 0 || probe.asking || !probe.finished {
+		return "answers: " + probe.state()
+	}
+	if w.living.leader == 0 {
+		if why := w.unsettled(); why != "" {
+			return "leader: " + why
+		}
+	}
+	for _, s := range w.core() {
+		if int(s.Status.Applied) != len(w.Checks.Log) {
+			return fmt.Sprintf("catch-up: n%d has applied %d of %d committed entries", s.ID, s.Status.Applied, len(w.Checks.Log))
+		}
+	}
+	for _, c := range w.Clients {
+		if c.feed.sub == 0 || w.exiles.holds(c.feed.stream.server.ID) {
+			continue
+		}
+		a, code := c.feed.stream.server.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
+		if code == chat.OK && c.cursor < a.Length {
+			return fmt.Sprintf("feed: c%d, attached to n%d, has been shown %d of %d events", c.Number, c.feed.stream.server.ID, c.cursor, a.Length)
+		}
+	}
+	return ""
+}
+
+// probe is a client that comes now, and keeps the core busy.
+func (w *World) probe(length time.Duration) *Client {
+	n := len(w.Clients)
+	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), user: user{Account: n, signup: true}}
+	kinds := []plan.OpKind{plan.DoSend, plan.DoSend, plan.DoList, plan.DoSend, plan.DoHistory}
+	r := w.dice.Roll(opPurpose, uint64(n)<<32)
+	for i := range int((length + min(w.living.limits.leader, 2*time.Minute)) / (5 * time.Millisecond)) {
+		c.script = append(c.script, plan.Op{ID: uint64(n)<<32 + uint64(i) + 1, Client: n, Kind: kinds[i%len(kinds)], To: r.UpTo(n + 1),
+			Rest: plan.Span(r.Between(0, 20*time.Millisecond))})
+	}
+	w.Clients = append(w.Clients, c)
+	c.up = true
+	c.next()
+	return c
+}

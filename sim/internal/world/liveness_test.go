@@ -1,0 +1,256 @@
+package world
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/sim/internal/result"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// secondPhase runs a calm plan of five replicas into its second phase, with these exiles, and lets plant
+// do harm when the core has its leader.
+func secondPhase(exiles []plan.Exile, plant func(w *World)) *World {
+	p := calm(3)
+	p.Voters = 5
+	p.Liveness = plan.Liveness{For: plan.Span(time.Second), Exiles: exiles}
+	w := start(p)
+	w.run(1500 * time.Millisecond)
+	if plant != nil {
+		var due func()
+		due = func() {
+			if w.living != nil && w.living.leader != 0 {
+				plant(w)
+				return
+			}
+			w.After(10*time.Millisecond, "due", 0, due)
+		}
+		w.After(0, "due", 0, due)
+	}
+	w.duty()
+	return w
+}
+
+// With any of the things that can be wrong for good the core pays what it owes, and then all heals.
+func TestTheCoreLivesWithAnyExile(t *testing.T) {
+	t.Parallel()
+	for _, how := range []plan.Wrong{plan.Down, plan.Asleep, plan.CutOff, plan.Mute, plan.HardOfHearing, plan.Bridged, plan.Whispers, plan.FarOff, plan.WornDisk} {
+		for _, on := range []plan.Target{plan.TheLeader, "n5"} {
+			w := secondPhase([]plan.Exile{{On: on, How: how}}, nil)
+			if w.failure != nil {
+				t.Errorf("%s %s: %v", on, how, w.failure)
+				continue
+			}
+			if len(w.exiled) != 1 || w.exiled[0].On == plan.TheLeader {
+				t.Errorf("%s %s: exiled %v", on, how, w.exiled)
+			}
+			if w.recover(); w.failure != nil {
+				t.Errorf("%s %s, all healed: %v", on, how, w.failure)
+			}
+		}
+	}
+}
+
+// What is wrong with an exile is what it says.
+func TestExilesAreWhatTheyAreCalled(t *testing.T) {
+	reach := func(w *World, id raft.ID) (hears, heard int) {
+		for _, s := range w.core() {
+			if w.open(s.ID, id) {
+				hears++
+			}
+			if w.open(id, s.ID) {
+				heard++
+			}
+		}
+		return hears, heard
+	}
+	for how, want := range map[plan.Wrong][2]int{plan.Down: {4, 4}, plan.Asleep: {4, 4}, plan.CutOff: {0, 0}, plan.Mute: {4, 0}, plan.HardOfHearing: {0, 4},
+		plan.Bridged: {1, 1}, plan.Whispers: {4, 1}, plan.FarOff: {4, 4}, plan.WornDisk: {4, 4}} {
+		p := calm(3)
+		p.Voters = 5
+		w := start(p)
+		w.run(time.Second)
+		w.banish([]plan.Exile{{On: "n2", How: how, Arg: 1}})
+		s := w.server(2)
+		if hears, heard := reach(w, 2); hears != want[0] || heard != want[1] {
+			t.Errorf("%s: n2 hears %d of the core and is heard by %d, want %v", how, hears, heard, want)
+		}
+		if down, asleep := !s.Up, s.Paused; down != (how == plan.Down) || asleep != (how == plan.Asleep) {
+			t.Errorf("%s: n2 is down: %t, asleep: %t", how, down, asleep)
+		}
+		if far := w.exiles.lag(2, 1) > timing.ElectionBase; far != (how == plan.FarOff) {
+			t.Errorf("%s: far off: %t", how, far)
+		}
+		saves, took := s.saves, time.Duration(0)
+		w.runUntil(3*time.Second, func() bool {
+			if s.saves > saves && s.Disk.InFlight != nil {
+				took = max(took, w.now-s.SaveAt)
+			}
+			return took > 30*time.Millisecond
+		})
+		if worn := took > 30*time.Millisecond; worn != (how == plan.WornDisk) {
+			t.Errorf("%s: a save took %v", how, took)
+		}
+		w.pardon()
+		w.heal()
+		if hears, heard := reach(w, 2); hears+heard != 10 || !s.Up || s.Paused {
+			t.Errorf("%s: not pardoned: hears %d, heard by %d", how, hears, heard)
+		}
+	}
+}
+
+// A leader that moves far off loses the lead, even if what was sent to and by a replica that was far off
+// itself until now is still under way.
+func TestWhoMovesFarOffLeadsNoMore(t *testing.T) {
+	for _, streams := range []bool{false, true} {
+		p := calm(3)
+		p.Voters, p.Network.Streams = 3, streams
+		w := start(p)
+		w.run(time.Second)
+		w.heal()
+		lead := w.leader()
+		other := w.Servers[int(lead.ID)%3]
+		w.banish([]plan.Exile{{On: other.Name, How: plan.FarOff}})
+		w.run(w.now + time.Second)
+		if w.leader() != lead {
+			t.Fatalf("streams %t: %s led, and does so no more", streams, lead.Name)
+		}
+		w.pardon()
+		w.banish([]plan.Exile{{On: lead.Name, How: plan.FarOff}})
+		w.run(w.now + farOff + 5*timing.ElectionBase)
+		if now := w.leader(); now == nil || now == lead {
+			t.Errorf("streams %t: %s is far off, and nobody else leads", streams, lead.Name)
+		}
+	}
+}
+
+// What the core owes and does not pay is a failure that names the debt.
+func TestDebtsOfTheCoreAreNamed(t *testing.T) {
+	cutAll := func(w *World) {
+		for from := range w.exiles.cut {
+			for to := range w.exiles.cut {
+				w.exiles.cut[from][to] = true
+			}
+		}
+	}
+	for _, bug := range []struct {
+		name, says string
+		plant      func(w *World)
+	}{
+		{"a leader that stops for no reason", "needless election", func(w *World) {
+			w.server(w.living.leader).Paused = true
+		}},
+		{"nobody can talk to anybody", "nobody leads", func(w *World) {
+			w.living.leader = 0
+			cutAll(w)
+			w.run(w.now + time.Second)
+			w.await(result.LeaderDeadline, w.unsettled)
+		}},
+		{"nothing is committed", "commit: ", func(w *World) {
+			w.living.commit = debt{goal: 1 << 40, got: 1 << 39, since: w.now - w.living.limits.commit}
+		}},
+		{"a follower is left behind", "catch-up: ", func(w *World) {
+			w.living.applied[1] = debt{goal: 1 << 40, got: 1 << 39, since: w.now - w.living.limits.catchUp}
+			w.living.applied[2], w.living.applied[3] = w.living.applied[1], w.living.applied[1]
+		}},
+		{"a leader that does not hand over", "transfer: ", func(w *World) {
+			for _, s := range w.core() {
+				s.Paused = true
+			}
+			w.handOver()
+		}},
+		{"elections without end", "elections without end", func(w *World) {
+			w.living.excused = 100
+			w.server(5).Disk.Hard.Term = 1 << 20 // an excuse, but once too often
+			w.needless(w.server(w.living.leader))
+		}},
+	} {
+		w := secondPhase([]plan.Exile{{On: "n5", How: plan.CutOff}}, bug.plant)
+		if w.failure == nil || w.failure.Checker != "liveness" || !strings.Contains(w.failure.Text, bug.says) {
+			t.Errorf("%s: %v, want liveness to say %q", bug.name, w.failure, bug.says)
+		}
+	}
+}
+
+// An excuse is a fact: it holds while it is one, and not longer.
+func TestExcusesAreFacts(t *testing.T) {
+	w := start(calm(3))
+	w.run(1500 * time.Millisecond)
+	w.banish([]plan.Exile{{On: "n3", How: plan.CutOff}})
+	last := raft.Index(len(w.Checks.Log))
+	if why := w.lastCopyOutside(last); why != "" {
+		t.Errorf("two of three disks have entry %d, and yet: %s", last, why)
+	}
+	for _, s := range w.core() {
+		s.Disk.Log = s.Disk.Log[:0]
+	}
+	if why := w.lastCopyOutside(last); !strings.Contains(why, "last intact copy on n3, outside the core") {
+		t.Errorf("only n3 has entry %d, but the excuse is %q", last, why)
+	}
+	w.server(3).Disk.Log = nil
+	if why := w.lastCopyOutside(last); why != "" {
+		t.Errorf("nobody has entry %d, and yet: %s", last, why)
+	}
+	term := w.server(3).Disk.Hard.Term
+	if why := w.termFromOutside(term); !strings.Contains(why, "n3, outside the core") {
+		t.Errorf("n3 is in term %d, but the excuse is %q", term, why)
+	}
+	if why := w.termFromOutside(term + 1); why != "" {
+		t.Errorf("nobody outside is in term %d, and yet: %s", term+1, why)
+	}
+}
+
+// While nobody can know whose rows are right nothing is owed. When somebody can, it is.
+func TestADebtIsDueWhenItsExcuseEnds(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		after func(w *World)
+		fails bool
+	}{
+		{"all goes on", func(*World) {}, false},
+		{"nobody leads", func(w *World) {
+			for _, s := range w.core() {
+				s.crash()
+			}
+		}, true},
+	} {
+		w := underWay(t, 3, func(p *plan.Plan) { p.Voters = 4 })
+		r := chat.MessageRow(chat.Message{Index: 1 << 40, Conversation: 1 << 40, Body: "astray"})
+		half := w.Servers[:2]
+		w.After(time.Millisecond, "even", 0, func() {
+			for _, s := range half {
+				s.Disk.Put(r, nil)
+			}
+			w.astray = append(w.astray, r)
+		})
+		w.After(200*time.Millisecond, "not even", 0, func() {
+			for _, s := range half {
+				s.Disk.Remove(r, nil)
+			}
+			c.after(w)
+		})
+		w.trial(&plan.Liveness{For: plan.Span(time.Second)})
+		if failed := w.failure != nil; failed != c.fails {
+			t.Errorf("%s: %v", c.name, w.failure)
+		}
+	}
+}
+
+// Late copies of what a leader sent keep the others from missing it for up to a minute after its death. Until then
+// nobody owes a new leader, and then it comes.
+func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
+	w := underWay(t, 1, func(p *plan.Plan) {
+		p.Network.LatePpm, p.Network.LateMax = 1_000_000, plan.Span(time.Minute)
+	})
+	w.load(w.leader(), func() bool { return !w.healed }) // it has much to say
+	w.run(w.now + 6*time.Second)
+	died, owed := w.now, w.limits().leader
+	w.trial(&plan.Liveness{For: plan.Span(time.Second), Exiles: []plan.Exile{{On: plan.TheLeader, How: plan.Down}}})
+	if w.failure != nil || w.now < died+owed {
+		t.Errorf("%v; %v after its death, and a leader is owed within %v", w.failure, w.now-died, owed)
+	}
+}

@@ -1,0 +1,142 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/session"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// Mark notes that something happened to somebody, and wakes the faults that wait for it.
+func (w *World) Mark(m plan.Mark, on plan.Target) {
+	w.stats.Marks[m]++
+	for i := range w.lurking {
+		l := &w.lurking[i]
+		if l.fault.When != m || l.left == 0 || w.now < time.Duration(l.fault.At) || w.healed {
+			continue
+		}
+		if l.left--; l.left == 0 {
+			f := l.fault
+			if f.On == plan.ThatOne {
+				f.On = on
+			}
+			w.After(1, "fault", f.ID, func() { w.strike(f) }) // not in the same instant: a pinned plan could strike first
+		}
+	}
+}
+
+// waitingFault is a fault that waits for a mark.
+type waitingFault struct {
+	fault plan.Fault
+	left  int // occurrences to come
+}
+
+// MarkIf makes a mark if something is so.
+func (w *World) MarkIf(so bool, m plan.Mark, on plan.Target) {
+	if so {
+		w.Mark(m, on)
+	}
+}
+
+// died marks in what state a server dies.
+func (w *World) died(s *Server) {
+	if s.Disk.InFlight != nil {
+		w.Mark(coverage.DiedSaving, s.Name)
+	}
+	if s.untold {
+		w.Mark(coverage.DiedUntold, s.Name)
+	}
+	if w.now-s.born < 200*time.Millisecond {
+		w.Mark(coverage.ShortLife, s.Name)
+	}
+}
+
+// returned marks how a server comes back: a majority may have gone on without it.
+func (w *World) returned(s *Server) {
+	further := 0
+	for _, o := range w.Servers {
+		if o.Up && o.Status.Raft.Last.Index > s.Disk.Last() {
+			further++
+		}
+	}
+	w.MarkIf(2*further > len(w.members()), coverage.CameBackBehind, s.Name)
+}
+
+// woke marks what a server finds that was paused.
+func (w *World) woke(s *Server, inbox int) {
+	if inbox > 50 {
+		w.Mark(coverage.WokeBusy, s.Name)
+	}
+	if l := w.leader(); s.led != 0 && l != nil && l != s && l.Status.Raft.Role.Term > s.led {
+		w.Mark(coverage.WokeDeposed, s.Name)
+	}
+}
+
+// arrived marks what is odd about a packet that arrives.
+func (w *World) arrived(s *Server, l *link, p *packet) {
+	if p.nth < l.latest {
+		w.Mark(coverage.Overtaken, s.Name)
+	}
+	l.latest = max(l.latest, p.nth)
+	if p.from != w.server(l.from).Life {
+		w.Mark(coverage.DeadSender, s.Name)
+	}
+	if p.to != s.Life {
+		w.Mark(coverage.ForDeadLife, s.Name)
+	}
+	if p.which == tape.Late {
+		w.Mark(coverage.LateCopy, s.Name)
+		if m := p.msg.Raft; m != nil && m.Term < s.Status.Raft.Role.Term {
+			w.Mark(coverage.LateAcrossTerms, s.Name)
+		}
+	}
+}
+
+// moments marks the moments of a step of the client's machine.
+func (c *Client) moments(out *session.ClientOutput) {
+	w := c.World
+	w.MarkIf(out.Save != nil, coverage.OutboxWriting, c.Name)
+	w.MarkIf(len(out.Sends) > 0 && out.Sends[0].DSeq != 0, coverage.CommandSent, c.Name)
+	for i := range out.Done {
+		switch o := &out.Done[i]; {
+		case o.DSeq == 0:
+		case o.Reply.Code == string(session.Window):
+			w.fail("answers", "c%d has lost the answer to number %d: it was confirmed while its line was still in the outbox", c.Number, o.DSeq)
+		case o.Reply.Class == session.NotApplied:
+			w.Mark(coverage.GivenUp, c.Name)
+		case o.Reply.Class != session.Unknown:
+			w.Mark(coverage.AnswerUnsaved, c.Name)
+		}
+	}
+}
+
+// markStep makes the marks of a step, and wakes what waits for a new leader.
+func (w *World) markStep(s *Server, step view.Step) {
+	w.watcher.Stepped(step)
+	if save := s.Out.Save; save != nil && save.Install != nil {
+		w.MarkIf(slices.ContainsFunc(w.Checks.Calls[s.ID], func(c *check.OpenCall) bool { return c.Command != nil }), coverage.CallersAtInstall, s.Name)
+	}
+	now, was := &s.Status.Raft, step.Was
+	on := s.Name
+	leads, led := now.Role.Kind == raft.Leader, was.Role.Kind == raft.Leader && was.Role.Term == now.Role.Term
+	switch {
+	case leads && !led:
+		w.Mark(coverage.ElectionWon, on)
+		w.won(s)
+		if s.Disk.Last() < now.Last.Index {
+			w.Mark(coverage.LeaderUnsaved, on)
+		}
+	case was.Role.Kind == raft.Leader && !leads:
+		w.Mark(coverage.LeaderDeposed, on)
+	case leads && was.Commit < now.Commit && s.FirstCommit != now.Role.Term:
+		s.FirstCommit = now.Role.Term
+		w.Mark(coverage.LeaderCommitted, on)
+		w.askDeposed(s)
+	}
+}

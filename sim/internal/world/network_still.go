@@ -1,0 +1,99 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/replica"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// stillness knows what has been said, and the accidents to come.
+type stillness struct {
+	said map[plan.Saying]int
+	by   map[accident]plan.Span // looked up only
+}
+
+type accident struct {
+	do plan.Accident
+	id tape.PacketID
+}
+
+func (s *stillness) list(all []plan.Deviation) {
+	s.said, s.by = map[plan.Saying]int{}, map[accident]plan.Span{}
+	for _, d := range all {
+		s.by[accident{d.Do, tape.PacketID{Saying: d.Saying, Nth: d.Nth}}] = d.By
+	}
+}
+
+func (s *stillness) has(id tape.PacketID, do plan.Accident) bool {
+	_, ok := s.by[accident{do, id}]
+	return ok
+}
+
+// name names a packet, if anybody wants to know.
+func (w *World) name(m *replica.PeerMessage) tape.PacketID {
+	if w.tape.Tape == nil && !w.Plan.Still {
+		return tape.PacketID{}
+	}
+	return w.nth(sayingOf(m))
+}
+
+// nameSave names a save by its first entry, or by what it says was applied.
+func (w *World) nameSave(s *Server, save *replica.Save) tape.PacketID {
+	if w.tape.Tape == nil && !w.Plan.Still {
+		return tape.PacketID{}
+	}
+	id := plan.Saying{From: s.ID, Kind: plan.SaveKind, Term: s.Status.Raft.Role.Term}
+	if len(save.Append) > 0 {
+		id.Index = save.Append[0].Index
+	}
+	return w.nth(id)
+}
+
+func (w *World) nth(id plan.Saying) tape.PacketID {
+	w.still.said[id]++
+	return tape.PacketID{Saying: id, Nth: w.still.said[id]}
+}
+
+// chance is what the dice say or, without them, whether the accident is listed.
+func (w *World) chance(r *plan.Roll, ppm uint32, id tape.PacketID, do plan.Accident) bool {
+	if w.Plan.Still {
+		return w.still.has(id, do)
+	}
+	return r.Ppm(ppm)
+}
+
+// extra is by how much a packet or a save deviates from the least time.
+func (w *World) extra(id tape.PacketID, do plan.Accident) time.Duration {
+	if !w.Plan.Still || w.healed {
+		return 0
+	}
+	return time.Duration(w.still.by[accident{do, id}])
+}
+
+// later is when a late copy comes.
+func (w *World) later(drawn time.Duration, id tape.PacketID) time.Duration {
+	if w.Plan.Still {
+		return time.Duration(w.Plan.Network.DelayMin) + w.extra(id, plan.Late)
+	}
+	return drawn
+}
+
+// slowSave is what a slow disk adds to each save of a still plan.
+const slowSave = 300 * time.Millisecond
+
+func (w *World) saveTime(s *Server, drawn time.Duration) time.Duration {
+	if !w.Plan.Still {
+		return drawn
+	}
+	return w.leastSave(s) + w.extra(s.saving, plan.Slow)
+}
+
+func (w *World) leastSave(s *Server) time.Duration {
+	d := time.Duration(w.Plan.Knobs.SaveMin)
+	if s.slow > 0 {
+		d += slowSave
+	}
+	return d
+}

@@ -1,0 +1,288 @@
+package world
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	lin "parley/linearizability"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/result"
+)
+
+// Live is all three phases of a run. A broken invariant of the product is a verdict like any other; what
+// the language itself refuses is none, and its stack is wanted.
+func (w *World) Live() {
+	defer func() {
+		switch broken := recover().(type) {
+		case nil:
+		case string:
+			w.autopsy()
+			w.fail("invariant", "%s", broken)
+		default:
+			panic(broken)
+		}
+	}()
+	w.run(time.Duration(w.Plan.Chaos))
+	w.duty()
+	w.recover()
+	w.epilogue()
+}
+
+// Record runs the world without its liveness phases and its epilogue, and writes the history to a file instead of judging it.
+func (w *World) Record(file io.Writer) result.Result {
+	w.history.out = lin.NewEncoder(file, w.meta())
+	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
+		return !slices.ContainsFunc(w.Clients, func(c *Client) bool { return !c.finished })
+	})
+	w.recover()
+	w.close()
+	w.history.write(w.history.written + len(w.history.h.Events))
+	if err := w.history.err; err != nil {
+		w.fail("file", "%v", err)
+	}
+	return result.Result{Plan: w.Plan, Trace: uint64(w.trace), Stats: w.statistics(), Failure: w.failure}
+}
+
+// Try runs the world to its result. Even a panic is one.
+func (w *World) Try() (r result.Result) {
+	defer func() {
+		if broken := recover(); broken != nil {
+			w.fail("crash", "%v", broken)
+			r = result.Result{Plan: w.Plan, Pinned: w.Plan, Stats: w.statistics(), Failure: w.failure}
+		}
+	}()
+	w.Live()
+	return w.Result()
+}
+
+// statistics are those of the run so far.
+func (w *World) statistics() result.Stats {
+	s, c := w.stats, w.Checks.Counts
+	s.Virtual, s.Committed = w.now, uint64(len(w.Checks.Log))
+	s.Checks, s.Elections, s.LatencyHeat, s.HungHeat = check.Evaluations(c.Looks), c.Elections, c.LatencyHeat, c.HungHeat
+	return s
+}
+
+// Result has the history judged, and returns what the run came to.
+func (w *World) Result() result.Result {
+	w.trace.end(w)
+	r := result.Result{Plan: w.Plan, Pinned: w.Plan, Trace: uint64(w.trace)}
+	r.Pinned.Faults = w.pinned
+	pinExiles(&r.Pinned, w.banished)
+	for _, c := range w.Clients[:w.Plan.Clients] {
+		r.Begun = append(r.Begun, min(c.item, len(w.Plan.Script(c.Number))))
+	}
+	r.History = w.judge(&r)
+	r.Stats, r.Failure = w.statistics(), w.failure
+	if f := r.Failure; f != nil && f.Checker == stopped {
+		r.Failure, r.Stopped = nil, w.dump()
+	}
+	return r
+}
+
+// recover is the last phase of a run: all heals, and everything that was promised must now happen.
+func (w *World) recover() {
+	if w.failure != nil {
+		return
+	}
+	w.heal()
+	w.finishChanges()
+	w.Checks.Looked("liveness")
+	for had := uint64(0); !w.runUntil(120*time.Second, w.finished); had = w.done() {
+		if w.failure != nil || w.done() == had {
+			w.fail("liveness", "two minutes after all healed: %s", w.unfinished())
+			return
+		}
+	}
+	if !w.runUntil(60*time.Second, func() bool { return w.outdated() == "" }) {
+		w.fail("levels", "a minute after all run the new version: %s", w.outdated())
+		return
+	}
+	if !w.runUntil(60*time.Second, func() bool { return w.behind() == "" }) {
+		w.fail("liveness", "a minute after the last command: %s", w.behind())
+		return
+	}
+	if w.atlas.excused() { // nothing has drained, and that is nobody's fault
+		w.Mark(coverage.BeyondExcused, "")
+		return
+	}
+	w.beginStep("drained", -1)
+	w.history.phase("drained")
+	w.finalReads()
+	if !w.runUntil(60*time.Second, func() bool { return w.converged() == "" }) {
+		w.fail("liveness", "after the final reads: %s", w.converged())
+		return
+	}
+	w.findAll(w.lost)
+	w.Checks.Settled()
+	w.settledOwn()
+}
+
+// finished says that nobody has anything to do any more.
+func (w *World) finished() bool {
+	if w.atlas.excused() {
+		return true
+	}
+	for _, c := range w.Clients {
+		if !c.finished {
+			return false
+		}
+	}
+	return true
+}
+
+// done counts what clients have come to the end of: who does so, however slowly, is alive.
+func (w *World) done() uint64 {
+	n := w.stats.Acknowledged
+	for _, c := range w.Clients {
+		n += uint64(c.item)
+	}
+	return n
+}
+
+// unfinished says who still has something to do.
+func (w *World) unfinished() string {
+	if w.atlas.excused() {
+		return ""
+	}
+	for _, c := range w.Clients {
+		if !c.finished {
+			return c.state()
+		}
+	}
+	return ""
+}
+
+// behind says which feed or replica lacks something.
+func (w *World) behind() string {
+	if w.atlas.excused() {
+		return ""
+	}
+	s := w.leader()
+	if s == nil {
+		return "nobody leads"
+	}
+	for _, c := range w.Clients {
+		if !c.member || c.feed.over {
+			continue
+		}
+		a, code := s.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
+		if code == chat.OK && (c.feed.sub == 0 || c.cursor < a.Length || a.Cursor < a.Length) {
+			return fmt.Sprintf("c%d has read %d of %d events, %d of them are acknowledged, attached: %t", c.Number, c.cursor, a.Length, a.Cursor, c.feed.sub != 0)
+		}
+	}
+	return w.converged()
+}
+
+// finalReads lets everybody read everything, so that a loss cannot hide in what nobody looked at.
+func (w *World) finalReads() {
+	for _, c := range w.Clients {
+		if !c.member || c.machine.Stopped() != "" {
+			continue
+		}
+		c.readAll(c.everything())
+	}
+	if !w.runUntil(60*time.Second, w.finished) {
+		w.fail("liveness", "the final reads: %s", w.unfinished())
+	}
+}
+
+// meta says under which rules the history is to be read.
+func (w *World) meta() lin.Meta {
+	login := lin.LoginExclusive
+	if w.Plan.Multi {
+		login = lin.LoginMulti
+	}
+	return lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Seed: w.Plan.Seed & (1<<53 - 1),
+		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}, LeaseMs: uint64(w.Plan.Knobs.Lease / 1e6),
+		MaxDevices: uint64(w.Plan.Settings().MaxDevices)}
+}
+
+// close adds to the history what only the log knows, and its end.
+func (w *World) close() {
+	if w.history.closed {
+		return
+	}
+	w.history.closed = true
+	for _, c := range w.Clients {
+		c.abandon("the world ended")
+	}
+	w.history.refusals(&w.Checks.Ledger)
+	w.history.resolveVoids(&w.Checks.Ledger)
+	w.history.entries(w.Checks)
+	w.history.end()
+}
+
+// judge closes the history and has it judged.
+func (w *World) judge(r *result.Result) *lin.History {
+	w.close()
+	h := &w.history.h
+	h.Meta = w.meta()
+	if w.failure != nil {
+		w.askFurther(h)
+		return h
+	}
+	w.Checks.Looked("history")
+	blind := slices.Contains(w.without, check.Certificate)
+	r.Report = lin.Check(h, lin.Options{Certificate: !blind, Search: blind || w.Plan.Search})
+	r.Vacuous = r.Report.Verdict == lin.Unknown && r.Report.Findings[0].Rule == lin.RuleVacuous
+	if r.Report.Verdict != lin.Pass && !r.Vacuous {
+		w.fail("history", "%v", r.Report)
+		w.failure.Rule = r.Report.Findings[0].Rule
+	}
+	return h
+}
+
+// converged says what still keeps the replicas from being equal, or nothing.
+func (w *World) converged() string {
+	if w.atlas.excused() {
+		return ""
+	}
+	for _, s := range w.standing() {
+		if !s.Up {
+			return fmt.Sprintf("n%d is down", s.ID)
+		}
+		if st := &s.Status; int(st.Applied) != len(w.Checks.Log) || int(st.Durable) < w.old() {
+			return fmt.Sprintf("n%d has applied %d (durable %d) of %d committed entries", s.ID, st.Applied, st.Durable, len(w.Checks.Log))
+		}
+	}
+	return ""
+}
+
+// old counts the committed entries whose effects nobody has a reason to keep in memory any longer: leases
+// and acknowledgements make new ones as long as a world lives.
+func (w *World) old() int {
+	n := len(w.Checks.CommittedAt)
+	for n > 0 && w.Checks.CommittedAt[n-1] > w.now-time.Duration(w.Plan.Knobs.Effects)-2*time.Second {
+		n--
+	}
+	return n
+}
+
+// A machine that breaks its own rule, or stops itself, says that something is wrong, but often not what. So
+// those who know the rules of the world look first at what it has come to, and the judge at what clients saw.
+
+// autopsy looks at the machine that broke down in the middle of a step.
+func (w *World) autopsy() {
+	if s := w.acting; s != nil && w.failure == nil {
+		s.Status = s.Machine.Status()
+		w.Checks.Panicked(&s.Server)
+	}
+}
+
+// askFurther asks the judge about a replica that stopped with nothing wrong.
+func (w *World) askFurther(h *lin.History) {
+	f := w.failure
+	if f.Checker != "halt" && f.Checker != "invariant" {
+		return
+	}
+	w.Checks.Looked("history")
+	if report := lin.Check(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
+		f.Text = report.String() + "\n" + f.Checker + ": " + f.Text
+		f.Checker, f.Rule = "history", report.Findings[0].Rule
+	}
+}

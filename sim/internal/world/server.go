@@ -1,0 +1,452 @@
+package world
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// Server is one replica's place in the world: its disk stays, its lives come and go.
+type Server struct {
+	w *World
+	view.Server
+	view    *raft.Members // the newest committed configuration that its shell knows; nil: it has not joined
+	was     raft.Status   // before the last step
+	contact keptContact
+
+	frozen    time.Duration   // since when the clock stands still; 0: it does not
+	inbox     []replica.Input // what arrived during a pause
+	clock     clock
+	wall      wall
+	tickAt    time.Duration // local time of the deadline event that counts
+	ticks     uint64        // its generation
+	steps     uint64        // in all its lives
+	won       time.Duration // when it last came to lead
+	born      time.Duration
+	led       raft.Term   // the term that it led when it was paused
+	untold    bool        // a save is durable, and the machine does not know
+	midway    *plan.Fault // it is to die with half of a step done
+	slow      int         // slow-disk faults that are on
+	held      []func()    // what waits for the end of a stall
+	dangers   dangers
+	restarts  replica.Restarts
+	looking   bool          // its shell watches the room on the disk …
+	looks     uint64        // … and has looked so often
+	had       *disk.Image   // what its disk held before it was rolled back
+	known     known         // what it has seen of its peers; it survives its own lives
+	kept      replica.Kept  // what they may have seen
+	leaving   bool          // asked to resign …
+	away      time.Duration // … and to stay away so long
+	saves     uint64
+	saving    tape.PacketID // the save in flight
+	shell     uint64        // draws for what the shell does
+	conns     []*stream
+	passwords map[call]passwords
+	spools    map[uint64]*replica.Held // snapshots that it made in this life
+	staged    int                      // the life in which it staged one last
+
+	untaken    time.Duration // when a client last took a long answer
+	unscrubbed []func()      // not nil: snapshots are not done before the scrubber has come by
+}
+
+type call struct {
+	conn replica.Conn
+	id   uint64
+}
+
+type passwords struct{ old, new string }
+
+// start begins a life.
+func (s *Server) start() {
+	w := s.w
+	if s.Up || s.Halted != "" || w.exiles.holds(s.ID) { // who is down for good stays so
+		return
+	}
+	rec, ok := s.open()
+	if !ok {
+		return
+	}
+	s.installs()
+	s.Life++
+	s.drawLife()
+	s.kept = replica.KeptBy(&rec)
+	r := w.dice.Roll(clockPurpose, uint64(s.ID)<<16|uint64(s.Life))
+	s.clock = clock{start: r.Between(time.Second, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
+	cfg := w.config(s)
+	cfg.StaleFor, cfg.CutOff = s.staleFor(), s.recallContact()
+	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
+	if err != nil {
+		w.Mark(coverage.RefusedDamaged, s.Name)
+		s.halt("recover: " + err.Error())
+		return
+	}
+	w.MarkIf(rec.Condemned, coverage.StartedDamaged, s.Name)
+	w.MarkIf(rec.Verdict == replica.EntryDamaged, coverage.StartedWithHoles, s.Name)
+	w.MarkIf(machine.Status().Mending != "", coverage.EntriesMissed, s.Name)
+	s.Machine = machine
+	s.Up, s.Paused, s.frozen, s.leaving, s.inbox, s.conns = true, false, 0, false, nil, nil
+	s.passwords, s.spools = map[call]passwords{}, map[uint64]*replica.Held{}
+	s.born, s.untold, s.midway = w.now, false, nil
+	s.Status, s.FirstCommit = replica.Status{}, 0
+	s.tickAt = noTick
+	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
+	w.returned(s)
+	s.recallLevels()
+	w.greet(s)
+	if !s.Up {
+		return
+	}
+	if s.looking {
+		s.take(replica.Disk{Free: s.Disk.Trouble.Free()})
+	}
+	if s.Up { // each of its first steps may be its last
+		s.take(replica.Tick{})
+	}
+}
+
+// config is what a replica runs with in the life that it begins.
+func (w *World) config(s *Server) replica.Config {
+	return replica.Config{
+		Raft: raft.Config{
+			ID: s.ID, Voters: w.Plan.VoterIDs(), Chain: w.chain, MaxAppendBytes: w.Plan.Knobs.MaxAppend,
+			MaxInflight: w.Plan.Knobs.MaxInflight, MaxUncommitted: w.Plan.Knobs.MaxUncommitted,
+			Seed:   w.dice.Draw(lifePurpose, uint64(s.ID), uint64(s.Life)),
+			Joined: s.Joined != nil, Prefer: w.Plan.Prefer && !s.Older,
+		},
+		Self: s.Self, Moved: s.Moved && s.Joined == nil,
+		Epoch: w.epoch, KeepEntries: w.Plan.Knobs.KeepEntries, EffectDelay: time.Duration(w.Plan.Knobs.Effects),
+		Chunk: w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
+		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
+		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
+		KeepAway: time.Duration(w.Plan.Knobs.KeepAway),
+	}
+}
+
+// crash ends a life: memory is gone, the save in flight is whole or not there, connections break.
+func (s *Server) crash() {
+	if !s.Up {
+		return
+	}
+	w := s.w
+	s.Up = false
+	w.died(s)
+	s.keepContact()
+	there := w.dice.Draw(diskPurpose, uint64(s.ID)<<16|uint64(s.Life), 0)&1 == 0
+	if w.Plan.Still {
+		there = w.still.has(s.saving, plan.Keep)
+	}
+	w.tape.died(s, there)
+	if err := s.Disk.Crash(there); err != nil {
+		w.fail("disk", "n%d: %v", s.ID, err)
+	}
+	s.Disk.ForgetStaged(w.dice.Roll(diskPurpose, 1<<62|uint64(s.ID)<<16|uint64(s.Life)))
+	w.Checks.Crashed(&s.Server)
+	for _, c := range s.conns {
+		c.breakOff()
+	}
+	s.Machine, s.conns, s.inbox, s.unscrubbed = nil, nil, nil, nil
+	for _, p := range w.Servers {
+		if p == s {
+			continue
+		}
+		if w.Plan.Network.Streams {
+			w.resetLink(w.link(s.ID, p.ID))
+			w.resetLink(w.link(p.ID, s.ID))
+		}
+		if p.Up && w.open(s.ID, p.ID) {
+			w.hint(p, s.ID, 5*time.Millisecond, w.dice.Roll(shellPurpose, uint64(s.ID)<<8|uint64(p.ID)|uint64(s.Life)<<16))
+		}
+	}
+}
+
+// take steps the machine and does what it asks for.
+func (s *Server) take(in replica.Input) {
+	if s.Paused {
+		s.inbox = append(s.inbox, in)
+		return
+	}
+	w := s.w
+	s.Out.Reset()
+	s.steps++
+	applied := s.Status.Applied
+	s.was = s.Status.Raft
+	step := view.Step{Now: w.now, Server: &s.Server, In: in, Was: &s.was}
+	w.Checks.Calling(&s.Server, in)
+	w.acting = s
+	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
+	w.acting = nil
+	s.Status = s.Machine.Status()
+	w.trace.step(s)
+	w.tape.stepped(s, in, step.Was, applied)
+	w.Checks.Output(step)
+	if s.Out.Fatal != "" {
+		s.stopFor(s.Out.Fatal)
+		return
+	}
+	if s.Status.Mending == "" {
+		s.observe(step)
+	}
+	if s.Status.Raft.Role != s.was.Role {
+		s.trouble(0)
+	}
+	if w.operators.active {
+		s.learn(s.Machine.Members())
+		w.answerOperators(s)
+	}
+	w.Checks.Replying(step)
+	died := s.midway != nil && s.dieMidway()
+	s.perform()
+	if died {
+		w.kill(s, time.Duration(w.dice.Draw(lifePurpose, uint64(s.ID), 1<<40|uint64(s.Life))%uint64(500*time.Millisecond)))
+		return
+	}
+	if s.leaving && s.Out.Idle && w.failure == nil {
+		if s.led != 0 {
+			w.Mark(coverage.ResignedLeader, s.Name)
+		}
+		s.shuts()
+		w.kill(s, s.away)
+		return
+	}
+	if w.failure == nil {
+		s.schedule()
+	}
+}
+
+// observe has checkers and marks look at a step, and does what follows from the entries that it has committed.
+func (s *Server) observe(step view.Step) {
+	w, known := s.w, len(s.w.Checks.Configs)
+	w.Checks.Stepped(step)
+	w.history.operated(w.Checks.TakeOperatorCommands())
+	w.rejoinPromoted(w.Checks.Configs[known-1:])
+	w.lively(s, step.In)
+	w.steppedOwn(s, step.In)
+	w.watchDigests(s, step.In)
+	w.markStep(s, step)
+}
+
+func (s *Server) resume() {
+	if s.w.exiles.holds(s.ID) { // who sleeps for good sleeps on
+		return
+	}
+	s.Paused, s.WokeAt = false, s.w.now
+	s.trouble(0)
+	if s.frozen != 0 {
+		s.clock.start -= s.clock.local(s.w.now) - s.clock.local(s.frozen)
+		s.frozen = 0
+	}
+	inbox := s.inbox
+	s.inbox = nil
+	s.w.woke(s, len(inbox))
+	s.w.tape.Tell(tape.Fact{Kind: tape.FactWoke, On: tape.Node(s.ID)})
+	s.take(replica.Tick{})
+	slices.SortStableFunc(inbox, s.drained)
+	for _, in := range inbox {
+		if s.Up && s.w.failure == nil {
+			s.take(in)
+		}
+	}
+}
+
+// drained orders what waited: each connection kept its order, but they are read in any.
+func (s *Server) drained(a, b replica.Input) int {
+	turn := func(in replica.Input) uint64 {
+		return s.w.dice.Draw(shellPurpose, uint64(s.ID)<<32|uint64(s.Life), s.ticks<<40|connection(in))
+	}
+	return cmp.Compare(turn(a), turn(b))
+}
+
+// connection tells apart what inputs come through. 0: the shell itself.
+func connection(in replica.Input) uint64 {
+	switch in := in.(type) {
+	case replica.Peer:
+		return ofPeer(in.Message.From)
+	case replica.PeerDown:
+		return ofPeer(in.Peer)
+	case replica.Calls:
+		return 8 + uint64(in.List[0].Conn)
+	case replica.Attach:
+		return 8 + uint64(in.Conn)
+	case replica.Ack:
+		return 8 + uint64(in.Conn)
+	case replica.Detach:
+		return 8 + uint64(in.Conn)
+	case replica.Hangup:
+		return 8 + uint64(in.Conn)
+	case replica.Taken:
+		return 8 + uint64(in.Conn)
+	}
+	return 0
+}
+
+// ofPeer is below 8 or above all clients.
+func ofPeer(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
+
+// noTick is no deadline: a machine may well say 0, which is long past and means at once.
+const noTick = time.Duration(-1)
+
+func (s *Server) schedule() {
+	d := s.Machine.Deadline()
+	if d == s.tickAt {
+		return
+	}
+	s.tickAt = d
+	s.ticks++
+	life, gen := s.Life, s.ticks
+	s.w.After(s.clock.when(d, s.w.now), "tick", uint64(s.ID), func() {
+		if s.Up && s.Life == life && s.ticks == gen {
+			s.tickAt = noTick
+			s.take(replica.Tick{})
+		}
+	})
+}
+
+// later makes something happen to this life of the server.
+func (s *Server) later(d time.Duration, name string, do func()) {
+	life := s.Life
+	s.w.After(d, name, uint64(s.ID), func() {
+		if s.Up && s.Life == life {
+			do()
+		}
+	})
+}
+
+// perform carries out an Output, as every shell must.
+func (s *Server) perform() {
+	w, out := s.w, &s.Out
+	for i := range out.Sends {
+		w.send(&out.Sends[i])
+	}
+	if out.Save != nil {
+		s.save(out.Save)
+	}
+	for _, f := range out.Fetches {
+		s.later(s.readDelay(), "fetch", func() { s.fetch(f) })
+	}
+	s.snapshots(out)
+	s.searches(out)
+	if n := out.Scrub; n > 0 {
+		s.later(s.readDelay(), "scrub", func() { s.scrub(n) })
+	}
+	s.secrets(out)
+	s.toClients(out)
+}
+
+func (s *Server) shellDelay() time.Duration {
+	s.shell++
+	return s.w.dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shell).Between(10*time.Microsecond, timing.LongestRead)
+}
+
+// secrets does what the password pool of a real shell does, with a hash that is no hash: salted, so
+// that two of one password differ, and cheap.
+func (s *Server) secrets(out *replica.Output) {
+	for _, v := range out.Verifies {
+		p := s.passwords[call{v.Conn, v.Call}]
+		ok := v.Hash != "" && verify(v.Hash, p.old)
+		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "verified", func() { s.take(replica.Verified{ID: v.ID, OK: ok}) })
+	}
+	for _, h := range out.Hashes {
+		p := s.passwords[call{h.Conn, h.Call}]
+		s.shell++
+		hash := fmt.Sprintf("%x$%s", s.w.dice.Draw(shellPurpose, uint64(s.ID)<<56, s.shell), p.new)
+		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "hashed", func() { s.take(replica.Hashed{ID: h.ID, Hash: hash}) })
+	}
+	for _, f := range out.Forget {
+		delete(s.passwords, call{f.Conn, f.Call})
+	}
+}
+
+func verify(hash, password string) bool {
+	for i := range hash {
+		if hash[i] == '$' {
+			return hash[i+1:] == password
+		}
+	}
+	return false
+}
+
+// staleFor is the server's limit. The version before has none.
+func (s *Server) staleFor() time.Duration {
+	if s.Older {
+		return 0
+	}
+	return time.Duration(s.w.Plan.Knobs.StaleFor)
+}
+
+// keepContact is what a shell writes down at the end of a life.
+func (s *Server) keepContact() {
+	c := &s.contact
+	c.diedAt, c.downSince = s.clock.local(s.w.now), s.w.now
+	c.kept = s.Machine.CutOff(c.diedAt)
+}
+
+// trouble notes that a server is not as it should be for so long from now.
+func (s *Server) trouble(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now+d) }
+
+// searches plays the index, and takes the answers: no connection does.
+func (s *Server) searches(out *replica.Output) {
+	for i := range out.Replies {
+		if r := &out.Replies[i]; r.Found != nil && r.Long {
+			taken := replica.Taken{Conn: r.Conn, ID: r.ID}
+			s.later(0, "taken", func() { s.take(taken) })
+		}
+	}
+	for _, m := range out.Matches {
+		answer := replica.Matched{ID: m.ID, Indexed: m.Through}
+		for entry := m.Before - 1; entry > 0 && len(answer.Entries) < m.Limit; entry-- {
+			answer.Entries = append(answer.Entries, entry)
+		}
+		s.later(s.readDelay(), "match", func() { s.take(answer) })
+	}
+}
+
+// ask gives a server a call at once. Only the checkers hear the answer.
+func (s *Server) ask(c replica.Call) {
+	s.w.calls++
+	c.Conn, c.ID, c.Date = farAhead, s.w.calls, s.date()
+	s.take(replica.Calls{List: []replica.Call{c}})
+}
+
+// Call makes a call without a connection.
+func (s *Server) Call(call replica.Call) {
+	if s.Up && !s.Older {
+		s.later(0, "operate", func() { s.take(replica.Calls{List: []replica.Call{call}}) })
+	}
+}
+
+// void gives a server a Void of a device under a number.
+func (s *Server) void(d *check.Device, dseq uint64) {
+	s.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: dseq, Command: chat.Void{}})
+}
+
+// keptContact is what a shell remembers of its last contact with a majority.
+type keptContact struct {
+	kept      time.Duration // as Config.CutOff for the next life
+	diedAt    time.Duration // the clock when the last life ended …
+	downSince time.Duration // … and the world's time
+}
+
+// recallContact adds the time that the server was down.
+func (s *Server) recallContact() (cutOff time.Duration) {
+	c, down := &s.contact, s.w.now-s.contact.downSince
+	s.w.Checks.ClockShifted(&s.Server, s.clock.local(s.w.now)-down-c.diedAt)
+	c.kept, c.diedAt, c.downSince = c.kept+down, s.clock.local(s.w.now), s.w.now
+	return c.kept
+}
+
+// Operate gives the server a command of an operator. Only the checkers hear the answer.
+func (s *Server) Operate(r *plan.Roll, cmd chat.Command) {
+	s.Call(replica.Call{ID: r.Next(), Query: replica.Operate{Command: cmd}})
+}

@@ -1,0 +1,97 @@
+package world
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// What the shells of replicas do on both ends of a link, before anything else: they tell each other in
+// which life they are and what they have seen of the other. core/replica decides what follows. A real shell
+// writes down at once what lives it has seen, and what they promised a few seconds later; here nothing is forgotten.
+
+// known is what a replica's shell remembers of its peers.
+type known map[raft.ID]*sighting
+
+// sighting is what was seen of a peer.
+type sighting struct {
+	replica.Seen
+	life    int    // the newest that came
+	refused []int  // lives
+	said    said   // see versions.go
+	linked  said   // in which lives they last told each other their members …
+	address string // … and where the peer was then
+}
+
+// opening is how a life of a store names itself.
+type opening struct {
+	boot uint64
+	life replica.Life
+}
+
+func (s *Server) opening() opening { return opening{s.Disk.Boot, *s.Disk.LifeAt(s.Disk.Boot)} }
+
+// drawLife gives the life that begins its name, and has the disk keep it.
+func (s *Server) drawLife() {
+	d := s.Disk
+	for uint64(len(d.Lives)) <= d.Boot {
+		d.Lives = append(d.Lives, replica.Life{})
+	}
+	binary.BigEndian.PutUint64(d.Lives[d.Boot][:], s.w.dice.Draw(lifePurpose, uint64(s.ID), 1<<43|uint64(s.Life)))
+}
+
+func (s *Server) knows(peer raft.ID) *sighting {
+	if s.known == nil {
+		s.known = known{}
+	}
+	if s.known[peer] == nil {
+		s.known[peer] = &sighting{}
+	}
+	return s.known[peer]
+}
+
+// meets says whether a replica listens to that life of a peer. What comes late from an earlier one was let
+// in then. A life that ended before anybody met it had no link.
+func (s *Server) meets(from *Server, life int, o opening) bool {
+	k := s.knows(from.ID)
+	switch {
+	case life <= k.life:
+		if slices.Contains(k.refused, life) {
+			return false
+		}
+		s.hearsLevel(from, life)
+		return true
+	case !from.Up || from.Life != life:
+		return false
+	}
+	k.life = life
+	why := from.kept.Forgot(s.ID, &k.Seen, from.Disk.LifeAt(k.Boot))
+	if why == "" && k.Admits(o.boot, o.life) {
+		k.Boot, k.Life = o.boot, o.life
+		s.hearsLevel(from, life)
+		return true
+	}
+	k.refused = append(k.refused, life)
+	s.w.Mark(coverage.PeerNotBelieved, s.Name)
+	if why != "" {
+		from.halt(replica.Rollback.String() + ": " + why)
+	}
+	return false
+}
+
+// greet lets a new life and its peers tell each other who they are, as far as links stand.
+func (w *World) greet(s *Server) {
+	for _, o := range w.Servers {
+		if o != s && s.Up && o.Up && w.open(s.ID, o.ID) && w.open(o.ID, s.ID) {
+			w.linked(s, o, s.Life, s.opening())
+		}
+	}
+}
+
+// linked says whether both ends let a packet through.
+func (w *World) linked(from, to *Server, life int, o opening) bool {
+	return w.admitted(from, to) && to.meets(from, life, o) && from.meets(to, to.Life, to.opening())
+}

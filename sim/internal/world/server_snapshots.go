@@ -1,0 +1,82 @@
+package world
+
+import (
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+)
+
+// What a server does with the stage of its disk, where snapshots are made and arrive.
+
+// snapshots does what a step asks of the stage.
+func (s *Server) snapshots(out *replica.Output) {
+	for _, id := range out.Exports {
+		s.later(s.readDelay(), "export", func() { s.export(id) })
+	}
+	for _, l := range out.Loads {
+		s.later(s.readDelay(), "load", func() { s.load(l) })
+	}
+	for _, id := range out.Drops {
+		delete(s.spools, id)
+	}
+	for _, st := range out.Stages {
+		s.later(s.readDelay(), "stage", func() { s.stage(&st) })
+	}
+}
+
+func (s *Server) export(id uint64) {
+	s.unstalled(func() {
+		spoiled := s.Disk.Trouble.Spoiled
+		held, err := s.Disk.Snapshot()
+		s.w.MarkIf(spoiled && err == nil, coverage.SnapshotSpoiled, s.Name)
+		s.w.stats.Snapshots++
+		if disk.IsDamage(err) && !s.w.atlas.broken(s) && !s.Disk.Condemned {
+			s.w.Checks.ExportFailed(&s.Server, err)
+			return
+		}
+		if err == nil && !spoiled {
+			s.w.Checks.Exported(&s.Server, held, s.w.stats.Snapshots)
+		}
+		s.spools[id] = held
+		in, stop := replica.ExportAnswer(id, held, err)
+		if stop != nil {
+			s.die(stop)
+			return
+		}
+		s.w.MarkIf(err == nil, coverage.SnapshotWritten, s.Name)
+		s.later(s.readDelay(), "exported", func() { s.afterScrub(func() { s.take(in) }) })
+	})
+}
+
+func (s *Server) load(l replica.Load) {
+	s.unstalled(func() {
+		held := s.spools[l.Spool]
+		if held == nil {
+			s.w.fail("disk", "n%d: reads snapshot %d, which it does not have", s.ID, l.Spool)
+			return
+		}
+		var data []byte
+		err := s.Disk.Trouble.Read()
+		if err != nil {
+			err = &replica.BadStage{Err: err}
+		} else {
+			data, err = held.Load(l.Offset, l.Size)
+		}
+		in, stop := replica.LoadAnswer(l, data, err)
+		s.answered(in, stop, s.readDelay(), "loaded")
+	})
+}
+
+func (s *Server) stage(st *replica.Stage) {
+	s.unstalled(func() {
+		had := len(s.Disk.Staged.Data)
+		before := s.Disk.Staged.Of == st.Snapshot && had > 0
+		next, err := s.Disk.Stage(st.Snapshot, st.Offset, st.Data)
+		s.w.MarkIf(before && s.staged != s.Life && err == nil, coverage.SnapshotContinued, s.Name)
+		s.w.MarkIf(err != nil, coverage.StageLost, s.Name)
+		s.w.MarkIf(err == nil, coverage.SnapshotStaged, s.Name)
+		s.staged = s.Life
+		in, stop := replica.StageAnswer(st, next, err)
+		s.answered(in, stop, s.readDelay(), "staged")
+	})
+}

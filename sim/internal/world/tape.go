@@ -1,0 +1,187 @@
+package world
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// taper puts what happens in a world on its tape. Each method does nothing if there is none.
+type taper struct{ *tape.Tape }
+
+func (t taper) fault(f plan.Fault) {
+	if t.Tape == nil {
+		return
+	}
+	kind, n := f.On.Place()
+	t.Tell(tape.Fact{Kind: tape.FactFault, To: tape.Who{Kind: kind, N: n}, N: f.ID, M: uint64(f.For), Text: string(f.Kind)})
+}
+
+func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.PacketID, which tape.Copy) tape.Fact {
+	f := tape.Fact{Kind: kind, On: tape.Node(m.From), To: tape.Node(m.To), N: uint64(which), Say: id.Saying, Nth: id.Nth}
+	if m.Raft != nil && len(m.Raft.Entries) > 0 {
+		f.Last = uint64(m.Raft.Entries[len(m.Raft.Entries)-1].Index)
+	}
+	return f
+}
+
+func (t taper) sent(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, d time.Duration) {
+	if t.Tape != nil {
+		f := t.packet(tape.FactSent, m, id, which)
+		f.M = uint64(d)
+		t.Tell(f)
+	}
+}
+
+func (t taper) lost(m *replica.PeerMessage, id tape.PacketID, shut bool) {
+	if t.Tape != nil {
+		f := t.packet(tape.FactLost, m, id, tape.Original)
+		if shut {
+			f.N = 1
+		}
+		t.Tell(f)
+	}
+}
+
+func (t taper) arrived(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, there bool) {
+	if t.Tape == nil {
+		return
+	}
+	kind := tape.FactArrived
+	if !there {
+		kind = tape.FactMissed
+	}
+	f := t.packet(kind, m, id, which)
+	f.On, f.To = f.To, f.On
+	t.Tell(f)
+}
+
+func (t taper) begun(s *Server, save *replica.Save, d time.Duration) {
+	if t.Tape == nil {
+		return
+	}
+	f := tape.Fact{Kind: tape.FactBegun, On: tape.Node(s.ID), N: save.Seq, M: uint64(d), Say: s.saving.Saying, Nth: s.saving.Nth, Text: describe.Save(save)}
+	if n := len(save.Append); n > 0 {
+		f.Last = uint64(save.Append[n-1].Index)
+	}
+	t.Tell(f)
+}
+
+func (t taper) died(s *Server, there bool) {
+	if t.Tape == nil {
+		return
+	}
+	t.Tell(tape.Fact{Kind: tape.FactDied, On: tape.Node(s.ID)})
+	if s.Disk.InFlight == nil {
+		return
+	}
+	f := tape.Fact{Kind: tape.FactGone, On: tape.Node(s.ID), N: s.Disk.InFlight.Seq, Say: s.saving.Saying, Nth: s.saving.Nth}
+	if there {
+		f.Kind = tape.FactKept
+	}
+	t.Tell(f)
+}
+
+// stepped tells what a replica took and what became of it.
+func (t taper) stepped(s *Server, in replica.Input, was *raft.Status, applied raft.Index) {
+	if t.Tape == nil {
+		return
+	}
+	on := tape.Node(s.ID)
+	t.Tell(tape.Fact{Kind: tape.FactTook, On: on, Text: describe.Input(in)})
+	now := &s.Status.Raft
+	if now.Role != was.Role {
+		t.Tell(tape.Fact{Kind: tape.FactRole, On: on, To: tape.Node(now.Role.Leader), N: uint64(now.Role.Term), M: uint64(now.Role.Kind)})
+	}
+	if now.Commit != was.Commit {
+		t.Tell(tape.Fact{Kind: tape.FactCommit, On: on, N: uint64(now.Commit), M: uint64(was.Commit)})
+	}
+	if now.Last.Index != was.Last.Index {
+		t.Tell(tape.Fact{Kind: tape.FactLog, On: on, N: uint64(now.Last.Index)})
+	}
+	if s.Status.Applied != applied {
+		t.Tell(tape.Fact{Kind: tape.FactApplied, On: on, N: uint64(s.Status.Applied)})
+	}
+	t.put(s)
+}
+
+// put tells what a step puts out for clients.
+func (t taper) put(s *Server) {
+	on := tape.Node(s.ID)
+	to := func(id replica.Conn) tape.Who {
+		if c := s.conn(id); c != nil {
+			return tape.Client(c.client.Number)
+		}
+		return tape.Who{}
+	}
+	for i := range s.Out.Replies {
+		r := &s.Out.Replies[i]
+		t.Tell(tape.Fact{Kind: tape.FactReply, On: on, To: to(r.Conn), N: uint64(r.Pos.Index), Text: describe.Reply(r)})
+	}
+	for i := range s.Out.Pushes {
+		p := &s.Out.Pushes[i]
+		t.Tell(tape.Fact{Kind: tape.FactPush, On: on, To: to(p.Conn), N: p.Event.N, Text: describe.Push(p)})
+	}
+	for _, e := range s.Out.Closings {
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, To: to(e.Conn), Text: "closes a feed: " + describe.Closings[e.Why]})
+	}
+	for _, n := range s.Out.Notes {
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: describe.Note(n)})
+	}
+}
+
+// took tells what a client's machine took and what it does.
+func (t taper) took(c *Client, in session.ClientInput) {
+	if t.Tape == nil {
+		return
+	}
+	on := tape.Client(c.Number)
+	switch in := in.(type) {
+	case session.Submit:
+		t.asked(on, in.Command)
+	case session.Ask:
+		t.Tell(tape.Fact{Kind: tape.FactAsked, On: on, Text: describe.Query(c.queries[in.ID])})
+	case session.Answered:
+		t.Tell(tape.Fact{Kind: tape.FactHeard, On: on, To: tape.Node(raft.ID(in.Server + 1)), N: in.Reply.Pos.Index,
+			Text: describe.Reply(&c.replies[binary.BigEndian.Uint64(in.Reply.Body)])})
+	case session.ServerDown:
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: fmt.Sprintf("loses n%d", in.Server+1)})
+	}
+	for i := range c.out.Sends {
+		s := &c.out.Sends[i]
+		t.Tell(tape.Fact{Kind: tape.FactCall, On: on, To: tape.Node(raft.ID(s.Server + 1)), N: s.DSeq, Text: t.attempt(c, s)})
+	}
+}
+
+// device notes whose a device is: the history names devices, people think of clients.
+func (t taper) device(c *Client) {
+	if t.Tape != nil {
+		name := fmt.Sprintf("c%d.%d", c.Number, c.dev.count)
+		t.NameDevice(describe.Device(c.dev.id), name)
+		t.Tell(tape.Fact{Kind: tape.FactNote, On: tape.Client(c.Number), Text: "takes a new device, " + name})
+	}
+}
+
+func (t taper) heard(c *Client, from *stream, p *replica.Push) {
+	if t.Tape != nil {
+		t.Tell(tape.Fact{Kind: tape.FactHeard, On: tape.Client(c.Number), To: tape.Node(from.server.ID), N: p.Event.Index, Text: describe.Push(p)})
+	}
+}
+
+func (t taper) asked(on tape.Who, command []byte) {
+	t.Tell(tape.Fact{Kind: tape.FactAsked, On: on, Text: describe.Encoded(command)})
+}
+
+func (t taper) attempt(c *Client, s *session.ClientSend) string {
+	if s.Command == nil {
+		return describe.Query(c.queries[binary.BigEndian.Uint64(s.Query)])
+	}
+	return describe.Encoded(s.Command)
+}

@@ -1,0 +1,245 @@
+// Package world runs one plan: real replicas and clients, on a simulated network, disks and clocks, moved by one queue of events.
+//
+//	run.go, queue.go     the phases of a run, and its events
+//	server*.go           what stands around a replica in place of realnet
+//	client*.go           a client with its outbox, its feed and its script
+//	network*.go          links between servers
+//	faults*.go           what each fault does; damage_atlas.go keeps damage within what is survived
+//	operators.go         changes of members; versions.go has rolling upgrades
+//	liveness*.go         the phases in which a healthy majority must make progress, and their deadlines
+//	epilogue*.go         scenarios at the end: restores, rollbacks, failovers, old age
+//	feature.go, view.go  what packages workload and check see of all that
+package world
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	lin "parley/linearizability"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/result"
+	"parley/sim/internal/tape"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// World is everything there is in one run, moved by one queue of events. Nothing in it is shared
+// with another world, and nothing happens but by an event.
+type World struct {
+	Plan  plan.Plan
+	dice  plan.Dice
+	now   time.Duration
+	queue queue
+	chain raft.Chain
+
+	Servers []*Server
+	views   []*view.Server // of the servers
+	Clients []*Client
+	links   links
+	streams streams
+
+	operators operators
+
+	history recorder
+	Checks  *check.Checks
+	watcher *coverage.Watcher
+	atlas   atlas
+	stats   result.Stats
+	trace   trace
+
+	features []Feature
+	ops      map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
+	strikes  map[plan.FaultKind]strike
+	codec    Codec        // of packets; nil: a deep copy
+	pinned   []plan.Fault // that struck, and whom
+	lurking  []waitingFault
+	hunts    []hunt
+	healed   bool
+	astray   []row.Row // that some replica wrote, and the log did not ask for
+	living   *living   // the second phase, while it lasts
+	exiles   exiles
+	exiled   []plan.Exile   // pinned
+	banished [][]plan.Exile // of each second phase so far
+	even     bool           // Liveness.Even of the phase that is on
+	budget   uint64         // events
+	tape     taper
+	still    stillness
+	until    uint64 // stop behind this event; 0: do not
+	without  []string
+	failure  *result.Failure
+	acting   *Server // its machine takes a step
+
+	own   []watching // checks of the caller's
+	lossy []lossy    // faults of the caller's that lose packets
+
+	wentBack    bool          // all servers were put back to a copy
+	epoch       uint64        // of the cluster: a restore raises it
+	backup      *replica.Held // the last one; nil: none
+	aged        time.Duration // by DaysPass
+	calls       uint64        // made by server.ask
+	greedyUntil time.Duration // so long greedy connections may have reads waiting
+
+	damagedDigest bool // a server with a damaged row has told its digest
+	digests       digests
+}
+
+// Codec makes of a message one that shares nothing with it: what came out at the other end.
+type Codec func(*replica.PeerMessage) (*replica.PeerMessage, error)
+
+// Config is what a world is made with beside its plan. Package sim documents the fields, as Options.
+type Config struct {
+	Features []Feature
+	Tape     *tape.Tape
+	Until    uint64
+	Events   uint64
+	Codec    Codec
+	Without  []string
+	Checks   []Check
+}
+
+// New makes a world in which everybody is about to begin.
+func New(p plan.Plan, o Config) *World {
+	w := &World{Plan: p, dice: plan.Dice(p.Seed), tape: taper{o.Tape}, until: o.Until, without: o.Without, chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1}
+	w.install(o.Features)
+	w.watch(o.Checks)
+	w.stats.Faults, w.stats.Marks = result.FaultCounts{}, map[plan.Mark]int{}
+	w.streams.count = map[[2]int]uint64{}
+	w.operators.active = p.ChangesMembers()
+	for a := range raft.ID(p.Machines() + 1) {
+		for b := range raft.ID(p.Machines() + 1) {
+			*w.link(a, b) = link{from: a, to: b}
+		}
+	}
+	w.budget = maxEvents + uint64(len(p.Ops)*maxEventsPerOp)
+	if o.Events > 0 {
+		w.budget = min(w.budget, o.Events)
+	}
+	w.history.h.Events = make([]lin.Event, 0, min(100+eventsPerOp*len(p.Ops), 10_000))
+	w.Checks, w.watcher, w.atlas = check.New(observed{w}, findings{w}), coverage.NewWatcher(w.Mark), atlas{w}
+	w.still.list(p.Deviations)
+	w.beginStep("begin", -1)
+	w.birth()
+	w.schedule()
+	return w
+}
+
+// eventsPerOp is how many events a history has for each op, or a few more: room for them is made at once.
+const eventsPerOp = 9
+
+// tried counts what clients ask for while faults are on.
+func (w *World) tried() {
+	if !w.healed {
+		w.stats.Tried++
+	}
+}
+
+// birth makes everybody and lets them begin.
+func (w *World) birth() {
+	genesis := replica.Genesis(w.Plan.Settings())
+	for n := 1; n <= w.Plan.Machines(); n++ {
+		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)), Older: slices.Contains(w.Plan.Older, n)}}
+		if n <= w.Plan.Voters {
+			s.Disk, s.Self, s.view = disk.New(w.chain, genesis), machineNumber(n), w.Checks.Members()
+		} else {
+			s.Disk, s.Halted = disk.New(w.chain, nil), notJoined
+		}
+		w.Servers, w.views = append(w.Servers, s), append(w.views, &s.Server)
+	}
+	for n := range w.Plan.Clients {
+		w.Clients = append(w.Clients, &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), script: w.Plan.Script(n), user: user{Account: n, signup: true}})
+	}
+	for _, s := range w.Servers[:w.Plan.Voters] {
+		r := w.dice.Roll(lifePurpose, uint64(s.ID))
+		w.After(r.Between(0, 300*time.Millisecond), "birth", uint64(s.ID), s.start)
+	}
+	if w.upgrades() {
+		w.demand(0)
+	} else if w.Plan.Newest {
+		w.raiseAtBirth(0)
+	}
+	for _, c := range w.Clients {
+		r := w.dice.Roll(opPurpose, uint64(c.Number)<<32)
+		w.After(r.Between(0, 500*time.Millisecond), "client-birth", uint64(c.Number), func() {
+			c.up = true
+			c.next()
+		})
+	}
+}
+
+func (w *World) server(id raft.ID) *Server { return w.Servers[id-1] }
+
+// leader is the server that leads the newest term, if any is up.
+func (w *World) leader() *Server {
+	var best *Server
+	var term raft.Term
+	for _, s := range w.Servers {
+		if !s.Up {
+			continue
+		}
+		if r := s.Machine.Role(); r.Kind == raft.Leader && r.Term > term {
+			best, term = s, r.Term
+		}
+	}
+	return best
+}
+
+// standing are the members that have not halted for good.
+func (w *World) standing() []*Server {
+	return slices.DeleteFunc(slices.Clone(w.members()), func(s *Server) bool { return s.Halted != "" })
+}
+
+// say notes something for people, if somebody records.
+func (w *World) say(who tape.Who, format string, args ...any) {
+	if w.tape.Tape != nil {
+		w.tape.Tell(tape.Fact{Kind: tape.FactNote, On: who, Text: fmt.Sprintf(format, args...)})
+	}
+}
+
+// stopped is no checker: it ends a run where the caller asked for it.
+const stopped = "stopped"
+
+func (w *World) fail(checker, format string, args ...any) {
+	if w.failure == nil && !slices.Contains(w.without, checker) {
+		text := fmt.Sprintf(format, args...)
+		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleIn(checker, text), Text: text, At: w.now, Event: w.stats.Events}
+		for _, s := range w.Servers {
+			if s.Up || s.member() {
+				w.failure.State = append(w.failure.State, s.line())
+			}
+		}
+		w.tape.Tell(tape.Fact{Kind: tape.FactBroken, On: tape.FirstNamed(text), Text: text})
+	}
+}
+
+// roleIn is the role of the replica that a failure names first.
+func (w *World) roleIn(checker, text string) string {
+	switch checker {
+	case "liveness", "history", "digest", "budget", stopped:
+		return "" // found at the end, when roles have changed
+	}
+	who := tape.FirstNamed(text)
+	if who.Kind != 'n' || who.N < 1 || who.N > len(w.Servers) {
+		return ""
+	}
+	s := w.server(raft.ID(who.N))
+	if !s.Up || s.Machine == nil {
+		return ""
+	}
+	return s.Machine.Status().Raft.Role.Kind.String()
+}
+
+// those are the servers of which something holds.
+func (w *World) those(holds func(*Server) bool) (g check.Group) {
+	for _, s := range w.Servers {
+		if holds(s) {
+			g |= 1 << s.ID
+		}
+	}
+	return g
+}

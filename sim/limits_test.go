@@ -1,0 +1,37 @@
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+)
+
+var limitWorlds = flag.Int("limit-worlds", 2, "how many worlds TestLimitsUnderFaults runs")
+
+// The first worlds whose plans set limits pass all checkers. With -v it says what they have met:
+//
+//	go test ./sim -run TestLimitsUnderFaults -count=1 -v -timeout 2h -limit-worlds=1000
+func TestLimitsUnderFaults(t *testing.T) {
+	met, vacuous := map[Mark]int{}, 0
+	seed, _ := seedRange(t, 1)
+	for n := 0; n < *limitWorlds; seed++ {
+		p := Generate(seed, Profile(*profileFlag))
+		if !slices.ContainsFunc(p.Ops, func(o Op) bool { return o.Kind == DoLimit }) {
+			continue
+		}
+		n++
+		r := runSeed(seed, p.Profile)
+		judge(t, fmt.Sprintf("-run TestSeeds -profile=%s -seed=%d", p.Profile, seed), &r)
+		if r.Vacuous {
+			vacuous++
+		}
+		for m := range r.Stats.Marks {
+			met[m]++
+		}
+	}
+	t.Logf("%5d worlds: too many refusals for the judge to pass them", vacuous)
+	for _, m := range []Mark{RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone} {
+		t.Logf("%5d worlds: %s", met[m], m)
+	}
+}

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// declarations returns what the simulator's source declares: the values of its constants by the name of their type, and the names
+// of its functions without parameters by the name of their result.
+func declarations(t *testing.T) map[string][]string {
+	t.Helper()
+	found := map[string][]string{}
+	typeName := func(e ast.Expr) string {
+		name := types.ExprString(e)
+		return name[strings.LastIndex(name, ".")+1:]
+	}
+	internal, _ := filepath.Glob("internal/*/*.go")
+	public, _ := filepath.Glob("plan/*.go")
+	for _, name := range append(internal, public...) {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ast.Inspect(file, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				if n.Recv == nil && n.Type.Params.NumFields() == 0 && n.Type.Results.NumFields() == 1 {
+					if of := n.Type.Results.List[0].Type; !strings.HasPrefix(types.ExprString(of), "[]") {
+						found[typeName(of)] = append(found[typeName(of)], n.Name.Name)
+					}
+				}
+			case *ast.ValueSpec:
+				if n.Type != nil && len(n.Values) == 1 {
+					if value, err := strconv.Unquote(types.ExprString(n.Values[0])); err == nil {
+						found[typeName(n.Type)] = append(found[typeName(n.Type)], value)
+					}
+				}
+			}
+			return true
+		})
+	}
+	return found
+}
+
+// Whatever is declared is also listed, once. A feature or a checker that is not would never run.
+func TestEverythingDeclaredIsListed(t *testing.T) {
+	t.Parallel()
+	declared, catalog := declarations(t), Options{}.catalog()
+	for kind, list := range map[string]string{"Feature": "internal/workload/list.go", "Checker": "internal/check/list.go"} {
+		text, err := os.ReadFile(list)
+		if err != nil || len(declared[kind]) == 0 {
+			t.Fatalf("%d of %s are declared; %v", len(declared[kind]), kind, err)
+		}
+		for _, name := range declared[kind] {
+			if n := len(regexp.MustCompile(`(?m)^\s+(world\.)?`+name+`(\(\))?,`).FindAll(text, -1)); n != 1 {
+				t.Errorf("%s has %d lines for %s, want 1", list, n, name)
+			}
+		}
+	}
+	listed := map[string][]string{}
+	for _, m := range catalog.Marks {
+		listed["Mark"] = append(listed["Mark"], string(m))
+	}
+	for _, kind := range catalog.Ops {
+		listed["OpKind"] = append(listed["OpKind"], string(kind))
+	}
+	for _, f := range catalog.Faults {
+		listed["FaultKind"] = append(listed["FaultKind"], string(f.Kind))
+	}
+	for kind, field := range map[string]string{"Mark": "Marks", "OpKind": "Ops", "FaultKind": "Faults"} {
+		for _, value := range declared[kind] {
+			if i := slices.Index(listed[kind], value); i < 0 {
+				t.Errorf("the %s %q is declared; add it to the %s of its file", kind, value, field)
+			} else if slices.Contains(listed[kind][i+1:], value) {
+				t.Errorf("the %s %q is listed twice", kind, value)
+			}
+		}
+		if len(declared[kind]) != len(listed[kind]) {
+			t.Errorf("%d of %s are declared with their type, and %d are listed", len(declared[kind]), kind, len(listed[kind]))
+		}
+	}
+}
+
+// Each checker has a file that is named as it is.
+func TestCheckersAreNamedLikeTheirFiles(t *testing.T) {
+	for _, name := range Checkers() {
+		file := filepath.Join("internal", "check", strings.ReplaceAll(name, "-", "_")+".go")
+		if text, err := os.ReadFile(file); err != nil || !bytes.Contains(text, []byte(strconv.Quote(name))) {
+			t.Errorf("the checker %q is not declared in %s", name, file)
+		}
+	}
+}

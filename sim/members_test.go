@@ -1,0 +1,41 @@
+package sim
+
+import (
+	"testing"
+
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// With the preference the lowest voter that runs takes over in a calm cluster; by deadlines alone it often does not.
+//
+//	go test ./sim -run TestTheLowestVoterTakesOver -count=1 -v -seeds=1-200
+func TestTheLowestVoterTakesOver(t *testing.T) {
+	from, to := seedRange(t, 6)
+	for _, prefer := range []bool{false, true} {
+		lowest, others := 0, 0
+		for seed := from; seed <= to; seed++ {
+			r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1, Chaos: Span(5 * timing.ElectionBase),
+				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: DoList}}, Failovers: true, Prefer: prefer})
+			if r.Failure != nil {
+				t.Fatalf("seed %d: %v", seed, r.Failure)
+			}
+			lowest, others = lowest+r.Stats.Marks[LowestLeads], others+r.Stats.Marks[HigherLeads]
+		}
+		t.Logf("prefer: %t; the lowest took over %d times of %d", prefer, lowest, lowest+others)
+		if lowest == 0 || (others == 0) != prefer {
+			t.Fail()
+		}
+	}
+}
+
+// A follower has heard that a server knows the newest level, and the leader has not. That server never comes back. Whoever reads a
+// room at the follower must not be told for ever that the level is about to come.
+func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
+	t.Parallel()
+	p := Generate(1340645488, Std)
+	p.Knobs.CutWithRows, p.Knobs.KeepAway = false, 0 // they would make it another world
+	if r := Run(p); r.Failure != nil {
+		t.Error(r.Failure)
+	}
+}

@@ -1,0 +1,121 @@
+package plan
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+)
+
+// Read reads one plan, and refuses what would not run as it stands there. What a plan written by hand leaves out is plain:
+// three replicas, two clients, a quiet network, eight seconds.
+func (c Catalog) Read(r io.Reader) (Plan, error) {
+	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos), Knobs: PlainKnobs(), Network: PlainNetwork()}
+	d := json.NewDecoder(r)
+	d.DisallowUnknownFields()
+	if err := d.Decode(&p); err != nil {
+		return Plan{}, fmt.Errorf("read a plan: %w", err)
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return Plan{}, errors.New("read a plan: there is more in the file than one")
+	}
+	p.number()
+	if err := c.Check(&p); err != nil {
+		return Plan{}, fmt.Errorf("read a plan: %w", err)
+	}
+	return p, nil
+}
+
+// number gives faults and operations ids that have none. Each must have its own, for their draws hang on them.
+func (p *Plan) number() {
+	last := uint64(0)
+	for _, f := range p.Faults {
+		last = max(last, f.ID)
+	}
+	for _, o := range p.Ops {
+		last = max(last, o.ID)
+	}
+	next := func(id *uint64) {
+		if *id == 0 && last < ^uint64(0) {
+			last++
+			*id = last
+		}
+	}
+	for i := range p.Faults {
+		next(&p.Faults[i].ID)
+	}
+	for i := range p.Ops {
+		next(&p.Ops[i].ID)
+	}
+}
+
+// Encode writes a plan as JSON, one fault or operation a line.
+func (p *Plan) Encode() []byte {
+	head := *p
+	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
+	head.Failovers, head.Spares, head.Prefer, head.Newest = false, 0, false, false
+	text, err := json.MarshalIndent(head, "", " ")
+	if err != nil {
+		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
+	}
+	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\"faults\": [],\n \"ops\": []\n}")))
+	if p.Failovers {
+		out.WriteString("\"failovers\": true,\n ")
+	}
+	if p.Spares != 0 {
+		fmt.Fprintf(out, "\"spares\": %d,\n ", p.Spares)
+	}
+	if p.Prefer {
+		out.WriteString("\"prefer\": true,\n ")
+	}
+	if p.Newest {
+		out.WriteString("\"newest\": true,\n ")
+	}
+	list(out, "faults", p.Faults)
+	out.WriteString(",\n ")
+	list(out, "ops", p.Ops)
+	if p.Still {
+		out.WriteString(",\n \"still\": true,\n ")
+		list(out, "deviations", p.Deviations)
+	}
+	out.WriteString("\n}\n")
+	return out.Bytes()
+}
+
+func list[T any](out *bytes.Buffer, name string, items []T) {
+	fmt.Fprintf(out, "%q: [", name)
+	for i, item := range items {
+		if i > 0 {
+			out.WriteByte(',')
+		}
+		text, err := json.Marshal(item)
+		if err != nil {
+			panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
+		}
+		fmt.Fprintf(out, "\n  %s", text)
+	}
+	out.WriteString("]")
+}
+
+// Span is a length or a point of virtual time, written in a plan as "1.5s".
+type Span time.Duration
+
+// MarshalText writes a span as time.Duration does.
+func (s Span) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText reads what time.ParseDuration reads; no span is negative.
+func (s *Span) UnmarshalText(text []byte) error {
+	d, err := time.ParseDuration(string(text))
+	if err != nil {
+		return fmt.Errorf("read a time: %w", err)
+	}
+	if d < 0 {
+		return fmt.Errorf("read a time: %s is negative", text)
+	}
+	*s = Span(d)
+	return nil
+}
+
+func (s Span) String() string { return time.Duration(s).String() }
