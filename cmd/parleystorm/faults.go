@@ -1,0 +1,185 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// fault is one kind of trouble. begin causes it, and returns what ends it.
+type fault struct {
+	name   string
+	begin  func(*storm, *round) (end func() error, err error)
+	outage bool // people may get no answers while it lasts
+}
+
+const addFault, removeFault = "add", "remove"
+
+var faults = []fault{
+	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGKILL, r.victim) }},
+	{name: "kill-all", outage: true, begin: func(s *storm, _ *round) (func() error, error) { return s.down(syscall.SIGKILL, s.members()...) }},
+	{name: "stop", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGTERM, r.victim) }},
+	{name: "freeze", begin: func(_ *storm, r *round) (func() error, error) { return r.victim.freeze(), nil }},
+	{name: "isolate", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) || r.hits(to) })},
+	{name: "cut-peers", begin: cutting(func(r *round, from, to party) bool {
+		return from != clients && to != clients && (r.hits(from) || r.hits(to))
+	})},
+	{name: "cut-link", begin: cutting(func(r *round, from, to party) bool {
+		return r.hits(from) && to == r.partner.party() || r.hits(to) && from == r.partner.party()
+	})},
+	{name: "cut-outgoing", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) && (to != clients || r.clientsToo) })},
+	{name: "cut-incoming", begin: cutting(func(r *round, from, to party) bool { return r.hits(to) && (from != clients || r.clientsToo) })},
+	{name: "replace-dead", begin: func(s *storm, r *round) (func() error, error) {
+		return s.awaitMembers, errors.Join(s.end(syscall.SIGKILL, r.victim), s.join(r.partner, r.victim))
+	}},
+	{name: "replace-running", begin: func(s *storm, r *round) (func() error, error) { return s.awaitMembers, s.join(r.partner, r.victim) }},
+	{name: addFault, begin: func(s *storm, r *round) (func() error, error) { // two, because one alone gets no vote
+		return s.awaitMembers, errors.Join(s.join(r.victim, nil), s.join(r.partner, nil))
+	}},
+	{name: removeFault, begin: func(s *storm, r *round) (func() error, error) { return s.awaitMembers, s.remove(r.victim, r.partner) }},
+}
+
+func allFaults() (list []*fault) {
+	for i := range faults {
+		list = append(list, &faults[i])
+	}
+	return list
+}
+
+func faultNames(list []*fault, separator string) string {
+	var names []string
+	for _, f := range list {
+		names = append(names, f.name)
+	}
+	return strings.Join(names, separator)
+}
+
+// cutting makes a fault that holds back the bytes which blocks chooses.
+func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (func() error, error) {
+	return func(s *storm, r *round) (func() error, error) {
+		s.net.cut(func(from, to party) bool { return blocks(r, from, to) })
+		return func() error {
+			r.noEffect = !s.net.heal(r.reset)
+			return nil
+		}, nil
+	}
+}
+
+// round is one fault with all that the seed chooses about it. The seed names servers by role, because who leads is up to them.
+type round struct {
+	fault      *fault
+	lasts      time.Duration // at least
+	leader     bool          // the victim is the leader
+	pick       uint64        // chooses the other servers
+	secondKill bool          // another server is down meanwhile, so there may be no majority
+	clientsToo bool          // a one-way cut also hits clients
+	reset      bool          // a cut ends by breaking its connections. Otherwise their bytes arrive late
+
+	victim, partner *server // set when the round begins; they differ
+	noEffect        bool
+}
+
+func (r *round) hits(p party) bool { return p == r.victim.party() }
+
+// schedule returns rounds without end. Each pass has every fault once, in a new order.
+func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
+	return func(yield func(round) bool) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		for pass := 0; ; pass++ {
+			for _, f := range shuffled(random, kinds) {
+				r := round{fault: f, lasts: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond, leader: random.IntN(3) > 0,
+					pick: random.Uint64(), secondKill: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
+				if pass > 0 && random.IntN(10) == 0 {
+					r.lasts += 13 * time.Second // keepalive gives connections up, and leaders stop keeping their log for the absent
+				}
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// shuffled keeps adding before removing, so the cluster has three servers or five.
+func shuffled(random *rand.Rand, kinds []*fault) []*fault {
+	list := slices.Clone(kinds)
+	random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	add := slices.IndexFunc(list, func(f *fault) bool { return f.name == addFault })
+	if remove := slices.IndexFunc(list, func(f *fault) bool { return f.name == removeFault }); remove < add {
+		list[add], list[remove] = list[remove], list[add]
+	}
+	return list
+}
+
+// play causes a fault and ends it. People must make progress afterwards, and also meanwhile if a majority is left.
+func (s *storm) play(r round) error {
+	leader, err := s.leader()
+	if err != nil {
+		return err
+	}
+	random := rand.New(rand.NewPCG(r.pick, 0))
+	choose := func(but *server) *server {
+		list := slices.DeleteFunc(s.members(), func(v *server) bool { return v == but })
+		return list[random.IntN(len(list))]
+	}
+	if r.victim = leader; !r.leader {
+		r.victim = choose(leader)
+	}
+	r.partner = choose(r.victim)
+	what := fmt.Sprintf("%s %v", r.fault.name, r.victim)
+	s.say("%-20s leader %v, partner %v, for %v", what, leader, r.partner, r.lasts)
+	end, err := r.fault.begin(s, &r)
+	if err != nil {
+		return err
+	}
+	if err := s.endure(&r, choose(r.victim), what); err != nil {
+		return err
+	}
+	if err := end(); err != nil {
+		return err
+	}
+	if !r.noEffect {
+		s.happened[r.fault.name]++
+	}
+	return s.awaitProgress("after " + what)
+}
+
+// endure lets a fault last.
+func (s *storm) endure(r *round, other *server, what string) error {
+	until := time.Now().Add(r.lasts)
+	switch {
+	case r.fault.outage:
+	case r.secondKill:
+		s.say("  and kill %v", other)
+		restart, err := s.down(syscall.SIGKILL, other)
+		if err == nil {
+			err = s.pause(r.lasts)
+		}
+		if err != nil {
+			return err
+		}
+		return restart()
+	default:
+		if err := s.awaitProgress("during " + what); err != nil {
+			return err
+		}
+	}
+	return s.pause(time.Until(until))
+}
+
+// counts writes "3 edit, 5 send".
+func counts(byName map[string]int) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		parts = append(parts, fmt.Sprint(byName[name], " ", name))
+	}
+	return strings.Join(parts, ", ")
+}

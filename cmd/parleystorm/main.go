@@ -1,0 +1,150 @@
+//go:build linux
+
+// Command parleystorm tests real servers under faults. It builds parleyd and runs a cluster on loopback, each server behind a
+// proxy. People chat through the real client while servers are killed, frozen, cut off, replaced and added. Then the judge
+// decides what the people saw, and the servers' rows are compared. See docs/storm.md.
+//
+// A feature joins the storm with one entry in workload.go, and a fault with one in faults.go.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	exitFailed      = 1
+	exitNotRun      = 2
+	exitUsage       = 64
+	exitInterrupted = 130
+)
+
+// notRunError is a failure of the machine or of the build. It says nothing about the servers.
+type notRunError struct{ error }
+
+// maxTime keeps people below the limits of docs/limits.md, which the judge does not expect them to meet.
+const maxTime = 30 * time.Minute
+
+type options struct {
+	seed           uint64
+	time, patience time.Duration
+	faults         []*fault
+	parleyd        string
+	keep           bool
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	stop()
+	os.Exit(code)
+}
+
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	o, err := parse(args, stdout)
+	if errors.Is(err, flag.ErrHelp) {
+		return 0
+	} else if err != nil {
+		fmt.Fprintf(stderr, "parleystorm: %v\nhint: parleystorm --help lists the flags\n", err)
+		return exitUsage
+	}
+	dir, err := os.MkdirTemp("", "parleystorm-")
+	if err != nil {
+		fmt.Fprintf(stderr, "parleystorm: make a directory for the servers: %v\nhint: set TMPDIR to one that you can write\n", err)
+		return exitNotRun
+	}
+	code := 0
+	switch err = runStorm(ctx, o, dir, stdout); {
+	case ctx.Err() != nil:
+		fmt.Fprintln(stderr, "parleystorm: interrupted; all servers have ended")
+		code = exitInterrupted
+	case errors.As(err, new(notRunError)):
+		fmt.Fprintln(stderr, "parleystorm: could not run:", err)
+		code = exitNotRun
+	case err != nil:
+		fmt.Fprintf(stdout, "FAIL  %v\nThe same schedule again: %s\n", err, o.command())
+		code = exitFailed
+	default:
+		fmt.Fprintln(stdout, "PASS  seed", o.seed)
+	}
+	if o.keep || code == exitFailed {
+		fmt.Fprintf(stdout, "The history (%s), the logs and the servers' data are in %s\n", historyName, dir)
+	} else if err := os.RemoveAll(dir); err != nil {
+		fmt.Fprintln(stderr, "parleystorm:", err)
+	}
+	return code
+}
+
+func parse(args []string, help io.Writer) (options, error) {
+	var o options
+	fl := flag.NewFlagSet("parleystorm", flag.ContinueOnError)
+	fl.SetOutput(io.Discard)
+	fl.Uint64Var(&o.seed, "seed", 0, "chooses the schedule of faults (default: a random one)")
+	fl.DurationVar(&o.time, "time", time.Minute, "start faults for so long, and until each kind has happened")
+	fl.DurationVar(&o.patience, "patience", 3*time.Minute, "fail if a step, such as a few commands of each person, takes so long")
+	names := fl.String("faults", "", "only these kinds, with commas: "+faultNames(allFaults(), ", "))
+	fl.StringVar(&o.parleyd, "parleyd", "", "the server's `program` (default: build it from the module of the working directory)")
+	fl.BoolVar(&o.keep, "keep", false, "keep history, logs and data even if the storm passes")
+	err := fl.Parse(args)
+	switch {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprint(help, "parleystorm runs real servers under faults, and judges what their clients saw (docs/storm.md).\n\n")
+		fl.SetOutput(help)
+		fl.PrintDefaults()
+		return o, err
+	case err != nil:
+		return o, err
+	case fl.NArg() > 0:
+		return o, fmt.Errorf("%q is no flag", fl.Arg(0))
+	case o.time < 0 || o.time > maxTime:
+		return o, fmt.Errorf("--time is %v, want 0 to %v. For more, run several seeds", o.time, maxTime)
+	case o.patience < time.Second:
+		return o, fmt.Errorf("--patience is %v, want at least 1s", o.patience)
+	}
+	seeded := false
+	fl.Visit(func(f *flag.Flag) { seeded = seeded || f.Name == "seed" })
+	if !seeded {
+		o.seed = rand.Uint64N(1e9)
+	}
+	o.faults, err = chooseFaults(*names)
+	return o, err
+}
+
+// chooseFaults returns the faults with these names in the order of their table, or all.
+func chooseFaults(names string) ([]*fault, error) {
+	all, wanted := allFaults(), strings.Split(names, ",")
+	if names == "" {
+		return all, nil
+	}
+	for _, name := range wanted {
+		if !slices.ContainsFunc(all, func(f *fault) bool { return f.name == name }) {
+			return nil, fmt.Errorf("--faults has %q, want some of %s", name, faultNames(all, ","))
+		}
+	}
+	if slices.Contains(wanted, addFault) != slices.Contains(wanted, removeFault) {
+		return nil, fmt.Errorf("--faults needs both %s and %s, or neither: one undoes the other", addFault, removeFault)
+	}
+	return slices.DeleteFunc(all, func(f *fault) bool { return !slices.Contains(wanted, f.name) }), nil
+}
+
+// command repeats the schedule of a storm.
+func (o options) command() string {
+	command := fmt.Sprintf("go run ./cmd/parleystorm --seed %d --time %v", o.seed, o.time)
+	if len(o.faults) < len(faults) {
+		command += " --faults " + faultNames(o.faults, ",")
+	}
+	if o.parleyd != "" {
+		command += fmt.Sprintf(" --parleyd %q", o.parleyd)
+	}
+	return command
+}

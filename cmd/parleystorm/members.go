@@ -1,0 +1,170 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/loopback"
+	"parley/realnet/wire"
+)
+
+// The storm changes members with the commands of docs/members.md, as an operator does.
+
+// members returns the servers that belong to the cluster and are to stay.
+func (s *storm) members() []*server {
+	return slices.DeleteFunc(slices.Clone(s.servers), func(v *server) bool { return v.leaving })
+}
+
+// newServer reserves a directory and two ports. Servers join one at a time, so their ids count up.
+func (s *storm) newServer() (*server, error) {
+	addresses, release, err := loopback.Reserve(2)
+	if err != nil {
+		return nil, notRunError{err}
+	}
+	v := &server{id: raft.ID(len(s.servers) + 1), listen: addresses[0], advertised: addresses[1]}
+	v.dir = filepath.Join(s.dir, v.String())
+	s.servers, s.releases = append(s.servers, v), append(s.releases, release)
+	return v, nil
+}
+
+// found makes a cluster of three.
+func (s *storm) found() error {
+	first, err := s.newServer()
+	if err != nil {
+		return err
+	}
+	_, err = s.output(s.command(s.parleyd, "init", "--data", first.dir, "--listen", first.listen, "--advertise", first.advertised,
+		"--auth", "open", "--registration", "open", "--login-policy", "exclusive", "--send-rate", "0", "--max-queue", "1000000"))
+	if err != nil {
+		return err
+	}
+	if err := s.start(first); err != nil {
+		return err
+	}
+	for range 2 {
+		if err := s.join(first, nil); err != nil {
+			return err
+		}
+	}
+	return s.awaitMembers()
+}
+
+// operate repeats a command of parleyd until it works: on a busy machine a server may seem to be down.
+func (s *storm) operate(stdin string, args ...string) (stdout string, err error) {
+	err = s.await("parleyd "+args[0]+" to work", func() (err error) {
+		cmd := s.command(s.parleyd, args...)
+		cmd.Stdin = strings.NewReader(stdin)
+		stdout, err = s.output(cmd)
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok && (exit.ExitCode() == parleydPanic || exit.ExitCode() == parleydBug) {
+			s.fail(err)
+		}
+		return err
+	})
+	return stdout, err
+}
+
+// join starts a new server with a token from a member. It replaces old, unless that is nil.
+func (s *storm) join(member, old *server) error {
+	invite := []string{"invite", "server", "--data", member.dir}
+	if old != nil {
+		old.leaving, invite = true, append(invite, "--instead-of", old.String())
+	}
+	token, err := s.operate("", invite...)
+	if err != nil {
+		return err
+	}
+	v, err := s.newServer()
+	if err != nil {
+		return err
+	}
+	if _, err := s.operate(token, "join", "--no-serve", "--data", v.dir, "--listen", v.listen, "--advertise", v.advertised); err != nil {
+		return err
+	}
+	return s.start(v)
+}
+
+func (s *storm) remove(a, b *server) error {
+	a.leaving, b.leaving = true, true
+	_, err := s.operate("", "members", "remove", a.String(), b.String(), "--data", s.members()[0].dir)
+	return err
+}
+
+// awaitMembers waits until every member says that just the members vote, and until those that were removed have ended.
+func (s *storm) awaitMembers() error {
+	want := fmt.Sprint(s.members())
+	return s.await("the voters to be "+want, func() error {
+		for _, v := range s.servers {
+			if v.leaving && v.process != nil {
+				return fmt.Errorf("%v still runs", v)
+			}
+		}
+		statuses, err := s.statuses()
+		for _, status := range statuses {
+			if got := roles(status); got != want {
+				return fmt.Errorf("n%d has %s", status.GetId(), got)
+			}
+		}
+		return err
+	})
+}
+
+// roles writes the members that a server knows: "[n1 n2 n3:leaving n4:learner]".
+func roles(status *wire.StatusReply) string {
+	var list []string
+	for _, m := range status.GetMembers() {
+		name := realnet.NodeName(raft.ID(m.GetId()))
+		if m.GetLearner() {
+			name += ":learner"
+		} else if m.GetLeaving() {
+			name += ":leaving"
+		}
+		list = append(list, name)
+	}
+	return fmt.Sprint(list)
+}
+
+// statuses asks all members, past their proxies.
+func (s *storm) statuses() (list []*wire.StatusReply, err error) {
+	ctx, cancel := context.WithTimeout(s.ctx, 20*time.Second)
+	defer cancel()
+	for _, v := range s.members() {
+		keys, err := realnet.ReadKeys(v.dir)
+		if err != nil {
+			return nil, err
+		}
+		status, err := keys.AskStatus(ctx, v.listen)
+		if err != nil {
+			return nil, fmt.Errorf("%v does not tell its status: %w", v, err)
+		}
+		list, s.term = append(list, status), max(s.term, status.GetTerm())
+	}
+	return list, nil
+}
+
+// leader waits until all members answer, and one of them leads in the newest term.
+func (s *storm) leader() (leader *server, err error) {
+	err = s.await("a leader", func() error {
+		statuses, err := s.statuses()
+		if err != nil {
+			return err
+		}
+		for i, status := range statuses {
+			if status.GetRole() == wire.Role_ROLE_LEADER && status.GetTerm() == s.term {
+				leader = s.members()[i]
+				return nil
+			}
+		}
+		return fmt.Errorf("nobody leads in term %d", s.term)
+	})
+	return leader, err
+}

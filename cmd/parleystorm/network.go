@@ -1,0 +1,206 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// party is one end of a connection: a server by its id, or clients.
+type party uint64
+
+// clients are all who are no server: the people, and the commands of parleyd.
+const clients party = 0
+
+// network is the proxies at the servers' advertised addresses. A cut holds bytes back and tells nobody, as a broken cable does.
+// The proxies do not decrypt.
+type network struct {
+	fail     func(error)
+	accepted atomic.Int64
+	done     sync.WaitGroup
+
+	mu        sync.Mutex
+	changed   *sync.Cond // of blocks, and of whether a connection is closed
+	listeners map[party]net.Listener
+	pids      map[party]int
+	conns     map[*connection]bool      // those that are open
+	blocks    func(from, to party) bool // nil: there is no cut
+	held      bool                      // the present cut has held something back
+}
+
+// connection is one that a proxy carries.
+type connection struct {
+	from, to party
+	in, out  net.Conn
+}
+
+func newNetwork(fail func(error)) *network {
+	n := &network{fail: fail, listeners: map[party]net.Listener{}, pids: map[party]int{}, conns: map[*connection]bool{}}
+	n.changed = sync.NewCond(&n.mu)
+	return n
+}
+
+// open starts the proxy of a server whose process is pid.
+func (n *network) open(server party, pid int, address, target string) error {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return notRunError{fmt.Errorf("start a proxy: %w", err)}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.listeners[server], n.pids[server] = l, pid
+	n.done.Go(func() {
+		for {
+			in, err := l.Accept()
+			if err != nil {
+				if !errors.Is(err, net.ErrClosed) {
+					n.fail(notRunError{fmt.Errorf("run a proxy: %w", err)})
+				}
+				return
+			}
+			n.done.Go(func() { n.carry(in, server, target) })
+		}
+	})
+	return nil
+}
+
+// shut stops the proxy of a server that has ended, so that connections to it are refused.
+func (n *network) shut(server party) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if l := n.listeners[server]; l != nil {
+		_ = l.Close()
+	}
+	delete(n.listeners, server)
+	delete(n.pids, server)
+}
+
+// close waits for the last connections. All proxies must be shut.
+func (n *network) close() {
+	n.cut(func(_, _ party) bool { return true })
+	n.heal(true)
+	n.done.Wait()
+}
+
+func (n *network) cut(blocks func(from, to party) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.blocks, n.held = blocks, false
+}
+
+// heal ends the cut, and says whether it held anything back. With reset the connections that it hit are closed, and what was held
+// back is lost.
+func (n *network) heal(reset bool) (held bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.conns {
+		if reset && (n.blocks(c.from, c.to) || n.blocks(c.to, c.from)) {
+			n.drop(c)
+		}
+	}
+	n.blocks = nil
+	n.changed.Broadcast()
+	return n.held
+}
+
+// drop closes a connection. The caller holds the lock.
+func (n *network) drop(c *connection) {
+	_, _ = c.in.Close(), c.out.Close()
+	delete(n.conns, c)
+	n.changed.Broadcast()
+}
+
+func (n *network) carry(in net.Conn, to party, target string) {
+	out, err := net.Dial("tcp", target)
+	if err != nil { // the server does not listen yet
+		_ = in.Close()
+		return
+	}
+	c := &connection{from: n.dialer(in), to: to, in: in, out: out}
+	n.mu.Lock()
+	n.conns[c] = true
+	n.mu.Unlock()
+	var both sync.WaitGroup
+	both.Go(func() { n.copy(c, c.to, c.from, out, in) })
+	n.copy(c, c.from, c.to, in, out)
+	both.Wait()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.drop(c)
+}
+
+const tlsHandshake = 0x16 // the first byte of a TLS connection
+
+// copy carries one direction. The end of the stream is held back like its bytes.
+func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
+	defer sink.(*net.TCPConn).CloseWrite()
+	buffer := make([]byte, 32<<10)
+	for first := source == c.in; ; first = false {
+		size, err := source.Read(buffer)
+		if first && size > 0 {
+			if n.accepted.Add(1); buffer[0] != tlsHandshake {
+				n.fail(fmt.Errorf("a connection to n%d is in clear text: %.30q", to, buffer[:size]))
+			}
+		}
+		if !n.pass(c, from, to) || err != nil {
+			return
+		}
+		if _, err := sink.Write(buffer[:size]); err != nil {
+			return
+		}
+	}
+}
+
+// pass waits while a direction is cut, and says whether the connection is still open.
+func (n *network) pass(c *connection, from, to party) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for n.conns[c] && n.blocks != nil && n.blocks(from, to) {
+		n.held = true
+		n.changed.Wait()
+	}
+	return n.conns[c]
+}
+
+// dialer finds out who has made a connection. All come from 127.0.0.1, and TLS hides the rest, so it asks the kernel which
+// process has the socket.
+func (n *network) dialer(in net.Conn) party {
+	n.mu.Lock()
+	pids := maps.Clone(n.pids)
+	n.mu.Unlock()
+	socket := socketName(in.RemoteAddr().(*net.TCPAddr).Port, in.LocalAddr().(*net.TCPAddr).Port)
+	for server, pid := range pids {
+		dir := fmt.Sprintf("/proc/%d/fd/", pid)
+		files, _ := os.ReadDir(dir) // the server may have ended
+		for _, f := range files {
+			if link, _ := os.Readlink(dir + f.Name()); link == socket {
+				return server
+			}
+		}
+	}
+	return clients
+}
+
+// socketName returns what /proc/PID/fd calls the socket that is connected from one port to another.
+func socketName(local, remote int) string {
+	from, to := fmt.Sprintf(":%04X", local), fmt.Sprintf(":%04X", remote)
+	for range 3 { // the kernel may skip a line while the table changes
+		table, _ := os.ReadFile("/proc/net/tcp")
+		for line := range strings.Lines(string(table)) {
+			if !strings.Contains(line, from) {
+				continue
+			}
+			if f := strings.Fields(line); len(f) > 9 && strings.HasSuffix(f[1], from) && strings.HasSuffix(f[2], to) {
+				return "socket:[" + f[9] + "]"
+			}
+		}
+	}
+	return "closed"
+}

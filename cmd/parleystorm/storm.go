@@ -1,0 +1,255 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	lin "parley/linearizability"
+	"parley/realnet/recording"
+)
+
+const historyName = "history.jsonl"
+
+// storm is one run. One goroutine makes the faults and owns the servers; people and proxies have their own.
+type storm struct {
+	options
+	ctx   context.Context // ends with the first failure, which is its cause
+	fail  context.CancelCauseFunc
+	dir   string
+	out   io.Writer
+	began time.Time
+
+	net      *network
+	servers  []*server // all that there ever were, by id
+	releases []func()  // of their ports
+	team     *team
+	happened map[string]int // faults that took effect, by name
+	term     uint64         // the highest that a leader was seen in
+	logsRead time.Time
+}
+
+// runStorm runs a storm in dir. When it returns, all its processes have ended.
+func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err error) {
+	log, err := os.Create(filepath.Join(dir, "storm.log"))
+	if err != nil {
+		return notRunError{err}
+	}
+	defer log.Close()
+	s := &storm{options: o, dir: dir, out: io.MultiWriter(log, out), happened: map[string]int{}}
+	s.ctx, s.fail = context.WithCancelCause(ctx)
+	defer s.fail(nil)
+	s.net = newNetwork(s.fail)
+	fmt.Fprintln(s.out, o.command())
+	if err := s.build(); err != nil {
+		return err
+	}
+	err = s.run()
+	if err != nil && ctx.Err() == nil {
+		s.dumpGoroutines()
+	}
+	s.close()
+	// A server's own complaint is closer to the cause than what it led to.
+	if logged := s.readLogs(); logged != nil && (err == nil || !strings.Contains(err.Error(), logged.Error())) {
+		err = errors.Join(logged, err)
+	}
+	if err != nil {
+		fmt.Fprintln(log, err)
+	}
+	return err
+}
+
+func (s *storm) run() error {
+	s.began = time.Now()
+	if err := s.found(); err != nil {
+		return err
+	}
+	if err := s.record(); err != nil {
+		return err
+	}
+	s.printFigures()
+	return errors.Join(s.judge(), s.compareRows())
+}
+
+// record lets people chat while the faults happen, and writes the history.
+func (s *storm) record() (err error) {
+	file, err := os.Create(filepath.Join(s.dir, historyName))
+	if err != nil {
+		return notRunError{err}
+	}
+	recorder := recording.New(file, lin.LoginExclusive, "")
+	defer func() {
+		s.team.close()
+		if failed := recorder.Close(); failed != nil && err == nil {
+			err = notRunError{fmt.Errorf("write the history: %w", failed)}
+		}
+	}()
+	recorder.Phase(lin.PhaseWhole)
+	s.team = newTeam(s.ctx, s.fail)
+	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
+		return err
+	}
+	if err := s.awaitProgress("before any fault"); err != nil {
+		return err
+	}
+	if err := s.makeFaults(); err != nil {
+		return err
+	}
+	if err := s.await("every operation to succeed and every kind of event to arrive", s.team.lacks); err != nil {
+		return err
+	}
+	s.say("people read everything again")
+	if err := s.awaitTeam(); err != nil {
+		return err
+	}
+	recorder.Phase(lin.PhaseDrained)
+	return nil
+}
+
+// maxRetries is how many more rounds a kind of fault gets that has had no effect, such as a cut that no byte tried to cross.
+const maxRetries = 5
+
+// makeFaults follows the schedule until the time is over and each kind of fault has taken effect.
+func (s *storm) makeFaults() error {
+	begin, tried := time.Now(), map[string]int{}
+	for r := range schedule(s.seed, s.faults) {
+		name := r.fault.name
+		switch over := time.Since(begin) >= s.time; {
+		case over && len(s.happened) == len(s.faults):
+			return nil
+		case over && s.happened[name] > 0:
+			continue
+		case s.happened[name] == 0 && tried[name] > maxRetries:
+			return fmt.Errorf("the storm did too little: the fault %s had no effect in %d rounds", name, tried[name])
+		}
+		tried[name]++
+		if err := s.play(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitProgress waits until each person has had some more commands acknowledged, and a new event.
+func (s *storm) awaitProgress(when string) error {
+	return s.await("progress "+when, s.team.progress())
+}
+
+// awaitTeam has the people finish. That takes longer after a long storm, so each answer renews the patience.
+func (s *storm) awaitTeam() error {
+	s.team.finish()
+	for s.team.unfinished() != nil {
+		before := s.team.pages.Load()
+		err := s.await("people to finish", func() error {
+			if s.team.pages.Load() > before {
+				return nil
+			}
+			return s.team.unfinished()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const pollEvery = 25 * time.Millisecond
+
+// await polls until obstacle returns nil. It is the only place where time can fail a storm. One poll uses at most a second of
+// the patience, and there are at least ten, so a storm that was itself suspended blames nobody.
+func (s *storm) await(what string, obstacle func() error) error {
+	for waited, polls := time.Duration(0), 0; ; polls++ {
+		begin := time.Now()
+		err := obstacle()
+		if err == nil {
+			return s.check()
+		}
+		if failure := s.pause(pollEvery); failure != nil {
+			return failure
+		}
+		if waited += min(time.Since(begin), time.Second); waited >= s.patience && polls >= 10 {
+			return fmt.Errorf("waited %v for %s: %w", s.patience, what, err)
+		}
+	}
+}
+
+// pause lets time pass, and then returns the storm's failure, if there is one.
+func (s *storm) pause(d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-s.ctx.Done():
+	}
+	return s.check()
+}
+
+func (s *storm) check() error {
+	for _, v := range s.servers {
+		if err := s.checkExit(v); err != nil {
+			s.fail(err)
+		}
+	}
+	if time.Since(s.logsRead) > time.Second {
+		s.logsRead = time.Now()
+		if err := s.readLogs(); err != nil {
+			s.fail(err)
+		}
+	}
+	return context.Cause(s.ctx)
+}
+
+// say prints a step with the time of day, by which it can be found in the servers' logs.
+func (s *storm) say(format string, args ...any) {
+	fmt.Fprintf(s.out, "%s  %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+func (s *storm) figure(name, format string, args ...any) {
+	fmt.Fprintf(s.out, "%-11s %s\n", name, fmt.Sprintf(format, args...))
+}
+
+func (s *storm) printFigures() {
+	t := s.team
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s.figure("time", "%v; the slowest command took %v", time.Since(s.began).Round(time.Second), t.slowest.Round(time.Millisecond))
+	s.figure("faults", "%s", counts(s.happened))
+	s.figure("operations", "%s", counts(t.succeeded))
+	s.figure("events", "%s", counts(t.events))
+	starts := 0
+	for _, v := range s.servers {
+		starts += v.starts
+	}
+	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections", len(s.servers), starts, s.term, s.net.accepted.Load())
+}
+
+// judge has the judge decide the history.
+func (s *storm) judge() error {
+	file, err := os.Open(filepath.Join(s.dir, historyName))
+	if err != nil {
+		return notRunError{err}
+	}
+	defer file.Close()
+	history, err := lin.Read(file)
+	if err != nil {
+		return fmt.Errorf("read the history: %w", err)
+	}
+	verdict := make(chan lin.Report, 1)
+	go func() { verdict <- lin.Check(history, lin.Options{}) }() // cannot be cancelled, and ends with the process at the latest
+	select {
+	case <-s.ctx.Done():
+		return context.Cause(s.ctx)
+	case r := <-verdict:
+		text := strings.TrimSpace(r.String())
+		if r.Verdict != lin.Pass {
+			return fmt.Errorf("the judge says %s\nTo see it: go run ./cmd/parley check --html out.html %s", text, file.Name())
+		}
+		s.figure("judge", "%s", text)
+		return nil
+	}
+}

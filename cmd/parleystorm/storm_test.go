@@ -1,0 +1,208 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"parley/core/row"
+	"parley/realnet/loopback"
+)
+
+// With FAKE_PARLEYD this program is a parleyd whose server misbehaves.
+func TestMain(m *testing.M) {
+	switch how := os.Getenv("FAKE_PARLEYD"); {
+	case how == "":
+		os.Exit(m.Run())
+	case os.Args[1] == "init":
+	case os.Args[1] != "serve":
+		os.Exit(69)
+	case how == "panic":
+		panic("an invariant is broken")
+	case how == "exit":
+	default: // it names a file for the process id
+		_ = os.WriteFile(how, []byte(strconv.Itoa(os.Getpid())), 0o600)
+		_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
+	}
+}
+
+func runFake(ctx context.Context, t *testing.T, how string) (code int, out string, left []string) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	t.Setenv("FAKE_PARLEYD", how)
+	var text strings.Builder
+	code = run(ctx, []string{"--seed", "7", "--parleyd", os.Args[0]}, &text, &text)
+	left, _ = filepath.Glob(filepath.Join(dir, "*", "*.log"))
+	return code, text.String(), left
+}
+
+// A server that panics, or just exits, fails the storm. The report has the cause, the seed and the place of the logs.
+func TestServerThatEndsFailsTheStorm(t *testing.T) {
+	for how, want := range map[string]string{"panic": "panic: an invariant is broken", "exit": "n1 ended without a cause (exit status 0)"} {
+		code, out, logs := runFake(t.Context(), t, how)
+		if code != exitFailed || len(logs) != 2 || !strings.Contains(out, want) || !strings.Contains(out, "again: go run ./cmd/parleystorm --seed 7") ||
+			!strings.Contains(out, filepath.Dir(logs[0])) {
+			t.Errorf("%s: exit code %d, logs %v, and\n%s", how, code, logs, out)
+		}
+	}
+}
+
+// Ctrl+C leaves no file and no process, not even a frozen one.
+func TestInterruptLeavesNothing(t *testing.T) {
+	file, pid := filepath.Join(t.TempDir(), "pid"), 0
+	ctx, interrupt := context.WithCancel(t.Context())
+	go func() {
+		for poll := time.Tick(time.Millisecond); pid == 0 && ctx.Err() == nil; <-poll {
+			text, _ := os.ReadFile(file)
+			pid, _ = strconv.Atoi(string(text))
+		}
+		interrupt()
+	}()
+	code, out, left := runFake(ctx, t, file)
+	if code != exitInterrupted || len(left) > 0 || !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
+		t.Errorf("exit code %d, files %v, process %d, and\n%s", code, left, pid, out)
+	}
+}
+
+// Bad flags are refused before anything starts, and the error names the cause.
+func TestBadFlags(t *testing.T) {
+	for args, want := range map[string]string{"--seed x": "seed", "--time 2h": "several seeds", "--faults rain": `"rain"`,
+		"--faults add": "needs both", "--patience 0s": "at least", "now": "no flag"} {
+		var out strings.Builder
+		if code := run(t.Context(), strings.Fields(args), &out, &out); code != exitUsage || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit code %d, and %s", args, code, &out)
+		}
+	}
+}
+
+// A seed always gives the same schedule. Each pass has every fault, and adds servers before it removes some.
+func TestSchedule(t *testing.T) {
+	twoPasses := func(seed uint64) (list []round) {
+		for r := range schedule(seed, allFaults()) {
+			if list = append(list, r); len(list) == 2*len(faults) {
+				break
+			}
+		}
+		return list
+	}
+	for seed := range uint64(50) {
+		list := twoPasses(seed)
+		if !reflect.DeepEqual(list, twoPasses(seed)) || reflect.DeepEqual(list, twoPasses(seed+1)) {
+			t.Fatalf("seed %d does not choose the schedule", seed)
+		}
+		for pass := range slices.Chunk(list, len(faults)) {
+			at := map[string]int{}
+			for i, r := range pass {
+				at[r.fault.name] = i
+			}
+			if len(at) != len(faults) || at[addFault] > at[removeFault] {
+				t.Errorf("seed %d has the pass %v", seed, at)
+			}
+		}
+	}
+}
+
+// A proxy knows which server has dialled. A cut holds one direction back, and its bytes arrive when it ends.
+func TestOneWayCut(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	addresses, release, err := loopback.Reserve(3)
+	must(err)
+	defer release()
+	server, err := net.Listen("tcp", addresses[0])
+	must(err)
+	defer server.Close()
+	n := newNetwork(func(err error) { t.Error(err) })
+	defer n.close()
+	defer n.shut(1)
+	defer n.shut(2)
+	must(n.open(1, 0, addresses[1], addresses[0]))
+	must(n.open(2, os.Getpid(), addresses[2], addresses[0])) // this process is n2
+	asked := make(chan bool, 10)
+	n.cut(func(from, to party) bool {
+		if from == 2 && to == 1 {
+			asked <- true
+		}
+		return from == 2 && to == 1
+	})
+	out, err := net.Dial("tcp", addresses[1])
+	must(err)
+	defer out.Close()
+	in, err := server.Accept()
+	must(err)
+	defer in.Close()
+	must(errors.Join(in.SetDeadline(time.Now().Add(time.Minute)), out.SetDeadline(time.Now().Add(time.Minute))))
+	fmt.Fprint(out, "\x16")
+	fmt.Fprint(in, "!")
+	_, err = io.ReadFull(out, make([]byte, 1))
+	must(err)
+	select {
+	case <-asked:
+	case <-time.After(time.Minute):
+		t.Fatal("the proxy does not know that n2 sends to n1")
+	}
+	if !n.heal(false) {
+		t.Error("the cut has held nothing back")
+	}
+	_, err = io.ReadFull(in, make([]byte, 1))
+	must(err)
+}
+
+// A storm lacks each operation that never succeeded, and makes no progress while one person gets no answers or no events.
+func TestTooLittle(t *testing.T) {
+	team := newTeam(t.Context(), nil)
+	for _, op := range workload[1:] {
+		team.count(team.succeeded, op.name)
+	}
+	for _, kind := range expectedEvents[1:] {
+		team.count(team.events, kind)
+	}
+	if err := team.lacks(); err == nil || !strings.HasSuffix(err.Error(), "little: no operation direct, no event message") {
+		t.Errorf("lacks %v", err)
+	}
+	ann := &person{name: "ann"}
+	team.people = []*person{ann}
+	progress := team.progress()
+	silent := progress()
+	ann.acked.Add(100)
+	deaf := progress()
+	ann.event.Add(100)
+	if silent == nil || deaf == nil || progress() != nil {
+		t.Errorf("without answers: %v; without events: %v; with both: %v", silent, deaf, progress())
+	}
+}
+
+// The comparison names the first row that differs, or that one server lacks.
+func TestFirstDifference(t *testing.T) {
+	table := &row.Table{Name: "message", Columns: []row.Column{{Name: "body", Kind: row.Text}}}
+	store := func(name string, bodies ...string) contents {
+		c := contents{name: name}
+		for _, body := range bodies {
+			c.rows = append(c.rows, row.Row{Table: table, Values: []row.Value{row.S(body)}})
+		}
+		return c
+	}
+	for want, other := range map[string]contents{"<nil>": store("n2", "a", "b"), `n2 has message(body="c")`: store("n2", "a", "c"),
+		"n2 has no more rows": store("n2", "a"), "n1 has no more rows": store("n2", "a", "b", "c")} {
+		if got := fmt.Sprint(firstDifference(store("n1", "a", "b"), other)); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

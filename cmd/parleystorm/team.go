@@ -1,0 +1,286 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/recording"
+	"parley/realnet/trust"
+)
+
+var names = []string{"ann", "bob", "cat", "dan", "eve", "fay"}
+
+// maxThinking bounds the load: a person waits up to so long between two operations.
+const maxThinking = 40 * time.Millisecond
+
+// team is the people, and what they have done.
+type team struct {
+	ctx       context.Context
+	stop      context.CancelFunc
+	fail      func(error)
+	people    []*person
+	done      sync.WaitGroup
+	finishing atomic.Bool
+	writers   atomic.Int64 // people who may still give commands
+	pages     atomic.Int64 // of history, read since the people were told to finish
+
+	mu        sync.Mutex
+	rooms     []string       // the newest, which people talk in
+	succeeded map[string]int // by operation
+	events    map[string]int // by kind
+	slowest   time.Duration  // of all commands
+}
+
+// person is an account with one device. One goroutine acts for it, and another reads its feed.
+type person struct {
+	*team
+	name   string
+	client *client.Client
+	random *rand.Rand
+
+	said    int       // texts so far
+	sent    []message // the newest
+	ownRoom string    // the room that it has created last, unless that is archived
+
+	acked    atomic.Int64  // commands that were decided
+	event    atomic.Uint64 // the last that its feed has brought
+	finished atomic.Bool
+}
+
+// message is the place of one.
+type message struct {
+	in  chat.Where
+	seq uint64
+}
+
+func newTeam(ctx context.Context, fail func(error)) *team {
+	t := &team{fail: fail, rooms: []string{"#general"}, succeeded: map[string]int{}, events: map[string]int{}}
+	t.ctx, t.stop = context.WithCancel(ctx)
+	return t
+}
+
+// start gives each person the addresses and keys that an invite from the server in dir would have.
+func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) error {
+	keys, err := realnet.ReadKeys(dir)
+	if err != nil {
+		return err
+	}
+	invite := keys.Invitation(nil)
+	for i, name := range names {
+		cfg := client.Config{Servers: slices.Clone(invite.Servers), Keys: trust.NewKeyring(invite.ClusterKeys(), nil), Record: recorder.Observe}
+		copy(cfg.Device[:], name)
+		cfg.Secret = sha256.Sum256([]byte(name))
+		c, err := client.New(cfg)
+		if err != nil {
+			return err
+		}
+		p := &person{team: t, name: name, client: c, random: rand.New(rand.NewPCG(seed, uint64(i+1)))}
+		t.people = append(t.people, p)
+		t.writers.Add(1)
+		t.done.Go(func() { p.live(sha256.Sum256(cfg.Secret[:])) })
+	}
+	return nil
+}
+
+func (t *team) close() {
+	t.stop()
+	for _, p := range t.people {
+		_ = p.client.Close() // it has no outbox file to fail on
+	}
+	t.done.Wait()
+}
+
+// progress returns a check that each person has got on since now.
+func (t *team) progress() func() error {
+	var acked []int64
+	var event []uint64
+	for _, p := range t.people {
+		acked, event = append(acked, p.acked.Load()), append(event, p.event.Load())
+	}
+	return func() error {
+		for i, p := range t.people {
+			if p.acked.Load() < acked[i]+5 {
+				return fmt.Errorf("%s gets no answers", p.name)
+			}
+			if p.event.Load() < event[i]+5 {
+				return fmt.Errorf("the feed of %s stands at event %d", p.name, p.event.Load())
+			}
+		}
+		return nil
+	}
+}
+
+// lacks names what the workload has not reached yet.
+func (t *team) lacks() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var missing []string
+	for _, op := range workload {
+		if t.succeeded[op.name] == 0 {
+			missing = append(missing, "no operation "+op.name)
+		}
+	}
+	for _, kind := range expectedEvents {
+		if t.events[kind] == 0 {
+			missing = append(missing, "no event "+kind)
+		}
+	}
+	if len(missing) > 0 {
+		return errors.New("the storm did too little: " + strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+func (t *team) finish() { t.finishing.Store(true) }
+
+func (t *team) unfinished() error {
+	for _, p := range t.people {
+		if !p.finished.Load() {
+			return fmt.Errorf("%s still waits for an answer or an event; the feed stands at %d", p.name, p.event.Load())
+		}
+	}
+	return nil
+}
+
+func (t *team) count(tally map[string]int, name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	tally[name]++
+}
+
+// failf fails the storm, unless it is over.
+func (p *person) failf(format string, args ...any) {
+	if p.ctx.Err() == nil {
+		p.fail(fmt.Errorf(p.name+": "+format, args...))
+	}
+}
+
+func (p *person) live(token chat.Token) {
+	if r := p.request(client.Request{Command: chat.Signup{Name: p.name, Token: token}}); r.Code != "" {
+		p.failf("the signup is refused with %s", r.Code)
+	}
+	feed, err := p.client.Watch(p.ctx, client.WatchFrom{Level: chat.NewestLevel})
+	if err != nil {
+		p.failf("open the feed: %w", err)
+		return
+	}
+	p.done.Go(func() { p.read(feed) })
+	for !p.finishing.Load() && p.sleep(time.Duration(p.random.Int64N(int64(maxThinking)))) {
+		if op := chooseOperation(p.random); op.do(p) {
+			p.count(p.succeeded, op.name)
+		}
+	}
+	p.send(p.name, p.text()) // commands apply in order, so those that were given up are decided before this one
+	for p.writers.Add(-1); p.writers.Load() > 0 && p.sleep(pollEvery); {
+	}
+	p.readEverything()
+	p.drain(feed)
+	p.finished.Store(true)
+}
+
+// sleep returns false if the storm is over.
+func (p *person) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-p.ctx.Done():
+		return false
+	}
+}
+
+func (p *person) read(feed *client.Feed) {
+	for {
+		push, err := feed.Next(p.ctx)
+		if err != nil {
+			p.failf("read the feed: %w", err)
+			return
+		}
+		feed.Ack(push.Event.N)
+		p.event.Store(push.Event.N)
+		p.count(p.events, transcribe.PushKind(&push))
+	}
+}
+
+// readEverything shows the judge all messages that the person may read, so it finds those that were lost or changed.
+func (p *person) readEverything() {
+	ids := map[chat.ConversationID]bool{}
+	for list := (replica.ListConversations{}); ; {
+		r := p.request(client.Request{Query: list})
+		if r.Listing == nil {
+			p.failf("the list of conversations is refused with %s", r.Code)
+			return
+		}
+		for _, c := range r.Listing.Conversations {
+			ids[c.ID], list.After = true, c.ID
+		}
+		if !r.Listing.More {
+			break
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(ids)) {
+		for page := (replica.History{Conversation: id, Limit: 500}); ; p.pages.Add(1) {
+			t := p.request(client.Request{Query: page}).Thread
+			if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= page.After {
+				break // the judge decides whether that is right
+			}
+			page.After = t.Messages[len(t.Messages)-1].Seq
+		}
+	}
+}
+
+// drain waits until the cluster has no more events for the person.
+func (p *person) drain(feed *client.Feed) {
+	for p.sleep(pollEvery) {
+		_ = feed.Settle(p.ctx, p.event.Load()) // if it times out, the queue is not empty below
+		if me := p.request(client.Request{Query: replica.Whoami{}}).Identity; me != nil && me.Queued == 0 {
+			return
+		}
+	}
+}
+
+// start makes a request that is repeated until the cluster decides it, and returns what waits for that.
+func (p *person) start(r client.Request) (wait func() replica.Reply) {
+	begin, outcome := time.Now(), make(chan client.Outcome, 1)
+	r.Done = func(o client.Outcome) { outcome <- o }
+	p.client.Start(r)
+	return func() replica.Reply {
+		select {
+		case o := <-outcome:
+			if o.Err == nil {
+				p.decided(r, time.Since(begin))
+				return o.Reply
+			}
+			p.failf("%T fails: %w", cmp.Or[any](r.Command, r.Query), o.Err)
+		case <-p.ctx.Done():
+		}
+		return replica.Reply{Code: "the storm is over"}
+	}
+}
+
+func (p *person) request(r client.Request) replica.Reply { return p.start(r)() }
+
+func (p *person) decided(r client.Request, took time.Duration) {
+	if r.Command != nil {
+		p.acked.Add(1)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.slowest = max(p.slowest, took)
+	}
+}
