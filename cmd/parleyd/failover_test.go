@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	rounds = flag.Int("rounds", 2, "rounds of TestKillAllUnderLoad and TestT03StartedTogether; the requirement is 100")
+	rounds = flag.Int("rounds", 2, "rounds of TestT03StartedTogether; the requirement is 100")
 	quick  = flag.Duration("failover", 3*time.Second, "longest time from a kill to the next acknowledgement")
 )
 

@@ -342,6 +342,8 @@ func (c *Client) reply(d *session.Outcome) replica.Reply {
 	}
 	if len(d.Reply.Body) > 0 {
 		r.Result, _ = chat.DecodeResult(d.Reply.Body)
+	} else if c.current != nil && c.current.ID == d.Reply.ID { // a command's own answer has settled its Void
+		r.Result = c.current.Result
 	}
 	return r
 }
