@@ -6,7 +6,10 @@ import (
 	"iter"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet/wire"
 )
 
@@ -14,13 +17,10 @@ import (
 
 var errNoMajority = errors.New("no answer in time: is there a majority?")
 
-const (
-	accountsPage = 1000
-	pageWithin   = 10 * time.Second
-)
+const pageWithin = 10 * time.Second
 
 // ReadSettings asks the server that runs in dir for the settings in force.
-func ReadSettings(ctx context.Context, dir string) (list []chat.Setting, err error) {
+func ReadSettings(ctx context.Context, dir string) ([]chat.Setting, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -30,23 +30,14 @@ func ReadSettings(ctx context.Context, dir string) (list []chat.Setting, err err
 	if err != nil {
 		return nil, adminError(err, errNoMajority)
 	}
-	for _, s := range reply.GetSettings() {
-		list = append(list, chat.Setting{Name: s.GetName(), Value: s.GetValue(), Allowed: s.GetAllowed(), Meaning: s.GetMeaning()})
-	}
-	return list, nil
+	settings, err := wire.DecodeSettings(reply)
+	return settings.Settings, err
 }
 
 // Settings implements the wire's Admin.
 func (a *admin) Settings(ctx context.Context, _ *wire.SettingsRequest) (*wire.SettingsReply, error) {
 	settings, err := readChat(ctx, a.server, (*chat.State).DescribeSettings)
-	if err != nil {
-		return nil, err
-	}
-	reply := &wire.SettingsReply{}
-	for _, s := range settings {
-		reply.Settings = append(reply.Settings, &wire.Setting{Name: s.Name, Value: s.Value, Allowed: s.Allowed, Meaning: s.Meaning})
-	}
-	return reply, nil
+	return wire.EncodeSettings(&replica.SettingList{Settings: settings}), err
 }
 
 // ReadAccounts asks the server that runs in dir for the accounts by name, from the given one on. An error ends the list.
@@ -58,18 +49,26 @@ func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account,
 				yield(chat.Account{}, err)
 				return
 			}
-			for _, a := range page.GetAccounts() {
-				if !yield(chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(),
-					Devices: int(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated()}, nil) {
+			for _, a := range page.Accounts {
+				if !yield(a, nil) {
 					return
 				}
 			}
-			next = page.GetNext()
+			next = page.Next
 		}
 	}
 }
 
-func askAccounts(ctx context.Context, dir, from string) (*wire.AccountsReply, error) {
+func askAccounts(ctx context.Context, dir, from string) (*replica.AccountList, error) {
+	page, err := askPage(ctx, dir, wire.AdminClient.Accounts, &wire.AccountsRequest{From: from})
+	if err != nil {
+		return nil, err
+	}
+	return wire.DecodeAccounts(page)
+}
+
+// askPage makes one call, which has pageWithin.
+func askPage[Q, A any](ctx context.Context, dir string, call func(wire.AdminClient, context.Context, Q, ...grpc.CallOption) (*A, error), request Q) (*A, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -77,7 +76,7 @@ func askAccounts(ctx context.Context, dir, from string) (*wire.AccountsReply, er
 	defer cc.Close()
 	ctx, stop := context.WithTimeout(ctx, pageWithin)
 	defer stop()
-	page, err := wire.NewAdminClient(cc).Accounts(ctx, &wire.AccountsRequest{From: from})
+	page, err := call(wire.NewAdminClient(cc), ctx, request)
 	if err != nil {
 		return nil, adminError(err, errNoMajority)
 	}
@@ -86,19 +85,51 @@ func askAccounts(ctx context.Context, dir, from string) (*wire.AccountsReply, er
 
 // Accounts implements the wire's Admin.
 func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.AccountsReply, error) {
-	list, err := readChat(ctx, a.server, func(s *chat.State) []chat.Account { return s.Accounts(w.GetFrom(), accountsPage+1) })
+	list, err := readChat(ctx, a.server, func(*chat.State) *replica.AccountList { return a.server.machine.Accounts(w.GetFrom()) })
+	return wire.EncodeAccounts(list), err
+}
+
+// ReadDevices asks the server that runs in dir for the devices of an account. It fails with a *RefusedError if there is no such account.
+func ReadDevices(ctx context.Context, dir, name string) (*replica.DeviceList, error) {
+	answer, err := askPage(ctx, dir, wire.AdminClient.Devices, &wire.ListDevices{Name: name})
 	if err != nil {
 		return nil, err
 	}
-	reply := &wire.AccountsReply{}
-	if len(list) > accountsPage {
-		list, reply.Next = list[:accountsPage], list[accountsPage].Name
+	r, _, err := wire.DecodeReply(answer)
+	if err == nil && r.Devices == nil {
+		err = &RefusedError{chat.Code(r.Code)}
 	}
-	for _, a := range list {
-		reply.Accounts = append(reply.Accounts, &wire.Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended,
-			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated})
+	return r.Devices, err
+}
+
+// Devices implements the wire's Admin.
+func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, error) {
+	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
+		list, code := a.server.machine.Devices(w.GetName())
+		return wire.EncodeReply(&replica.Reply{Code: string(code), Devices: list}, "")
+	})
+}
+
+// ReadRooms asks the server that runs in dir for all rooms, by id.
+func ReadRooms(ctx context.Context, dir string) (rooms []chat.RoomOverview, err error) {
+	for request := new(wire.ListAllRooms); ; request.After = uint64(rooms[len(rooms)-1].ID) {
+		answer, err := askPage(ctx, dir, wire.AdminClient.Rooms, request)
+		if err != nil {
+			return nil, err
+		}
+		page, err := wire.DecodeRooms(answer)
+		if rooms = append(rooms, page.Rooms...); err != nil || !page.More || len(page.Rooms) == 0 {
+			return rooms, err
+		}
 	}
-	return reply, nil
+}
+
+// Rooms implements the wire's Admin.
+func (a *admin) Rooms(ctx context.Context, w *wire.ListAllRooms) (*wire.RoomList, error) {
+	list, err := readChat(ctx, a.server, func(*chat.State) *replica.RoomList {
+		return a.server.machine.Rooms(chat.ConversationID(w.GetAfter()))
+	})
+	return wire.EncodeRooms(list), err
 }
 
 // ReadInvites asks the server that runs in dir for the open invites, in the order in which they expire.

@@ -247,12 +247,20 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 		out.Result.Code = Retry
 		return
 	}
-	a.hash, a.version = ev.Hash, at.Index
-	s.touch(a)
+	s.setPassword(at, a, ev.Hash)
 	if c.CloseOthers {
 		s.closeAll(a, d, DeviceClosed, out)
 	}
-	s.endInvitesWithPassword(at, a)
+}
+
+// setPassword also ends what a thief who knew the old password may have made, and the account's own reset link.
+func (s *State) setPassword(at Stamp, a *account, hash string) {
+	a.hash, a.version = hash, at.Index
+	s.touch(a)
+	if at.Level >= Teams {
+		s.endInvitesOf(a)
+		s.endResets(a, true)
+	}
 }
 
 // maxLabel is how many bytes of a device's label are kept: it is decoration, not worth a refusal.

@@ -114,9 +114,7 @@ func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.te
 
 func (c ResetPassword) apply(s *State, x execution) {
 	if a := s.target(x.by(), c.Name, x.out); a != nil {
-		a.hash, a.version = x.evidence.Hash, x.at.Index
-		s.touch(a)
-		s.endInvitesWithPassword(x.at, a)
+		s.setPassword(x.at, a, x.evidence.Hash)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 	}
 }
@@ -205,6 +203,7 @@ func (s *State) setAdmin(a *account, admin bool) {
 	a.admin = admin
 	s.change(flagRow(rolePrefix, a.uid, admin))
 	s.endInvitesOf(a)
+	s.endResets(a, false)
 }
 
 func (s *State) setSuspended(a *account, suspended bool) {
@@ -214,9 +213,10 @@ func (s *State) setSuspended(a *account, suspended bool) {
 	a.suspended = suspended
 	s.change(flagRow(suspendedPrefix, a.uid, suspended))
 	s.endInvitesOf(a)
+	s.endResets(a, true)
 }
 
-// Account is what an operator sees of an account.
+// Account is what operators and administrators see of an account.
 type Account struct {
 	Name      string `json:"name"`
 	UID       UID    `json:"uid"`

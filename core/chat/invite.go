@@ -170,13 +170,6 @@ func (s *State) endInvitesOf(a *account) {
 	}
 }
 
-// endInvitesWithPassword belongs to each change of a password: a thief who knew the old one may have made invites.
-func (s *State) endInvitesWithPassword(at Stamp, a *account) {
-	if at.Level >= Teams {
-		s.endInvitesOf(a)
-	}
-}
-
 // OpenInvite is what administrators and operators see of an invite that can still be used.
 type OpenInvite struct {
 	Hash   InviteHash

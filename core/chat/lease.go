@@ -193,7 +193,7 @@ func (s *State) Lapsed(now int64) []Lapse {
 
 // NeedsHeard says whether a Heard with this item is worth an entry: it would move a cursor or a mark,
 // renew a lease that was last renewed RenewNs ago or earlier, or tell that a device which holds none
-// was in use today.
+// was in use today. From level Teams on that is told each hour, because people see it.
 func (s *State) NeedsHeard(item HeardItem, now int64) bool {
 	d := s.heeds(&item)
 	if d == nil {
@@ -202,7 +202,7 @@ func (s *State) NeedsHeard(item HeardItem, now int64) bool {
 	if d.lease.held && d.lease.until-now <= s.settings.LeaseNs-RenewNs {
 		return true
 	}
-	if now-d.seen >= 24*seenNs {
+	if now-d.seen >= 24*seenNs || s.level >= Teams && now-d.seen >= seenNs {
 		return true
 	}
 	a := d.owner

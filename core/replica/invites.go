@@ -17,8 +17,7 @@ func (ListInvites) level() uint8 { return chat.FirstLevel }
 func (ListInvites) price(*Machine) (messages, bytes int) { return 0, chat.MaxInvites * perMessage }
 
 func (ListInvites) answer(m *Machine, a asking) {
-	if !m.chat.Whoami(chat.DeviceID(a.call.Device)).Admin {
-		m.rejectQuery(a.call, chat.NotAdmin, a.out)
+	if !m.admitsAdmin(a) {
 		return
 	}
 	open := m.Invites()

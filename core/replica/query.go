@@ -22,6 +22,7 @@ type Query interface {
 var queries = []Query{
 	List{}, History{}, Whoami{}, ListBlocked{}, Search{},
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
+	ListDevices{}, ListAccounts{}, ListAllRooms{}, ListSettings{},
 	Barrier{}, Require{}, Operate{}, Change{},
 }
 

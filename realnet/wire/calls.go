@@ -88,6 +88,47 @@ var callRows = []*callRow{
 		func(q replica.List) error { return errors.Join(text("prefix", q.Prefix), text("after", q.After)) },
 	),
 
+	// Devices and reset links.
+	call(
+		func(q replica.ListDevices) *Call_ListDevices { return &Call_ListDevices{&ListDevices{Name: q.Name}} },
+		func(w *Call) (replica.ListDevices, error) {
+			return replica.ListDevices{Name: w.GetListDevices().GetName()}, nil
+		},
+		func(q replica.ListDevices) error { return text("name", q.Name) },
+	).since(chat.Teams),
+	call(
+		func(c chat.EndDevices) *Call_EndDevices {
+			return &Call_EndDevices{&EndDevices{Name: c.Name, Device: short(chat.Chain(c.Device)), All: c.All}}
+		},
+		func(w *Call) (chat.EndDevices, error) {
+			m := w.GetEndDevices()
+			c := chat.EndDevices{Name: m.GetName(), All: m.GetAll()}
+			err := fill("device to end", c.Device[:], m.GetDevice())
+			return c, err
+		},
+		func(c chat.EndDevices) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.CreateReset) *Call_CreateReset {
+			return &Call_CreateReset{&CreateReset{Name: c.Name, Hash: clone(c.Hash[:]), LifeNs: c.LifeNs}}
+		},
+		func(w *Call) (chat.CreateReset, error) {
+			m := w.GetCreateReset()
+			c := chat.CreateReset{Name: m.GetName(), LifeNs: m.GetLifeNs()}
+			err := fillAll("hash of a reset link", c.Hash[:], m.GetHash())
+			return c, err
+		},
+		func(c chat.CreateReset) error { return text("name", c.Name) },
+	),
+	call(
+		func(c chat.UseReset) *Call_UseReset { return &Call_UseReset{&UseReset{Name: c.Name, Label: c.Label}} },
+		func(w *Call) (chat.UseReset, error) {
+			m := w.GetUseReset()
+			return chat.UseReset{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel()}, nil
+		},
+		func(c chat.UseReset) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
+	),
+
 	// Messages.
 	call(
 		func(c chat.Send) *Call_Send {
@@ -235,6 +276,29 @@ var callRows = []*callRow{
 	),
 
 	// Administrators.
+	call(
+		func(q replica.ListAccounts) *Call_ListAccounts {
+			return &Call_ListAccounts{&AccountsRequest{From: q.From}}
+		},
+		func(w *Call) (replica.ListAccounts, error) {
+			return replica.ListAccounts{From: w.GetListAccounts().GetFrom()}, nil
+		},
+		func(q replica.ListAccounts) error { return text("from", q.From) },
+	).since(chat.Teams),
+	call(
+		func(q replica.ListAllRooms) *Call_ListAllRooms {
+			return &Call_ListAllRooms{&ListAllRooms{After: uint64(q.After)}}
+		},
+		func(w *Call) (replica.ListAllRooms, error) {
+			return replica.ListAllRooms{After: chat.ConversationID(w.GetListAllRooms().GetAfter())}, nil
+		},
+		noTexts[replica.ListAllRooms],
+	).since(chat.Teams),
+	call(
+		func(replica.ListSettings) *Call_ListSettings { return &Call_ListSettings{&SettingsRequest{}} },
+		func(*Call) (replica.ListSettings, error) { return replica.ListSettings{}, nil },
+		noTexts[replica.ListSettings],
+	).since(chat.Teams),
 	call(
 		func(c chat.CreateInvite) *Call_CreateInvite {
 			return &Call_CreateInvite{&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin}}

@@ -15,7 +15,7 @@ type Secrets struct {
 	Device      [SecretLen]byte // the device's token in clear; the machines know its SHA-256
 	Password    string
 	NewPassword string // Passwd, ResetPassword
-	Invite      string // Signup: the bytes of the code; the machines know its SHA-256
+	Invite      string // Signup, UseReset: the bytes of the code; the machines know its SHA-256
 }
 
 // TokenOf is what the machines know of a device's secret.
@@ -51,6 +51,9 @@ func EncodeCall(c *replica.Call, s *Secrets) (*Call, error) {
 	if m := w.GetSignup(); m != nil {
 		m.Invite = []byte(s.Invite)
 	}
+	if m := w.GetUseReset(); m != nil {
+		m.Code = []byte(s.Invite)
+	}
 	return w, nil
 }
 
@@ -61,7 +64,7 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 	c.Pos, c.Anchor = pos(w.GetEpoch(), w.GetIndex()), session.Anchor{Index: w.GetAnchor(), Check: w.GetCheck()}
 	if s, err = decodeSecrets(w); err == nil {
 		c.Token = TokenOf(s.Device)
-		c.Invite = HashInvite(w.GetSignup().GetInvite())
+		c.Invite = HashInvite([]byte(s.Invite))
 		c.Secret = s.Password != "" || s.NewPassword != ""
 		err = fillAll("device", c.Device[:], w.GetDevice())
 	}
@@ -83,7 +86,7 @@ func DecodeCall(w *Call) (c replica.Call, s Secrets, err error) {
 
 func decodeSecrets(w *Call) (s Secrets, err error) {
 	s.Password, s.NewPassword = w.GetPassword(), w.GetNewPassword()
-	s.Invite = string(w.GetSignup().GetInvite())
+	s.Invite = string(w.GetSignup().GetInvite()) + string(w.GetUseReset().GetCode()) // a call has one at most
 	return s, fillAll("device secret", s.Device[:], w.GetSecret())
 }
 

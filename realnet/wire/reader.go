@@ -118,6 +118,14 @@ func (r *reader) reply() *Reply {
 			m.Found = once(&in, m.Found, &Found{})
 		case 70<<3 | block:
 			m.Invites = once(&in, m.Invites, &InviteList{})
+		case 140<<3 | block:
+			m.Devices = once(&in, m.Devices, &DeviceList{})
+		case 141<<3 | block:
+			m.Accounts = once(&in, m.Accounts, &AccountsReply{})
+		case 142<<3 | block:
+			m.Rooms = once(&in, m.Rooms, &RoomList{})
+		case 143<<3 | block:
+			m.Settings = once(&in, m.Settings, &SettingsReply{})
 		default:
 			in.odd = true
 		}

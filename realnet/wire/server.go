@@ -33,6 +33,8 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	if r.Invites != nil {
 		w.Invites = EncodeInvites(r.Invites.Open)
 	}
+	w.Devices, w.Accounts = encodeDevices(r.Devices), EncodeAccounts(r.Accounts)
+	w.Rooms, w.Settings = EncodeRooms(r.Rooms), EncodeSettings(r.Settings)
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}
@@ -77,6 +79,9 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	if err == nil && w.Invites != nil {
 		r.Invites = &replica.InviteList{}
 		r.Invites.Open, err = DecodeInvites(w.Invites)
+	}
+	if err == nil {
+		err = decodeLists(w, &r)
 	}
 	if err == nil && w.Thread != nil {
 		r.Thread, err = decodeThread(w.Thread)

@@ -101,6 +101,18 @@ func (w *writer) reply(m *Reply) {
 	if m.Invites != nil {
 		w.rare(70, m.Invites)
 	}
+	if m.Devices != nil {
+		w.rare(140, m.Devices)
+	}
+	if m.Accounts != nil {
+		w.rare(141, m.Accounts)
+	}
+	if m.Rooms != nil {
+		w.rare(142, m.Rooms)
+	}
+	if m.Settings != nil {
+		w.rare(143, m.Settings)
+	}
 	w.close(at)
 }
 

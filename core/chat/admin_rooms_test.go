@@ -1,0 +1,62 @@
+package chat
+
+import (
+	"fmt"
+	"testing"
+)
+
+// An operator sees a private room, and manages it only once it has no owner. Repeating that does no harm.
+func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
+	w := administeredAt(t, Teams)
+	w.join("cat", founding)
+	id := w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#ops"}, Private: true, Topic: "secret"}).Conversation
+	w.must(dev("bob"), ChangeRoom{Op: InviteMember, Room: Where{ID: id}, User: "cat"})
+	manage := func(owner string, want Code, audit string) {
+		t.Helper()
+		cmd := ManageRoom{id, owner}
+		w.internal(ByOperator{w.s.OperatorSeq() + 1, cmd})
+		equal(t, "code", w.out.Result.Code, want)
+		equal(t, "log", Audit(cmd, &w.out), audit)
+	}
+	shown := func() string {
+		list, _ := w.reload().AllRooms(id-1, 1)
+		return fmt.Sprint(list[0].Name, list[0].Owners, list[0].Members, list[0].Private, list[0].Archived)
+	}
+	manage("cat", NotAllowed, "")
+	manage("", NotAllowed, "")
+	equal(t, "shown", shown(), "#ops[bob] 2 true false")
+
+	w.must(dev("bob"), ChangeRoom{Op: LeaveRoom, Room: Where{ID: id}})
+	manage("ada", NotMember, "")
+	manage("nobody", NoSuchUser, "")
+	manage("cat", OK, "made cat an owner of #ops")
+	manage("cat", OK, "")
+	equal(t, "shown", shown(), "#ops[cat] 1 true false")
+
+	w.must(dev("cat"), ChangeRoom{Op: SetMemberRole, Room: Where{ID: id}, User: "cat"})
+	manage("", OK, "archived #ops")
+	manage("", OK, "")
+	manage("cat", NoSuchRoom, "")
+	equal(t, "shown", shown(), "#ops[] 1 true true")
+}
+
+// The log tells what an administrator does to a room by that role, and not what an owner does.
+func TestManagingARoomIsLogged(t *testing.T) {
+	w := administeredAt(t, Teams)
+	w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#ops"}})
+	for _, step := range []struct {
+		from string
+		cmd  ChangeRoom
+		want string
+	}{
+		{"bob", ChangeRoom{Op: SetTopic}, ""},
+		{"bob", ChangeRoom{Op: SetMemberRole, User: "bob"}, ""},
+		{"ada", ChangeRoom{Op: SetMemberRole, User: "bob", Owner: true}, "made bob an owner of #ops"},
+		{"bob", ChangeRoom{Op: LeaveRoom}, ""},
+		{"ada", ChangeRoom{Op: ArchiveRoom}, "archived #ops"},
+	} {
+		step.cmd.Room.Name = "#ops"
+		w.must(dev(step.from), step.cmd)
+		equal(t, "log", Audit(step.cmd, &w.out), step.want)
+	}
+}

@@ -1,0 +1,125 @@
+package wire
+
+import (
+	"errors"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The lists of devices, accounts, rooms and settings, for clients and for operators. The encoders give nil for nil.
+
+func decodeLists(w *Reply, r *replica.Reply) (err error) {
+	switch {
+	case w.Devices != nil:
+		r.Devices, err = decodeDevices(w.Devices)
+	case w.Accounts != nil:
+		r.Accounts, err = DecodeAccounts(w.Accounts)
+	case w.Rooms != nil:
+		r.Rooms, err = DecodeRooms(w.Rooms)
+	case w.Settings != nil:
+		r.Settings, err = DecodeSettings(w.Settings)
+	}
+	return err
+}
+
+// decodeEach reads the lines of a list.
+func decodeEach[W, T any](what string, lines []W, decode func(W) (T, error)) (list []T, err error) {
+	if err := atMost(what, len(lines), MaxPage); err != nil {
+		return nil, err
+	}
+	for _, w := range lines {
+		line, err := decode(w)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, line)
+	}
+	return list, nil
+}
+
+func encodeDevices(l *replica.DeviceList) *DeviceList {
+	if l == nil {
+		return nil
+	}
+	w := &DeviceList{Name: l.Name}
+	for _, d := range l.Devices {
+		w.Devices = append(w.Devices, &Device{Id: clone(d.ID[:]), Label: d.Label, Since: d.Since, IdleNs: d.IdleNs, Online: d.Online, Current: d.Current})
+	}
+	return w
+}
+
+func decodeDevices(w *DeviceList) (*replica.DeviceList, error) {
+	list, err := decodeEach("devices", w.GetDevices(), func(m *Device) (chat.Device, error) {
+		d := chat.Device{Label: m.GetLabel(), Since: m.GetSince(), IdleNs: m.GetIdleNs(), Online: m.GetOnline(), Current: m.GetCurrent()}
+		err := errors.Join(fillAll("device", d.ID[:], m.GetId()), text("label", d.Label))
+		return d, err
+	})
+	return &replica.DeviceList{Name: w.GetName(), Devices: list}, errors.Join(err, text("name", w.GetName()))
+}
+
+// EncodeAccounts gives a page of accounts its form on the wire.
+func EncodeAccounts(l *replica.AccountList) *AccountsReply {
+	if l == nil {
+		return nil
+	}
+	w := &AccountsReply{Next: l.Next}
+	for _, a := range l.Accounts {
+		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended,
+			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated})
+	}
+	return w
+}
+
+// DecodeAccounts reads a page of accounts.
+func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
+	list, err := decodeEach("accounts", w.GetAccounts(), func(a *Account) (chat.Account, error) {
+		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(),
+			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated()}, text("name", a.GetName())
+	})
+	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
+}
+
+// EncodeRooms gives a page of all rooms its form on the wire.
+func EncodeRooms(l *replica.RoomList) *RoomList {
+	if l == nil {
+		return nil
+	}
+	w := &RoomList{More: l.More}
+	for _, r := range l.Rooms {
+		w.Rooms = append(w.Rooms, &RoomOverview{Id: uint64(r.ID), Name: r.Name, Owners: clone(r.Owners), Members: uint32(r.Members),
+			Private: r.Private, Archived: r.Archived})
+	}
+	return w
+}
+
+// DecodeRooms reads a page of all rooms.
+func DecodeRooms(w *RoomList) (*replica.RoomList, error) {
+	list, err := decodeEach("rooms", w.GetRooms(), func(r *RoomOverview) (chat.RoomOverview, error) {
+		owners, err := decodeEach("owners", r.GetOwners(), func(name string) (string, error) { return name, text("owner", name) })
+		return chat.RoomOverview{ID: chat.ConversationID(r.GetId()), Name: r.GetName(), Owners: owners, Members: limit(r.GetMembers()),
+			Private: r.GetPrivate(), Archived: r.GetArchived()}, errors.Join(err, text("room", r.GetName()))
+	})
+	return &replica.RoomList{Rooms: list, More: w.GetMore()}, err
+}
+
+// EncodeSettings gives the settings their form on the wire.
+func EncodeSettings(l *replica.SettingList) *SettingsReply {
+	if l == nil {
+		return nil
+	}
+	w := &SettingsReply{}
+	for _, s := range l.Settings {
+		w.Settings = append(w.Settings, &Setting{Name: s.Name, Value: s.Value, Allowed: s.Allowed, Meaning: s.Meaning})
+	}
+	return w
+}
+
+// DecodeSettings reads the settings.
+func DecodeSettings(w *SettingsReply) (*replica.SettingList, error) {
+	list, err := decodeEach("settings", w.GetSettings(), func(m *Setting) (chat.Setting, error) {
+		s := chat.Setting{Name: m.GetName(), Value: m.GetValue(), Allowed: m.GetAllowed(), Meaning: m.GetMeaning()}
+		return s, errors.Join(text("setting", s.Name), text("value", s.Value), text("allowed values", s.Allowed), text("meaning", s.Meaning))
+	})
+	return &replica.SettingList{Settings: list}, err
+}
