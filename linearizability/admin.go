@@ -1,6 +1,10 @@
 package linearizability
 
-import "slices"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // The specification knows what administrators do to accounts and devices. It does not know who is one, nor which invites
 // are good: operators need not record that. Refusals for these reasons are outside it.
@@ -19,7 +23,7 @@ const (
 )
 
 var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
-	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke}
+	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke, AdminEndDevice, AdminEndDevices, AdminResetLink, AdminManageRoom}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -46,6 +50,10 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return sp.cleanRooms(s, st)
 	case AdminInvite, AdminRevoke:
 		return outcome{}
+	case AdminEndDevice, AdminEndDevices:
+		return sp.endDevices(s, st)
+	case AdminManageRoom:
+		return sp.manageRoom(s, st)
 	}
 	acct := s.names[st.key]
 	switch {
@@ -53,6 +61,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return outcome{code: codeNoSuchUser}
 	case acct == s.devices[st.dev].account && !st.byOperator():
 		return outcome{code: "E_YOURSELF"}
+	case st.adminKind() == AdminResetLink && s.accounts[acct].suspended:
+		return outcome{code: codeSuspended}
 	}
 	a := s.accounts[acct]
 	if st.closesNamed() {
@@ -85,6 +95,17 @@ func (o *operation) adminDeed() string {
 		return "revokes an invite"
 	case AdminReset:
 		return "resets the password of " + o.userName()
+	case AdminResetLink:
+		return "makes a reset link for " + o.userName()
+	case AdminEndDevice:
+		return fmt.Sprintf("ends the device %s of %s", shortened(o.text()), cmp.Or(o.userName(), "its own account"))
+	case AdminEndDevices:
+		return "ends the other devices of " + cmp.Or(o.userName(), "its own account")
+	case AdminManageRoom:
+		if o.userName() == "" {
+			return fmt.Sprintf("archives room %d", o.roomID)
+		}
+		return fmt.Sprintf("makes %s an owner of room %d", o.userName(), o.roomID)
 	case AdminClean, AdminCleanDeleted, AdminLeaveRooms:
 		return "cleans up after " + quoted(o.userName())
 	}

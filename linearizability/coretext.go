@@ -44,6 +44,9 @@ func (o *operation) deed() string {
 	case opSignup:
 		return "signs up " + o.userName()
 	case opLogin:
+		if o.usesReset() {
+			return "uses a reset link of " + o.userName()
+		}
 		if o.Takeover {
 			return "logs in as " + o.userName() + ", taking over"
 		}

@@ -46,7 +46,7 @@
 //	cursor.go              necessary conditions, which give a failure its name
 //	compile.go, state.go   names as small numbers; a state that is cheap to copy, compare and undo
 //	model.go, uid.go       the specification, written from the chat semantics, not from the code
-//	admin.go               what administrators do in it
+//	admin.go, devices.go   what administrators do in it; ended devices and reset links
 //	room_history.go, room_state.go,
 //	room_model.go, room_feed.go   rooms, edits and read marks: in a file, in a state, in the specification, in feeds
 //	room_limits.go, room_clean.go   the limits of rooms, and cleaning up

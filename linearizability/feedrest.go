@@ -29,7 +29,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 		}
 		switch o.op {
 		case opLogin:
-			if !c.mayBe(LoginExclusive) {
+			if !c.mayBe(LoginExclusive) && !o.usesReset() {
 				continue
 			}
 			for _, uid := range named[o.key] {
@@ -39,7 +39,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 				last[o.ans.UID] = max(last[o.ans.UID], o.ret)
 			}
 		case opAdmin:
-			if o.closesNamed() || o.adminKind() == AdminSet { // the account may be one whose signup has no answer
+			if o.closesNamed() || o.endsDevices() || o.adminKind() == AdminSet { // the account may be one whose signup has no answer
 				last[0] = max(last[0], o.ret)
 			}
 		case opLogout, opDelete, opPasswd:

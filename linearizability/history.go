@@ -136,7 +136,7 @@ type Op string
 // The operations, with arguments and results. All but reads also have Dseq.
 const (
 	OpSignup  Op = "signup"  // Dev Name → UID
-	OpLogin   Op = "login"   // Dev Name Takeover → UID Epoch Cursor
+	OpLogin   Op = "login"   // Dev Name Takeover CloseOthers → UID Epoch Cursor
 	OpLogout  Op = "logout"  // Dev
 	OpDelete  Op = "delete"  // Dev
 	OpPasswd  Op = "passwd"  // Dev CloseOthers
@@ -146,7 +146,7 @@ const (
 	OpSend    Op = "send"    // Dev To Body → Conv Seq
 	OpHistory Op = "history" // Dev Conv After Limit → Rows Last
 	OpList    Op = "list"    // Dev Prefix AfterKey Limit → Names More
-	OpAdmin   Op = "admin"   // Dev Kind Name: a command of an administrator; Kind is AdminInvite or the like
+	OpAdmin   Op = "admin"   // Dev Kind Name To Room: a command of an administrator; Kind is AdminInvite or the like
 	OpRoom    Op = "room"    // Dev Kind To Room, then by Kind, which is RoomCreate or the like
 	OpExpire  Op = "expire"  // Dev; only in entries, and only where it ended a lease
 	OpRenew   Op = "renew"   // Dev Epoch; only in entries: the device, logged in at that epoch, is attached to a server
@@ -210,7 +210,7 @@ type Event struct {
 	Lines uint64
 
 	TimeMs      uint64 // entry: its cluster time; 0 where none was given
-	CloseOthers bool   // passwd: it closes the account's other devices
+	CloseOthers bool   // passwd, login: it closes the account's other devices
 
 	Room   uint64 // id of a room, or of a direct conversation
 	Unread uint64

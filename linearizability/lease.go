@@ -123,7 +123,7 @@ func (ev *evidence) earlyLogin(h *History, r *Report) {
 		if (o.op == opSignup || o.op == opLogin) && o.ok() {
 			holders[[2]uint64{o.ans.UID, epochOf(o)}] = o
 		}
-		if o.closesNamed() && o.code() == "" {
+		if (o.closesNamed() || o.endsDevices()) && o.code() == "" {
 			closings[o.key] = append(closings[o.key], o)
 		}
 		commands[o.device] = append(commands[o.device], o)

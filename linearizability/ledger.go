@@ -86,7 +86,7 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 	case opSignup:
 		w.begin(st, out.account)
 	case opLogin:
-		if w.sp.isExclusive(w.l.s) {
+		if w.sp.isExclusive(w.l.s) || st.usesReset() {
 			w.end(out.account, nobody, at)
 		} else {
 			w.end(out.account, st.device, at)
@@ -103,6 +103,9 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 	case opAdmin:
 		if st.adminKind() == AdminSet {
 			w.endFenced(at)
+		}
+		if st.endsDevices() {
+			w.endClosed(out.account, at)
 		}
 		if st.closesNamed() {
 			w.end(out.account, nobody, at)

@@ -131,7 +131,7 @@ func (m *matter) made(c *reduction, st *step, out outcome) bool {
 	case opSend:
 		return out.code == "" && m.convs[both(out.author, out.account)]
 	case opSignup, opLogin, opAdmin:
-		return m.keys[st.key] || m.devices[st.dev] || st.adminKind() == AdminSet || st.cleansRooms()
+		return m.keys[st.key] || st.endsDevices() && m.accounts[out.account] || m.devices[st.dev] || st.adminKind() == AdminSet || st.cleansRooms()
 	}
 	return m.devices[st.dev] || m.accounts[c.state.devices[st.dev].account]
 }

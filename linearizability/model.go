@@ -55,7 +55,7 @@ func (sp *spec) session(s *state, st *step) string {
 		return codeNoSession
 	case d.life == dead || s.accounts[d.account].life == dead:
 		return codeNoSession
-	case st.op == opLogin || st.op == opLogout:
+	case st.isPlainLogin() || st.op == opLogout:
 		return ""
 	case sp.isExclusive(s) && d.epoch < s.accounts[d.account].epoch:
 		return codeFenced
@@ -158,6 +158,10 @@ func (sp *spec) open(s *state, st *step, acct int32) {
 }
 
 func (sp *spec) login(s *state, st *step) outcome {
+	if st.usesReset() && s.devices[st.dev].life == alive {
+		sp.takeLease(s, st)
+		return outcome{code: codeDeviceInUse}
+	}
 	acct := s.names[st.key]
 	if acct == nobody {
 		return sp.refuse(s, st, codeNoSuchUser)
@@ -168,6 +172,10 @@ func (sp *spec) login(s *state, st *step) outcome {
 	a := s.accounts[acct]
 	if a.suspended {
 		return sp.refuse(s, st, codeSuspended)
+	}
+	if st.usesReset() {
+		sp.closeWhere(s, acct, func(int32) bool { return true })
+		a = s.accounts[acct]
 	}
 	if sp.isExclusive(s) {
 		if a.lease != nobody && a.lease != st.dev && !st.Takeover && !sp.lapsed(st, a.lease) {
@@ -273,7 +281,7 @@ func (sp *spec) refusedElsewhere(s *state, st *step) {
 		return
 	}
 	switch {
-	case st.op == opSignup && s.devices[st.dev].life == unborn, st.op == opLogin:
+	case (st.op == opSignup || st.usesReset()) && s.devices[st.dev].life == unborn, st.isPlainLogin():
 		sp.refuse(s, st, "")
 	case !st.isRead() && st.op != opLogout:
 		sp.takeLease(s, st)

@@ -25,7 +25,7 @@ type operation struct {
 	device int32  // number
 	key    int32  // number of the folded name, or nobody
 	user   uint32 // number of the name as it is spelt: of the account, or of the recipient
-	body   uint32 // number of the word
+	body   uint32 // number of the word; of an OpAdmin, its To
 
 	op          head  // its place in ops
 	kind        uint8 // its place in adminKinds
@@ -84,6 +84,9 @@ func (o *operation) event() Event {
 		Limit: o.Limit, CloseOthers: o.CloseOthers, Kind: o.adminKind()}
 	if o.op == opSend {
 		e.Name, e.To = "", e.Name
+	}
+	if o.op == opAdmin {
+		e.Body, e.To, e.Room = "", e.Body, o.roomID
 	}
 	if o.op == opRoom {
 		e.Kind, e.To, e.Room, e.Seq = o.verb, o.where, o.roomID, o.seq
@@ -352,6 +355,9 @@ func (w *recordWriter) inv(l *line) {
 		o.user, o.key = l.no[cName], w.key(l.no[cName])
 	case opAdmin:
 		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
+		if o.body = l.no[cTo]; l.Room != 0 {
+			o.callDetails = &callDetails{roomCall: roomCall{roomID: l.Room}, in: w.r}
+		}
 	case opSend:
 		o.user, o.key, o.body = l.no[cTo], w.key(l.no[cTo]), l.no[cBody]
 	case opHistory:

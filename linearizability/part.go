@@ -38,10 +38,10 @@ func (ev *evidence) missing() string {
 			return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
 		case o.ok() && !opened[o.device], inTable(o.code()) && o.code() != codeNoSession && !begun[o.device] && strange(0):
 			return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
-		case o.op == opLogin && o.code() == codeSuspended && !(suspended[o.key] && made[fold(o.userName())]) && strange(0):
+		case (o.op == opLogin || o.op == opAdmin) && o.code() == codeSuspended && !(suspended[o.key] && made[fold(o.userName())]) && strange(0):
 			return fmt.Sprintf("%s is suspended, and nobody here did that", quoted(o.userName()))
 		case !o.ok():
-		case (o.op == opBlock || o.op == opUnblock || o.op == opAdmin && !o.aboutInvites() && o.adminKind() != AdminSet) &&
+		case (o.op == opBlock || o.op == opUnblock || o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet) &&
 			!made[fold(o.userName())] && strange(o.ans.UID):
 			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), nobodyHere)
 		case o.op == opLogin && (!made[fold(o.userName())] || o.ret < since[o.key] && ev.signupOf[o.ans.UID] == nil) && strange(o.ans.UID):

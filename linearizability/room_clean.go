@@ -15,8 +15,10 @@ const (
 // cleanBatch is how much one command changes. One that has more to do leaves some of it, and no history says which.
 const cleanBatch = 1000
 
+// cleansRooms says that o is an OpAdmin that changes rooms.
 func (o *operation) cleansRooms() bool {
-	return o.adminKind() == AdminClean || o.adminKind() == AdminCleanDeleted || o.adminKind() == AdminLeaveRooms
+	kind := o.adminKind()
+	return kind == AdminClean || kind == AdminCleanDeleted || kind == AdminLeaveRooms || kind == AdminManageRoom
 }
 
 // eachRoom gives a copy of each room, archived ones too.

@@ -156,10 +156,17 @@ func (s *scripter) call(label string, w []string) {
 	}
 	e := Event{E: Inv, ID: s.id, P: s.id, Op: Op(op), Dev: dev, Takeover: takeover}
 	switch e.Op {
+	case "use-reset":
+		e.Op, e.Name, e.Takeover, e.CloseOthers = OpLogin, w[2], true, true
 	case OpSignup, OpLogin, OpBlock, OpUnblock:
 		e.Name = w[2]
 	case OpAdmin:
 		e.Kind, e.Name = w[2], word(w[3])
+		if e.Kind == AdminEndDevice {
+			e.To = w[4]
+		} else if e.Kind == AdminManageRoom {
+			e.Room = num(w[4])
+		}
 	case OpRoom:
 		e.Kind = w[2]
 		roomFields(&e, w[3:])

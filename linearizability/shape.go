@@ -31,14 +31,14 @@ func shapeOf(names string) shape[Event] {
 
 var arguments = map[Op]shape[Event]{
 	OpSignup:  shapeOf("e id p t op dev dseq name"),
-	OpLogin:   shapeOf("e id p t op dev dseq name takeover"),
+	OpLogin:   shapeOf("e id p t op dev dseq name takeover close_others?"),
 	OpLogout:  shapeOf("e id p t op dev dseq"),
 	OpDelete:  shapeOf("e id p t op dev dseq"),
 	OpPasswd:  shapeOf("e id p t op dev dseq close_others?"),
 	OpVoid:    shapeOf("e id p t op dev dseq"),
 	OpBlock:   shapeOf("e id p t op dev dseq name"),
 	OpUnblock: shapeOf("e id p t op dev dseq name"),
-	OpAdmin:   shapeOf("e id p t op dev dseq kind name"),
+	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room?"),
 	OpSend:    shapeOf("e id p t op dev dseq to body"),
 	OpHistory: shapeOf("e id p t op dev conv after limit"),
 	OpList:    shapeOf("e id p t op dev prefix after:key limit"),

@@ -3,6 +3,7 @@
 package transcribe
 
 import (
+	"encoding/hex"
 	"slices"
 
 	"parley/core/chat"
@@ -10,13 +11,15 @@ import (
 	lin "parley/linearizability"
 )
 
-// Command returns the call of a command. Its Op is empty if a history has no word for it.
+// Command returns the call of a command. Its Op is empty if a history has no word for it. A device that it ends is named in hexadecimal.
 func Command(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.Signup:
 		return lin.Event{Op: lin.OpSignup, Name: c.Name}
 	case chat.Login:
 		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: c.Takeover}
+	case chat.UseReset:
+		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: true, CloseOthers: true}
 	case chat.Logout:
 		return lin.Event{Op: lin.OpLogout}
 	case chat.DeleteAccount:
@@ -66,6 +69,15 @@ func administration(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminResume, Name: c.Name}
 	case chat.ResetPassword:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminReset, Name: c.Name}
+	case chat.CreateReset:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminResetLink, Name: c.Name}
+	case chat.EndDevices:
+		if c.All {
+			return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: c.Name}
+		}
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevice, Name: c.Name, To: hex.EncodeToString(c.Device[:])}
+	case chat.ManageRoom:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminManageRoom, Name: c.Owner, Room: min(uint64(c.Room), maxNumber)}
 	}
 	return lin.Event{}
 }
