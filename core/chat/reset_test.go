@@ -2,6 +2,7 @@ package chat
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/core/row"
@@ -75,5 +76,17 @@ func TestSalvagedResetLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		equal(t, "the link works", w.s.HasReset("cat", resetCode, w.at.Time), !lost)
+	}
+}
+
+// The contact is one short line. It survives a restart, and can be emptied.
+func TestContact(t *testing.T) {
+	w := administeredAt(t, Teams)
+	for _, bad := range []string{"a\nb", "\x1b[2J", "\xff", strings.Repeat("x", maxContact+1)} {
+		w.refused(dev("ada"), Set{"contact", bad}, BadSetting)
+	}
+	for _, text := range []string{"Ada, room 12", ""} {
+		w.must(dev("ada"), Set{"contact", text})
+		equal(t, "contact", w.reload().Contact(), text)
 	}
 }

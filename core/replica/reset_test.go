@@ -1,0 +1,89 @@
+package replica_test
+
+import (
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// useReset is the first contact of device n, with a reset link for bob.
+func (a *alone) useReset(n byte, origin string, code chat.InviteHash) replica.Reply {
+	a.t.Helper()
+	p := device(n)
+	return a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: origin, Invite: code,
+		Command: chat.UseReset{Name: "Bob", Token: chat.Token(p.tok)}})
+}
+
+func withPasswords(s *chat.Settings) { s.OpenAuth, s.MultiLogin = false, true }
+
+// Wrong codes cost no entry and soon have to wait. Wrong passwords do not hold up a link, and its answer can be had again.
+func TestResetLinkAtTheDoor(t *testing.T) {
+	a, code := start(t, withPasswords), chat.InviteHash{1}
+	a.want(a.do(administrator(a), chat.CreateReset{Name: "bob", Hash: code, LifeNs: int64(time.Hour)}), session.Applied, "")
+	applied := a.m.Status().Applied
+	for range 10 {
+		a.want(a.useReset(3, "elsewhere", chat.InviteHash{2}), session.NotApplied, "E_NO_SUCH_RESET")
+	}
+	a.want(a.useReset(3, "elsewhere", code), session.NotApplied, "E_TOO_MANY_GUESSES")
+	a.wrong = true
+	for range 11 {
+		p := device(4)
+		a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "home", Command: chat.Login{Name: "bob", Token: chat.Token(p.tok)}})
+	}
+	if got := a.m.Status().Applied; got != applied {
+		t.Errorf("the guesses took %d entries", got-applied)
+	}
+	first := a.useReset(5, "home", code)
+	a.want(first, session.Applied, "")
+	if again := a.useReset(5, "home", code); !again.Replayed || again.Result != first.Result || again.Name != "bob" {
+		t.Errorf("asked again: %+v, want %+v", again, first)
+	}
+	a.want(a.useReset(6, "home", code), session.NotApplied, "E_NO_SUCH_RESET")
+}
+
+// A stranger's use of a link does not get into a log that older servers read, and raises no level.
+func TestResetLinkWaitsForTheLevel(t *testing.T) {
+	a := start(t, nil)
+	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+	a.signup(2, "bob")
+	a.want(a.useReset(3, "home", chat.InviteHash{1}), session.NotApplied, "E_OLDER_SERVER")
+}
+
+// An ended device is told who did it: at once on its feed, and when it comes back. Nobody else is.
+func TestEndedDeviceIsToldWhy(t *testing.T) {
+	const why = "the administrator ada"
+	a, bob := start(t, withPasswords), device(2)
+	ada := administrator(a)
+	a.step(replica.Attach{Conn: 5, Sub: 1, Device: bob.dev, Token: bob.tok})
+	a.want(a.do(ada, chat.EndDevices{Name: "bob", All: true}), session.Applied, "")
+	a.step(replica.Attach{Conn: 5, Sub: 2, Device: bob.dev, Token: bob.tok})
+	if c := a.closed; len(c) != 2 || c[0].Why != replica.DeviceClosed || c[0].By != why || c[1].Why != replica.NoSession || c[1].By != why {
+		t.Errorf("the feeds end with %+v", c)
+	}
+	bob.next = 2
+	for _, r := range []replica.Reply{a.ask(bob, replica.Whoami{}), a.do(bob, chat.Void{})} {
+		if r.Code != "E_NO_SESSION" || r.Why != why {
+			t.Errorf("it is answered %s %q", r.Code, r.Why)
+		}
+	}
+	if r := a.ask(&person{dev: bob.dev}, replica.Whoami{}); r.Why != "" {
+		t.Errorf("without its secret: %q", r.Why)
+	}
+}
+
+// A member gets its own devices, and none of the other lists.
+func TestListsAreForAdministrators(t *testing.T) {
+	a, bob := start(t, withPasswords), device(2)
+	ada := administrator(a)
+	for _, q := range []replica.Query{replica.ListDevices{Name: "ada"}, replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{}} {
+		a.want(a.ask(ada, q), session.Applied, "")
+		a.want(a.ask(bob, q), session.Rejected, "E_NOT_ADMIN")
+	}
+	a.want(a.ask(bob, replica.ListDevices{Name: "nobody"}), session.Rejected, "E_NOT_ADMIN")
+	if l := a.ask(bob, replica.ListDevices{}).Devices; l == nil || l.Name != "bob" || len(l.Devices) != 1 || !l.Devices[0].Current {
+		t.Errorf("his own: %+v", l)
+	}
+}
