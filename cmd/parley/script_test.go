@@ -26,6 +26,8 @@ import (
 //	cmp stdout|stderr FILE   the same, byte for byte
 //	server stop|start        the script's server
 //	admin NAME               its operator makes NAME an administrator
+//	upgrade                  its operator puts the newest feature level in force
+//	keep REGEX               $KEPT is what that matches in the last stdout
 //	env KEY=VALUE, chmod MODE PATH, exists PATH, grep REGEX PATH, write PATH TEXT
 //
 // Files stand at the end, after lines "-- name --".
@@ -62,6 +64,7 @@ type script struct {
 	stdin          string
 	stdout, stderr string
 	where          string
+	kept           string
 }
 
 // unpack writes the files at the end of a script, and returns what stands before them.
@@ -119,6 +122,7 @@ func (s *script) words(line string) []string {
 			break
 		}
 		word := strings.ReplaceAll(strings.ReplaceAll(m, "'", ""), "$WORK", s.dir)
+		word = strings.ReplaceAll(word, "$KEPT", s.kept)
 		if strings.Contains(word, "$NOWHERE") { // where nobody listens
 			word = strings.ReplaceAll(word, "$NOWHERE", realnettest.FreeAddresses(s, 1)[0])
 		}
@@ -153,6 +157,11 @@ func (s *script) command(name string, args []string, not bool) {
 	case "admin":
 		_, err := realnet.Operate(s.Context(), s.servers.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
 		s.must(err)
+	case "upgrade":
+		_, err := realnet.UpgradeCluster(s.Context(), s.servers.nodes[0].home)
+		s.must(err)
+	case "keep":
+		s.kept = regexp.MustCompile(`(?m)` + args[0]).FindString(s.stdout)
 	case "env":
 		s.env = append(s.env, args...)
 	case "chmod":

@@ -10,18 +10,17 @@ import (
 
 	"parley/core/chat"
 	lin "parley/linearizability"
-	"parley/realnet"
 )
 
-type cleanFlags struct {
-	data, record            string
-	deleted, abandoned, yes bool
+type roomFlags struct {
+	data, record                  string
+	deleted, abandoned, yes, json bool
 }
 
 func newRoom(io stdio) *cobra.Command {
-	var f cleanFlags
+	var f roomFlags
 	room := &cobra.Command{
-		Use: "room", Short: "Clean up rooms", Args: noArgs,
+		Use: "room", Short: "List, manage and clean up rooms", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	room.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
@@ -44,12 +43,12 @@ func newRoom(io stdio) *cobra.Command {
 	clean.Flags().BoolVar(&f.abandoned, "abandoned", false, "archive the rooms without members whose creator is deleted or not known")
 	clean.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
 	clean.Flags().StringVar(&f.record, "record", "", recordUsage)
-	room.AddCommand(clean)
+	room.AddCommand(clean, f.newList(io), f.newArchive(io), f.newOwner(io))
 	return room
 }
 
 // clean repeats the command until it has nothing left to do.
-func (f *cleanFlags) clean(ctx context.Context, io stdio, cmd chat.CleanRooms) error {
+func (f *roomFlags) clean(ctx context.Context, io stdio, cmd chat.CleanRooms) error {
 	if err := f.confirm(ctx, io); err != nil {
 		return err
 	}
@@ -58,11 +57,7 @@ func (f *cleanFlags) clean(ctx context.Context, io stdio, cmd chat.CleanRooms) e
 	}
 	var rooms, memberships uint64
 	for {
-		var did chat.Result
-		err := askServer(ctx, f.data, func(ctx context.Context) (err error) {
-			did, err = realnet.Operate(ctx, f.data, cmd)
-			return err
-		})
+		did, err := operateFor(ctx, f.data, cmd)
 		switch {
 		case did.Code == chat.NoSuchUser:
 			return &exitError{exitNo, fmt.Errorf("no %saccount has had the name %q", either(f.deleted, "deleted ", ""), cmd.Name),
@@ -77,7 +72,7 @@ func (f *cleanFlags) clean(ctx context.Context, io stdio, cmd chat.CleanRooms) e
 	}
 }
 
-func (f *cleanFlags) confirm(ctx context.Context, io stdio) error {
+func (f *roomFlags) confirm(ctx context.Context, io stdio) error {
 	if f.yes {
 		return nil
 	}

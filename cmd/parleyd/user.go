@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parley/cmd/internal/overview"
 	"parley/core/chat"
 	lin "parley/linearizability"
 	"parley/realnet"
@@ -24,27 +25,29 @@ type userFlags struct {
 	io           stdio
 	data, record string
 	json, yes    bool
+	life         realnet.Lifetime
 }
 
 // recordedAs has the commands that the judge of histories must know of.
 var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume, "delete": lin.AdminDelete}
 
 func newUser(io stdio) *cobra.Command {
-	f := &userFlags{io: io}
+	f := &userFlags{io: io, life: overview.ResetLife}
 	user := &cobra.Command{
 		Use: "user", Short: "List and manage accounts", Args: noArgs,
 		Long: "user manages accounts through any server that runs. Each command waits until its change is in force, and can be\n" +
 			"repeated. Administrators do most of this from their own client: parley user --help.\n\n" +
-			"role puts feature level 4 in force, the other changes level 5. Older versions cannot take part afterwards.",
+			"role puts feature level 4 in force, most other changes level 5. Older versions cannot take part afterwards.\n" +
+			"logout and reset wait for level 7: see parleyd upgrade.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	user.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
 	add := func(use, short string, run func(context.Context, []string) error) *cobra.Command {
 		cmd := &cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != strings.Count(use, " ") || f.data == "" {
+			if most := strings.Count(use, " "); len(args) > most || len(args) < most-strings.Count(use, "[") || f.data == "" {
 				return usage("it is parleyd user %s", cmd.Use)
 			}
-			if f.record != "" {
+			if recordedAs[cmd.Name()] != "" {
 				if err := recordOperator(cmd.Context(), f.record, f.data, recordedAs[cmd.Name()], args[0]); err != nil {
 					return err
 				}
@@ -58,6 +61,13 @@ func newUser(io stdio) *cobra.Command {
 		return cmd
 	}
 	add("list", "Show all accounts", f.list).Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	add("devices NAME", "Show the devices on which an account is logged in", f.devices).Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	logout := add("logout NAME [ID]", "Log an account out everywhere, or on one device; its password stays", f.logout)
+	logout.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
+	reset := add("reset NAME", "Print a link with which a person chooses a new password, once", f.reset)
+	reset.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	reset.Flags().Var(&f.life, "expires", "it ends after this time, such as 2h; at most 7d")
 	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
 	add("role NAME admin|member", "Make an account an administrator, or a member again", f.role)
 	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
@@ -92,8 +102,7 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	t := tabwriter.NewWriter(f.io.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED")
 	for _, a := range accounts {
-		state := either(a.Suspended, "suspended", either(a.Online, "online", "offline"))
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\n", a.Name, either(a.Admin, "admin", "member"), state, a.Devices, a.Queued)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued)
 	}
 	return t.Flush()
 }
@@ -152,8 +161,7 @@ func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
 	if err != nil || meant.Recreated == 0 || meant.Admin {
 		return err
 	}
-	fmt.Fprintf(f.io.err, "parleyd: %s is a new account: an earlier one of that name was deleted on %s\n",
-		meant.Name, time.UnixMilli(meant.Recreated).Format(time.DateOnly))
+	f.tellNamesake(meant.Name, meant.Recreated)
 	out, isFile := f.io.out.(*os.File)
 	if _, typed := terminalOf(f.io); !typed || !isFile || !term.IsTerminal(int(out.Fd())) {
 		return nil
@@ -166,6 +174,11 @@ func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
 		return cmp.Or(err, fmt.Errorf("%s was deleted meanwhile: nothing was changed", meant.Name))
 	}
 	return nil
+}
+
+func (f *userFlags) tellNamesake(name string, deletedMs int64) {
+	fmt.Fprintf(f.io.err, "parleyd: %s is a new account: an earlier one of that name was deleted on %s\n",
+		name, time.UnixMilli(deletedMs).Format(time.DateOnly))
 }
 
 func (f *userFlags) delete(ctx context.Context, args []string) error {
@@ -181,10 +194,17 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 
 // operate gives an operator's command to the server that runs in data.
 func operate(ctx context.Context, data string, cmd chat.Command) error {
-	return askServer(ctx, data, func(ctx context.Context) error {
-		_, err := realnet.Operate(ctx, data, cmd)
+	_, err := operateFor(ctx, data, cmd)
+	return err
+}
+
+// operateFor also gives the result, even that of a refusal.
+func operateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
+	err = askServer(ctx, data, func(ctx context.Context) error {
+		did, err = realnet.Operate(ctx, data, cmd)
 		return err
 	})
+	return did, err
 }
 
 // askServer gives a call to the server that runs in data its time, and its error a remedy.
@@ -224,6 +244,10 @@ func explainRefused(err *realnet.RefusedError) error {
 		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
 	case chat.BadInvite:
 		return usage("an invite has 1 to %d uses, and lasts %d days at most", chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
+	case chat.BadReset:
+		return usage("a reset link lasts %v at most", realnet.Lifetime(chat.MaxResetLifeNs))
+	case chat.NoPasswords:
+		return errors.New("this cluster has no passwords: its auth is open")
 	case chat.TooManyInvites:
 		return &exitError{exitNo, fmt.Errorf("the cluster has %d open invites, and takes no more", chat.MaxInvites),
 			"parleyd invite list shows them, and parleyd invite revoke ID ends one"}

@@ -16,9 +16,14 @@ import (
 
 const recordUsage = "write the change to a new `FILE`, for parley check --join"
 
-// recordOperator writes a history with one command of an operator, before that is given. The outcome stays open, as the
-// command may take effect after this process has ended: the judge finds its place.
+// recordOperator is recordCall for a command that has only a name.
 func recordOperator(ctx context.Context, path, data, kind, name string) error {
+	return recordCall(ctx, path, data, lin.Event{Op: lin.OpAdmin, Kind: kind, Name: name})
+}
+
+// recordCall writes a history with one command of an operator, before that is given. The outcome stays open, as the
+// command may take effect after this process has ended: the judge finds its place.
+func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 	if path == "" {
 		return nil
 	}
@@ -39,8 +44,9 @@ func recordOperator(ctx context.Context, path, data, kind, name string) error {
 	enc := lin.NewEncoder(f, lin.Meta{Clock: lin.ClockMono, Positions: lin.PositionsEvery, Began: now,
 		Rules:   lin.Rules{Login: either(multi, lin.LoginMulti, lin.LoginExclusive), Expiry: lin.ExpiryAny},
 		Cluster: fmt.Sprintf("%x-%d", home.Cluster, home.Epoch)})
+	call.E, call.ID, call.P, call.T, call.Dev, call.Dseq = lin.Inv, 1, 1, 1, lin.Operator, now
 	err = cmp.Or(
-		enc.Encode(lin.Event{E: lin.Inv, ID: 1, P: 1, T: 1, Op: lin.OpAdmin, Dev: lin.Operator, Dseq: now, Kind: kind, Name: name}),
+		enc.Encode(call),
 		enc.Encode(lin.Event{E: lin.Info, ID: 1, T: 2, Why: "operator"}),
 		enc.End(3))
 	return errors.Join(err, f.Close())

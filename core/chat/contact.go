@@ -3,7 +3,6 @@ package chat
 import (
 	"fmt"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"parley/core/row"
@@ -21,7 +20,11 @@ const (
 func (s *State) Contact() string { return s.contact }
 
 func checkContact(text string) error {
-	if len(text) > maxContact || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+	// A contact is shown at terminals, also by parleyd set: so no control characters, nor those that end a line or turn its direction.
+	controls := func(r rune) bool {
+		return r < ' ' || 0x7f <= r && r < 0xa0 || 0x2028 <= r && r <= 0x202e || 0x2066 <= r && r <= 0x2069
+	}
+	if len(text) > maxContact || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
 		return fmt.Errorf("%s cannot be %.40q, want one line of at most %d bytes", contactName, text, maxContact)
 	}
 	return nil

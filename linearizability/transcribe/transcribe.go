@@ -3,7 +3,7 @@
 package transcribe
 
 import (
-	"encoding/hex"
+	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -75,7 +75,7 @@ func administration(cmd chat.Command) lin.Event {
 		if c.All {
 			return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: c.Name}
 		}
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevice, Name: c.Name, To: hex.EncodeToString(c.Device[:])}
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevice, Name: c.Name, To: fmt.Sprintf("%x", c.Device[:])}
 	case chat.ManageRoom:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminManageRoom, Name: c.Owner, Room: min(uint64(c.Room), maxNumber)}
 	}

@@ -51,7 +51,9 @@ func (l ResetLink) Text(page string) string {
 
 // ResolveResetLink reads a reset link in either form, as ResolveInvitation reads an invite. The code is sent nowhere, and is in no error.
 func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error) {
-	where, secret, ok := strings.Cut(pasted.Token(text), "/reset#")
+	where, secret, _ := strings.Cut(pasted.Token(text), "#")
+	where, _, _ = strings.Cut(where, "?") // link scanners add such things
+	where, ok := strings.CutSuffix(where, "/reset")
 	if !ok {
 		return l, fmt.Errorf("this is not a reset link: those look like https://NAME/reset#… or %s…/reset#…", invitationScheme)
 	}

@@ -72,6 +72,8 @@ func (u *Unsettled) hint() string {
 		return "parley signup " + c.Name + " again finds out"
 	case chat.Login:
 		return "parley login " + c.Name + " again finds out"
+	case chat.UseReset:
+		return "parley reset again, with the same link and password, finds out"
 	}
 	return "parley outbox void gives it up, parley outbox retry waits for the answer"
 }

@@ -27,7 +27,7 @@ func CheckConversation(name string) error {
 // Query is Ask, with the details that a refusal may name.
 func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details) (replica.Reply, error) {
 	reply, err := s.Ask(ctx, q)
-	if err != nil && reply.Code != "" {
+	if err != nil && reply.Code != "" && reply.Code != "E_NO_SESSION" { // Ask has said who ended the device
 		if reply.Why != "" {
 			d.Why = errors.New(reply.Why)
 		}

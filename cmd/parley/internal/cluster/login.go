@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
@@ -23,12 +24,16 @@ type Login struct {
 	Label    string
 	Password string
 	Takeover bool
-	Invite   []byte // the code of one, for a signup
+	Invite   []byte // the code of one, for a signup; with Reset, that of the link
+	Reset    bool   // Password is a new one
 }
 
 func (c Login) command(d *profile.Device) chat.Command {
 	if c.Signup {
 		return chat.Signup{Name: c.Name, Token: d.Token(), Label: c.Label}
+	}
+	if c.Reset {
+		return chat.UseReset{Name: c.Name, Token: d.Token(), Label: c.Label}
 	}
 	return chat.Login{Name: c.Name, Token: d.Token(), Label: c.Label, Takeover: c.Takeover}
 }
@@ -46,6 +51,7 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 		}
 		again, err := s.entered(c, reply, err)
 		if !again {
+			s.tellWhomToAsk(ctx, err)
 			return reply, err
 		}
 	}
@@ -53,14 +59,26 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 		Text: "the account changed each time it was asked", Hint: "run the command again"}
 }
 
+// tellWhomToAsk gives the refusal of a wrong password its hint.
+func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
+	var p *problem.Error
+	if !errors.As(err, &p) || p.Code != string(replica.BadPassword) {
+		return
+	}
+	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset"
+	if policy, _ := s.Policy(ctx); policy.Contact != "" { // the hint is of use without it
+		p.Hint += ". Whom to ask: " + policy.Contact
+	}
+}
+
 // PrepareLogin makes the device ready for c. If an earlier first contact was never answered, it is
 // asked again, and was perhaps all that was wanted: done.
 func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
 	d := s.Profile.Device
 	switch {
-	case d == nil, d.Known() && d.Over && !format.SameName(d.Account, c.Name):
+	case d == nil, d.Known() && d.Over && (c.Reset || !format.SameName(d.Account, c.Name)):
 		return reply, false, s.newDevice(c)
-	case d.Known() && (c.Signup || !format.SameName(d.Account, c.Name)):
+	case d.Known() && (c.Signup || c.Reset || !format.SameName(d.Account, c.Name)):
 		return reply, false, AlreadyLoggedIn(d)
 	case s.Link == nil:
 		if err := s.Connect(); err != nil {
@@ -69,6 +87,9 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	}
 	if d.Known() {
 		return reply, false, nil
+	}
+	if c.Reset != slices.ContainsFunc(s.Link.Pending(), usesReset) { // one cannot stand in for the other
+		return reply, false, s.newDevice(c)
 	}
 	for _, line := range s.Link.Pending() {
 		if _, err := s.Await(ctx, client.Request{Retry: line.DSeq, Invite: c.Invite}, problem.Details{Name: d.Account}, []string{c.Password}); err != nil {
@@ -84,6 +105,11 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 		return me, true, nil
 	}
 	return reply, false, s.newDevice(c)
+}
+
+func usesReset(line client.PendingLine) bool {
+	_, ok := line.Command.(chat.UseReset)
+	return ok
 }
 
 // AlreadyLoggedIn refuses a signup or login in a profile that has another account.

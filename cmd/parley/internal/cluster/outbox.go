@@ -44,6 +44,10 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 		_, err := s.entered(Login{Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("logged in", reply.Result.Queued), render.LoginDone)
 		return err
+	case chat.UseReset:
+		_, err := s.entered(Login{Name: c.Name}, reply, nil)
+		s.ShowDone(s.AccountObject("logged in", reply.Result.Queued), render.ResetDone)
+		return err
 	case chat.Logout:
 		s.ShowDone(s.AccountObject("logged out", 0), render.LogoutDone)
 		s.Warn("the files of this device stay", s.Profile.Forget())

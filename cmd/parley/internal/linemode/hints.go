@@ -77,6 +77,8 @@ func (d *Dialogue) lost(line string) []Action {
 	switch {
 	case format.ValidName(line):
 		how = fmt.Sprintf("1|%s signs up, 2|%s logs in", line, line)
+	case strings.Contains(line, "/reset#"):
+		return append(refused, d.shellHint("that is a reset link. In a shell: parley reset")...)
 	case cut && name != "" && (what == "1" || what == "2"):
 		how = nameRule
 	}
@@ -88,7 +90,7 @@ func (d *Dialogue) remedy(p *problem.Error) []Action {
 	switch {
 	case !strings.HasPrefix(p.Hint, "parley "):
 		return d.shellHint(p.Hint)
-	case strings.HasPrefix(p.Hint, "parley room "):
+	case strings.HasPrefix(p.Hint, "parley room "), strings.HasPrefix(p.Hint, "parley device "), strings.HasPrefix(p.Hint, "parley settings "):
 		return d.hint("%s", safe.Text(d.verbs.shortHint(p.Hint)))
 	case p.Code == "E_NO_SUCH_MESSAGE", p.Code == "E_NOT_ALLOWED":
 		return d.hint(`\reply or \edit alone shows the numbers`)

@@ -76,13 +76,15 @@ const (
 	Anywhere                          // what needs no conversation in the prompt
 	InConversation                    // about the conversation in the prompt
 	InRoom                            // about the room in the prompt
+	ForAdministrators
 )
 
 // headings stand above the sections.
 var headings = [...]string{
-	Anywhere:       "\n",
-	InConversation: "\nIn the conversation of the prompt (N is a message's number, . the last):\n",
-	InRoom:         "\nIn the room of the prompt, or with #ROOM first:\n",
+	Anywhere:          "\n",
+	InConversation:    "\nIn the conversation of the prompt (N is a message's number, . the last):\n",
+	InRoom:            "\nIn the room of the prompt, or with #ROOM first:\n",
+	ForAdministrators: "\nFor administrators:\n",
 }
 
 // helpColumn is where the explanation of a verb begins.

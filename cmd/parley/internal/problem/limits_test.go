@@ -21,7 +21,7 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 	for _, s := range chat.New(settings).DescribeSettings()[len(settings.Describe()):] {
 		code, d := chat.TooManyRooms, Details{Label: s.Name + "=" + s.Value, Room: "#ops", Name: "bob"}
 		switch {
-		case s.Name == "max-invites": // its code is that of invites
+		case s.Name == "max-invites", s.Name == "contact": // its code is that of invites; no limit
 			continue
 		case byCode[s.Name] != "":
 			code, d = byCode[s.Name], Details{Why: errors.New("the server says " + s.Name)}

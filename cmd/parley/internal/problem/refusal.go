@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/client"
 )
@@ -80,7 +81,7 @@ var sentences = map[string]sentence{
 	"E_FENCED":              {exit.Refused, "another device has taken over", "parley login NAME --takeover takes it back"},
 	"E_REGISTRATION_CLOSED": {exit.Refused, "this cluster takes no new accounts", "ask whoever runs it"},
 	"E_DEVICE_IN_USE":       {exit.Refused, "this device belongs to another account", "parley logout first, or use another --profile"},
-	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out; the limit is the setting max-devices"},
+	"E_TOO_MANY_DEVICES":    {exit.Refused, "the account has too many devices", "log one of them out: on any of them, parley device list shows all; the limit is the setting max-devices"},
 	"E_BLOCKED":             {exit.Refused, "you have blocked {name}, and would get no answer", "parley unblock {bare}"},
 	"E_NOT_BLOCKED":         {exit.Refused, "{name} is not blocked", "parley block lists who is"},
 	"E_TOO_MANY_BLOCKED":    {exit.Refused, "you have blocked too many accounts", "parley block lists them, parley unblock NAME ends one; the limit is the setting max-blocked"},
@@ -95,6 +96,10 @@ var sentences = map[string]sentence{
 	"E_NOT_ADMIN":        {exit.Refused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
 	"E_SUSPENDED":        {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
 
+	"E_NO_SUCH_RESET": {exit.Refused, "this reset link has expired, is used or was replaced", "ask an administrator for a new one"},
+	"E_BAD_RESET":     {exit.Data, "such a reset link cannot be made", "a reset link lasts 7 days at most"},
+	"E_NO_PASSWORDS":  {exit.Refused, "this cluster has no passwords", "anybody can log in to any account: parley login {bare}"},
+
 	"E_TOO_MANY_OWN_INVITES": {exit.Refused, "you have as many open invites as one account may (max-invites)",
 		"parley invite list shows them, and parley invite revoke ID ends one"},
 
@@ -108,7 +113,7 @@ var sentences = map[string]sentence{
 	"E_BAD_SEARCH":     {exit.Data, "cannot search for that: {why}", `give a few words; "two words" is a phrase, dep* the beginning of a word`},
 	"E_NO_SEARCH":      {exit.NotApplied, "the server cannot search now: {why}", "if it stays so, ask whoever runs the servers"},
 
-	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parleyd set --help lists them"},
+	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
 	"E_BAD_CHANGE":  {exit.Refused, "the servers cannot be changed in that way", "parleyd status shows them"},
 
 	"E_LOGGED_IN_ELSEWHERE": {exit.Elsewhere, "already logged in on {label} since {since}", "parley login {bare} --takeover ends that one"},
@@ -187,6 +192,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") { // Why may also be about a connection
 		s.text, s.hint = "{why}", "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"
 	}
+	if ended := (*client.FeedEndedError)(nil); code == "E_NO_SESSION" && errors.As(d.Why, &ended) {
+		s.text, d.Why = "{why}", errors.New("this device was "+client.WhyText(ended.Why, ended.By))
+	}
 	var limit *client.LimitError
 	if errors.As(d.Why, &limit) {
 		s.hint = "try again later. " + limit.Error()
@@ -205,6 +213,9 @@ func OfOutcome(o client.Outcome, d Details) error {
 	case o.Err != nil:
 		return o.Err
 	case o.Reply.Code != "":
+		if o.Reply.Code == "E_NO_SESSION" && o.Reply.Why != "" {
+			d.Why = &client.FeedEndedError{Why: replica.NoSession, By: o.Reply.Why}
+		}
 		d.Label, d.Since, d.date = o.Reply.Result.Label, o.Reply.Result.Since, o.Reply.Result.Recreated
 		return Refusal(o.Reply.Class, o.Reply.Code, d)
 	}

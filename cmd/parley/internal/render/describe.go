@@ -51,6 +51,17 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "user resume " + c.Name, problem.Details{}
 	case chat.ResetPassword:
 		return "user passwd " + c.Name, problem.Details{}
+	case chat.CreateReset:
+		return "user reset " + c.Name, problem.Details{Name: c.Name}
+	case chat.UseReset:
+		return "reset", problem.Details{Name: c.Name}
+	case chat.EndDevices:
+		if c.Name != "" {
+			return "user logout " + c.Name, problem.Details{Name: c.Name}
+		}
+		return "device end", problem.Details{}
+	case chat.Set:
+		return "settings " + c.Name, problem.Details{}
 	case chat.ChangeRoom:
 		text := "room " + cmp.Or(roomChanges[c.Op], "change") + " " + c.Room.Name + " " + c.User
 		return strings.TrimSpace(text), problem.Details{Name: c.User, Room: c.Room.Name}

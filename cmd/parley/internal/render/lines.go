@@ -188,6 +188,7 @@ const (
 	AskDelete      = "Are you sure you want to delete your account? [y]: "
 	SignupDone     = "Signup successful!"
 	LoginDone      = "Login successful!"
+	ResetDone      = "The password is set. You are logged in here, and nowhere else."
 	LogoutDone     = "Logout successful!"
 	AccountDeleted = "Account deleted."
 	NoUser         = "No user found."

@@ -52,7 +52,7 @@ func loginCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-// logIn is signup and login.
+// logIn is signup, login and reset.
 func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) error {
 	if !format.ValidName(c.Name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.Name}).Local()
@@ -62,14 +62,18 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 		return err
 	}
 	defer s.Close()
-	if d := s.Profile.Device; d.Known() && !d.Over && (c.Signup || !format.SameName(d.Account, c.Name)) {
+	if d := s.Profile.Device; d.Known() && !d.Over && (c.Signup || c.Reset || !format.SameName(d.Account, c.Name)) {
 		_, _, err := s.PrepareLogin(ctx, c)
 		return err
 	}
 	if err := s.ConfirmKey(ctx, c, pw.flag()); err != nil {
 		return err
 	}
-	if c.Password, err = pw.ifNeeded(ctx, s, "Password: ", c.Signup); err != nil {
+	prompt := "Password: "
+	if c.Reset {
+		prompt = "New password for " + c.Name + ": "
+	}
+	if c.Password, err = pw.ifNeeded(ctx, s, prompt, c.Signup || c.Reset); err != nil {
 		return err
 	}
 	reply, err := s.LogIn(ctx, c)
@@ -82,6 +86,8 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	state, text := "logged in", "Login successful!"
 	if c.Signup {
 		state, text = "signed up", "Signup successful!"
+	} else if c.Reset {
+		text = render.ResetDone
 	}
 	queued := reply.Result.Queued
 	if a.Settings.JSON {

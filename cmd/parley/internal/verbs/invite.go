@@ -218,6 +218,9 @@ func readInvitation(ctx context.Context, a *app.App, arguments []string) (in tru
 	if chat.IsRoom(text) {
 		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join " + shell.Word(text)}
 	}
+	if strings.Contains(text, "/reset#") {
+		return in, &problem.Error{Exit: exit.Data, Text: "this is a reset link, not an invite", Hint: "parley reset asks for it"}
+	}
 	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
 		return in, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "it is the one line that parley invite or parleyd init has printed"}
 	}

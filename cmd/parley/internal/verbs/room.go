@@ -53,16 +53,26 @@ said since they were invited. Administrators manage a room that has no owner.`
 }
 
 func listRoomsCommand(a *app.App) *cobra.Command {
-	var mine bool
+	var mine, all bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listRooms(mine)) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if all {
+				return runSingle(cmd.Context(), a, listAllRooms)
+			}
+			return runSingle(cmd.Context(), a, listRooms(mine))
+		},
 	}
 	cmd.Flags().BoolVar(&mine, "mine", false, "the rooms that you are in, archived ones too")
+	cmd.Flags().BoolVar(&all, "all", false, "for administrators: all rooms with their owners, private and archived ones too")
+	cmd.MarkFlagsMutuallyExclusive("mine", "all")
 	return cmd
 }
 
-func typedRooms(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
+func typedRooms(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if strings.TrimSpace(c.Rest) == "all" {
+		return d.Run(listAllRooms)
+	}
 	return d.Run(listRooms(false))
 }
 

@@ -30,6 +30,10 @@ var table = []verb{
 
 	{use: "passwd", short: "Change the password", group: groupAccount, command: passwdCommand,
 		line: `\passwd`, help: "change the password", section: linemode.ForAccount, typed: (*linemode.Dialogue).Passwd},
+	{use: "device list", short: "Print the devices on which you are logged in", command: listDevicesCommand,
+		line: `\devices`, help: "where you are logged in", section: linemode.ForAccount, typed: typedDevices},
+	{use: "device end ID|others", short: "Log out another device of yours, or all others", command: endDeviceCommand,
+		line: `\end ID|others`, help: "log out another device, or all others", section: linemode.ForAccount, typed: typedEndDevice},
 	{line: `\notify HOW`, help: "tell of new messages: off, bell or desktop", section: linemode.ForAccount, typed: (*linemode.Dialogue).Notify},
 
 	{line: `#ROOM [TEXT]`, help: "like @NAME, for a room that you are in", section: linemode.Anywhere},
@@ -76,6 +80,15 @@ var table = []verb{
 		use: "room leave ROOM", short: "Leave a room", arguments: []argument{argRoom},
 		line: `\leave`, help: "leave it", section: linemode.InRoom}),
 
+	{use: "user list", short: "Print all accounts, with role, state and the number of devices", command: listUsersCommand,
+		line: `\users`, help: `all accounts; also \devices NAME and \rooms all`, section: linemode.ForAdministrators, typed: typedUsers},
+	{use: "user logout NAME [ID]", short: "Log NAME out everywhere, or on one device", arguments: []argument{argPerson}, command: userLogoutCommand,
+		line: `\kick NAME [ID]`, help: "log NAME out everywhere, or on one device", section: linemode.ForAdministrators, typed: typedLogOutUser},
+	{use: "user reset NAME", short: "Print a link with which NAME chooses a new password", arguments: []argument{argPerson}, command: resetLinkCommand,
+		line: `\reset NAME`, help: "a link with which NAME chooses a new password", section: linemode.ForAdministrators, typed: typedResetLink},
+	{use: "settings [NAME [VALUE]]", short: "For administrators: print or change the cluster's settings", group: groupAdministration, command: setCommand,
+		line: `\set [NAME [VALUE]]`, help: "show or change the settings", section: linemode.ForAdministrators, typed: typedSet},
+
 	// Only as single commands.
 	{use: "read [CONV]", short: "Print new messages", group: groupMessages, arguments: []argument{argConversation}, command: readCommand},
 	{use: "watch [CONV…]", short: "Print messages as they arrive", group: groupMessages, arguments: []argument{argConversations}, command: watchCommand},
@@ -96,12 +109,15 @@ var table = []verb{
 	{use: "join [INVITE]", short: "Sign up with an invite", group: groupAccount, command: joinCommand},
 	{use: "signup NAME", short: "Make an account, and log in", group: groupAccount, command: signupCommand},
 	{use: "login NAME", short: "Log in", group: groupAccount, command: loginCommand},
+	{use: "reset [LINK]", short: "Choose a new password with a reset link, and log in", group: groupAccount, command: useResetCommand},
+	{use: "device", short: "List your devices, and log them out", group: groupAccount, command: parentCommand},
 	{use: "whoami", short: "Who this device is logged in as", group: groupAccount, command: whoamiCommand},
 
 	{use: "invite", short: "Print a string with which somebody can join", group: groupAdministration, command: inviteCommand},
 	{use: "invite list", short: "Print the invites with which people can still sign up", command: listInvitesCommand},
 	{use: "invite revoke ID", short: "End an invite", command: revokeInviteCommand},
-	{use: "user", short: "For administrators: suspend and resume people, reset passwords, give roles", group: groupAdministration, command: userCommand},
+	{use: "user", short: "For administrators: list, suspend and resume people, reset passwords, give roles", group: groupAdministration, command: userCommand},
+	{use: "user devices NAME", short: "Print the devices on which NAME is logged in", arguments: []argument{argPerson}, command: userDevicesCommand},
 	{use: "user suspend NAME", short: "Log NAME out everywhere, and refuse new logins", command: suspendCommand},
 	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},
 	{use: "user passwd NAME", short: "Give NAME a new password, and log NAME out everywhere", command: resetPasswordCommand},

@@ -54,7 +54,9 @@ func resetPasswordCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Give NAME a new password, log NAME out everywhere, and end NAME's invites. The password is asked for, or read
-with --password-stdin or --password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.`,
+with --password-stdin or --password-file. PARLEY_PASSWORD_FILE is not used: that is your own password.
+
+With parley user reset NAME, nobody but NAME learns the new password.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return withUser(a, list[0], func(s *cluster.Session, name string) error { return resetPassword(cmd.Context(), s, name, pw) })
 		},

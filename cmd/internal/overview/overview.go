@@ -1,0 +1,123 @@
+// Package overview describes devices, accounts and rooms, for parley and parleyd. Lines are safe for terminals, and their columns line up.
+package overview
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet/trust"
+)
+
+// Device is a device as parley and parleyd print it.
+type Device struct {
+	ID      string `json:"id"`     // the beginning of Device, as long as it must be
+	Device  string `json:"device"` // as parley whoami --json has it
+	Label   string `json:"label"`
+	SinceMs int64  `json:"since_ms"`
+	IdleMs  int64  `json:"idle_ms"` // up to an hour too long
+	Online  bool   `json:"online"`
+	Current bool   `json:"current"`
+}
+
+// shortID is how many digits of a device's id people see.
+const shortID = 8
+
+// Devices describes the devices of one account. A device chooses its id, so one that begins like another's is shown whole.
+func Devices(list []chat.Device) []Device {
+	shown := []Device{}
+	for _, d := range list {
+		id := hex.EncodeToString(d.ID[:])
+		v := Device{id[:shortID], id, d.Label, d.Since, time.Duration(d.IdleNs).Milliseconds(), d.Online, d.Current}
+		if len(beginning(list, v.ID)) > 1 {
+			v.ID = id
+		}
+		shown = append(shown, v)
+	}
+	return shown
+}
+
+func beginning(list []chat.Device, digits string) []chat.Device {
+	return slices.DeleteFunc(slices.Clone(list), func(d chat.Device) bool { return !strings.HasPrefix(hex.EncodeToString(d.ID[:]), digits) })
+}
+
+// FindDevice gives the device that a person means by an id.
+func FindDevice(list []chat.Device, id string) (chat.Device, error) {
+	switch found := beginning(list, strings.ToLower(id)); {
+	case len(id) < shortID || len(found) == 0:
+		return chat.Device{}, fmt.Errorf("no device with the id %.40q is logged in to this account", id)
+	case len(found) > 1:
+		return chat.Device{}, fmt.Errorf("the ids of %d devices begin with %s: give all of one", len(found), id)
+	default:
+		return found[0], nil
+	}
+}
+
+func (d Device) String() string {
+	hours, active := time.Duration(d.IdleMs)*time.Millisecond/time.Hour, "active within the hour"
+	switch {
+	case d.Current:
+		active = "this device"
+	case d.Online:
+		active = "active now"
+	case hours >= 48:
+		active = fmt.Sprintf("active %d days ago", hours/24)
+	case hours >= 1:
+		active = fmt.Sprintf("active %d h ago", hours)
+	}
+	return fmt.Sprintf("%s  since %s  %-22s  %q", d.ID, time.UnixMilli(d.SinceMs).Format("2006-01-02 15:04"), active, d.Label)
+}
+
+// Ended says how many devices a command has ended.
+func Ended(n uint64) string { return fmt.Sprintf("devices logged out: %d", n) }
+
+// Role is admin or member.
+func Role(a chat.Account) string {
+	if a.Admin {
+		return "admin"
+	}
+	return "member"
+}
+
+// State is suspended, online or offline.
+func State(a chat.Account) string {
+	switch {
+	case a.Suspended:
+		return "suspended"
+	case a.Online:
+		return "online"
+	}
+	return "offline"
+}
+
+// RoomName is the name by which commands reach a room. An archived one has given up its name, and needs its id.
+func RoomName(r chat.RoomOverview) string {
+	if r.Archived {
+		return fmt.Sprintf("%s:%d", r.Name, r.ID)
+	}
+	return r.Name
+}
+
+// RoomLine describes a room.
+func RoomLine(r chat.RoomOverview) string {
+	kind, state := "public", "active"
+	if r.Private {
+		kind = "private"
+	}
+	if r.Archived {
+		state = "archived"
+	}
+	return fmt.Sprintf("%-24s  %-7s  %-8s  members %-4d  owners: %s", RoomName(r), kind, state, r.Members, cmp.Or(strings.Join(r.Owners, ", "), "none"))
+}
+
+// ResetLife is how long a reset link lasts by default.
+const ResetLife = trust.Lifetime(24 * time.Hour)
+
+// ResetNote says what to do with a new reset link.
+func ResetNote(name string, life trust.Lifetime) string {
+	return fmt.Sprintf("for %s, once, within %v. Whoever has it gets the account, so pass it on in private; parley reset asks for it", name, life)
+}

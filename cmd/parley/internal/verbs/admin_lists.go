@@ -1,0 +1,153 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// What administrators see of the whole cluster: accounts, rooms and settings.
+
+type userJSON struct {
+	V       int      `json:"v"`
+	T       string   `json:"t"`
+	Name    string   `json:"name"`
+	UID     chat.UID `json:"uid"`
+	Role    string   `json:"role"`
+	State   string   `json:"state"`
+	Devices int      `json:"devices"`
+}
+
+type roomOverviewJSON struct {
+	V int    `json:"v"`
+	T string `json:"t"`
+	chat.RoomOverview
+}
+
+type settingJSON struct {
+	V int    `json:"v"`
+	T string `json:"t"`
+	chat.Setting
+}
+
+func listUsersCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listUsers) },
+	}
+}
+
+func typedUsers(d *linemode.Dialogue, _ linemode.Call) []linemode.Action { return d.Run(listUsers) }
+
+func listUsers(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+	for q := (replica.ListAccounts{}); ; {
+		reply, err := s.Query(ctx, q, problem.Details{})
+		page, err := listOf(reply.Accounts, err)
+		if err != nil {
+			return r, err
+		}
+		for _, a := range page.Accounts {
+			u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices}
+			r.Add(u, fmt.Sprintf("%-20s  %-6s  %-9s  devices %d", safe.Text(u.Name), u.Role, u.State, u.Devices))
+		}
+		if q.From = page.Next; q.From == "" {
+			return r, nil
+		}
+	}
+}
+
+func listAllRooms(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+	for q := (replica.ListAllRooms{}); ; {
+		reply, err := s.Query(ctx, q, problem.Details{})
+		page, err := listOf(reply.Rooms, err)
+		if err != nil {
+			return r, err
+		}
+		for _, room := range page.Rooms {
+			room.Owners, q.After = append([]string{}, room.Owners...), room.ID
+			r.Add(roomOverviewJSON{1, "room_overview", room}, safe.Text(overview.RoomLine(room)))
+		}
+		if !page.More || len(page.Rooms) == 0 {
+			return r, nil
+		}
+	}
+}
+
+func setCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args:    args(cobra.MaximumNArgs(2)),
+		Aliases: []string{"set"}, // as parleyd has it
+		Long:    "Print all settings of the cluster, or the value of one. With a VALUE, change that one. Only administrators may.",
+		Example: "  parley settings\n  parley settings login-policy multi\n  parley settings contact 'Ada, ada@example.com'",
+		RunE:    func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, settings(list)) },
+	}
+}
+
+func typedSet(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	words := strings.Fields(c.Rest)
+	if len(words) > 1 {
+		words = []string{words[0], strings.Join(words[1:], " ")}
+		if words[1] == "''" {
+			words[1] = ""
+		}
+	}
+	return d.Run(settings(words))
+}
+
+// settings takes nothing, a name, or a name and its new value.
+func settings(words []string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		reply, err := s.Query(ctx, replica.ListSettings{}, problem.Details{})
+		list, err := listOf(reply.Settings, err)
+		if err != nil {
+			return r, err
+		}
+		if len(words) == 0 {
+			for _, v := range list.Settings {
+				r.Add(settingJSON{1, "setting", v}, safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
+			}
+			return r, nil
+		}
+		i := slices.IndexFunc(list.Settings, func(v chat.Setting) bool { return v.Name == words[0] })
+		switch {
+		case i < 0:
+			return r, badSetting(fmt.Errorf("there is no setting %.40q", words[0]))
+		case len(words) == 2:
+			return changeSetting(ctx, s, list.Settings[i], words[1])
+		}
+		r.Add(settingJSON{1, "setting", list.Settings[i]}, safe.Text(list.Settings[i].Value))
+		return r, nil
+	}
+}
+
+func badSetting(err error) error {
+	return &problem.Error{Exit: exit.Data, Code: string(chat.BadSetting), Text: err.Error(), Hint: "parley settings shows them all"}
+}
+
+func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, value string) (cluster.JobResult, error) {
+	set := chat.Set{Name: v.Name, Value: value}
+	if err := set.Check(); err != nil {
+		return cluster.JobResult{}, badSetting(err)
+	}
+	reply, err := s.Decide(ctx, set, problem.Details{})
+	was := v.Value
+	v.Value = value
+	r := cluster.Decided(reply, settingJSON{1, "setting", v}, safe.Text(v.Name+" is "+value))
+	if v.Name == "login-policy" && value == "exclusive" && was != value {
+		r.Notes = []string{"people who were logged in on several devices log in again on one"}
+	}
+	return r, err
+}

@@ -1,0 +1,165 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// In this file an empty name means one's own account.
+
+// allOthers stands in the place of an id for all devices of an account but this one.
+const allOthers = "others"
+
+type deviceJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"`
+	Name string `json:"name"`
+	overview.Device
+}
+
+type endedJSON struct {
+	V     int    `json:"v"`
+	T     string `json:"t"`
+	Name  string `json:"name"`
+	Ended uint64 `json:"ended"`
+}
+
+func listDevicesCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listDevices("")) },
+	}
+}
+
+func endDeviceCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Log out another device of yours, at once. ID is what parley device list shows; "others" means all but this one.
+Whoever knows the password can log in again: parley passwd changes it.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, endDevices("", list[0]))
+		},
+	}
+}
+
+func userDevicesCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, aboutUser(list[0], listDevices))
+		},
+	}
+}
+
+func userLogoutCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.RangeArgs(1, 2)),
+		Long: "Log NAME out everywhere, or on the device that parley user devices NAME shows with this ID. The password stays.",
+		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, logOutUser(list)) },
+	}
+}
+
+func typedDevices(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	switch words := strings.Fields(c.Rest); len(words) {
+	case 0:
+		return d.Run(listDevices(""))
+	case 1:
+		return d.Run(aboutUser(words[0], listDevices))
+	}
+	return d.Invalid(c.Line, `it is \devices, or for administrators \devices NAME`)
+}
+
+func typedEndDevice(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if words := strings.Fields(c.Rest); len(words) == 1 {
+		return d.Run(endDevices("", words[0]))
+	}
+	return d.Invalid(c.Line, `it is \end ID or \end others; \devices shows the ids`)
+}
+
+func typedLogOutUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if words := strings.Fields(c.Rest); len(words) == 1 || len(words) == 2 {
+		return d.Run(logOutUser(words))
+	}
+	return d.Invalid(c.Line, `it is \kick NAME, or \kick NAME ID for one device; \devices NAME shows the ids`)
+}
+
+// aboutUser is a job about the account that a person has named.
+func aboutUser(name string, job func(name string) cluster.Job) cluster.Job {
+	if name = strings.TrimPrefix(name, "@"); format.ValidName(name) {
+		return job(name)
+	}
+	return func(context.Context, *cluster.Session) (cluster.JobResult, error) {
+		return cluster.JobResult{}, problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
+	}
+}
+
+// logOutUser takes a name, and perhaps an id.
+func logOutUser(words []string) cluster.Job {
+	return aboutUser(words[0], func(name string) cluster.Job { return endDevices(name, append(words, allOthers)[1]) })
+}
+
+func askDevices(ctx context.Context, s *cluster.Session, name string) (*replica.DeviceList, error) {
+	reply, err := s.Query(ctx, replica.ListDevices{Name: name}, problem.Details{Name: name})
+	return listOf(reply.Devices, err)
+}
+
+// listOf demands that the answer to a query has its list.
+func listOf[T any](list *T, err error) (*T, error) {
+	if err == nil && list == nil {
+		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}
+	}
+	return list, err
+}
+
+func listDevices(name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		list, err := askDevices(ctx, s, name)
+		if err != nil {
+			return r, err
+		}
+		for _, d := range overview.Devices(list.Devices) {
+			r.Add(deviceJSON{1, "device", list.Name, d}, d.String())
+		}
+		if len(list.Devices) == 0 {
+			r.Notes = []string{safe.Text(list.Name) + " is logged in nowhere"}
+		}
+		return r, nil
+	}
+}
+
+func endDevices(name, id string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		list, err := askDevices(ctx, s, name)
+		if err != nil {
+			return r, err
+		}
+		cmd := chat.EndDevices{Name: name, All: id == allOthers}
+		if !cmd.All {
+			d, err := overview.FindDevice(list.Devices, id)
+			switch {
+			case err != nil && name == "":
+				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(), Hint: "parley device list shows the ids"}
+			case err != nil:
+				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(), Hint: "parley user devices " + name + " shows the ids"}
+			case d.Current:
+				return r, &problem.Error{Exit: exit.Refused, Code: string(chat.Yourself), Text: "that is this device", Hint: "parley logout ends it"}
+			}
+			cmd.Device = d.ID
+		}
+		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
+		return cluster.Decided(reply, endedJSON{1, "devices", list.Name, reply.Result.Discarded}, overview.Ended(reply.Result.Discarded)), err
+	}
+}

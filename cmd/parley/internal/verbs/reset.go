@@ -1,0 +1,136 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet/trust"
+)
+
+type resetLinkJSON struct {
+	V         int    `json:"v"`
+	T         string `json:"t"`
+	Name      string `json:"name"`
+	Link      string `json:"link"`
+	ExpiresMs int64  `json:"expires_in_ms"`
+	namesakeJSON
+}
+
+func resetLinkCommand(a *app.App) *cobra.Command {
+	life := overview.ResetLife
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Print a link with which NAME chooses a new password, once, in a browser or with parley reset. That logs NAME out
+everywhere else. Until then the password and the logins stay. An earlier link for NAME ends.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runSingle(cmd.Context(), a, makeResetLink(list[0], life))
+		},
+	}
+	cmd.Flags().Var(&life, "expires", "it ends after this time, such as 2h; at most 7d")
+	return cmd
+}
+
+func typedResetLink(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if words := strings.Fields(c.Rest); len(words) == 1 {
+		return d.Run(makeResetLink(words[0], overview.ResetLife))
+	}
+	return d.Invalid(c.Line, `it is \reset NAME`)
+}
+
+func makeResetLink(name string, life trust.Lifetime) cluster.Job {
+	return aboutUser(name, func(name string) cluster.Job {
+		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+			in, page, err := invitation(ctx, s)
+			if err != nil {
+				return r, err
+			}
+			code, create := trust.NewReset(name, time.Duration(life))
+			reply, err := administer(ctx, s, create, problem.Details{Name: name})
+			if err != nil {
+				return r, explainResetRefusal(err, name)
+			}
+			in.Code = code
+			link := trust.ResetLink{Invitation: in, Name: name}.Text(page)
+			warning, notes := warnOfNamesake(s, name, reply.Result.Recreated)
+			r.Add(resetLinkJSON{1, "reset", name, link, time.Duration(life).Milliseconds(), warning}, safe.Text(link)) // no Pos: --quiet prints it too
+			r.Notes = append(notes, overview.ResetNote(name, life))
+			return r, nil
+		}
+	})
+}
+
+func explainResetRefusal(err error, name string) error {
+	switch p := problem.From(err); chat.Code(p.Code) {
+	case chat.Yourself:
+		p.Hint = "another administrator can make you one; parley passwd changes a password that you know"
+		return p
+	case chat.Suspended:
+		p.Text, p.Hint = name+" is suspended", "parley user resume "+name+" comes first"
+		return p
+	}
+	return err
+}
+
+func useResetCommand(a *app.App) *cobra.Command {
+	pw := &passwords{app: a}
+	c := cluster.Login{Reset: true}
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(1)),
+		Long: `Choose a new password with a reset link from an administrator, and log in. The account's other devices are logged out.
+Without an argument, reset asks for the link or reads it from standard input. That is safer: others on this machine can
+see a command line.`,
+		Example: "  parley reset\n  parley reset --password-file FILE < link.txt",
+
+		Annotations: map[string]string{ownServers: "the link names them"},
+		RunE: func(cmd *cobra.Command, list []string) error {
+			link, err := readResetLink(cmd.Context(), a, strings.Join(list, ""))
+			if err != nil {
+				return err
+			}
+			if err := forgetIfClosed(cmd.Context(), a); err != nil {
+				return err
+			}
+			c.Name, c.Invite = link.Name, link.Invitation.Code
+			return joinCluster(cmd.Context(), a, link.Invitation, c, pw)
+		},
+	}
+	pw.flags(cmd.Flags())
+	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	return cmd
+}
+
+func readResetLink(ctx context.Context, a *app.App, text string) (link trust.ResetLink, err error) {
+	if text == "" || text == "-" {
+		if text, err = a.PromptToken(ctx, "Reset link: "); err != nil {
+			return link, err
+		}
+	}
+	if link, err = trust.ResolveResetLink(ctx, text); err != nil {
+		return link, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "an administrator makes one with parley user reset NAME"}
+	}
+	return link, nil
+}
+
+// forgetIfClosed clears a profile whose device was logged out from elsewhere. It asks the profile's own servers, not those of a link.
+func forgetIfClosed(ctx context.Context, a *app.App) error {
+	s, err := cluster.OpenLoggedIn(a, nil)
+	if err != nil {
+		return nil // nobody is logged in, or what follows says what is wrong
+	}
+	defer s.Close()
+	if _, err = s.Identity(ctx); problem.HasCode(err, "E_NO_SESSION") || problem.HasCode(err, "E_FENCED") {
+		return s.Forget()
+	}
+	return err
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/core/chat"
+	"parley/linearizability/transcribe"
+	"parley/realnet"
+)
+
+func (f *roomFlags) newList(io stdio) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list --data DIR", Short: "Show all rooms with their owners, private and archived ones too", Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			rooms, err := f.read(cmd.Context())
+			if err != nil {
+				return err
+			}
+			var lines strings.Builder
+			for i, r := range rooms {
+				rooms[i].Owners = append([]string{}, r.Owners...) // JSON has no null for it
+				fmt.Fprintln(&lines, overview.RoomLine(r))
+			}
+			if f.json {
+				return json.NewEncoder(io.out).Encode(map[string]any{"v": 1, "rooms": append([]chat.RoomOverview{}, rooms...)})
+			}
+			_, err = fmt.Fprint(io.out, lines.String())
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	return cmd
+}
+
+func (f *roomFlags) newArchive(io stdio) *cobra.Command {
+	cmd := f.newManage(io, "archive ROOM", "Archive a room that has no owner; that cannot be undone")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	return cmd
+}
+
+func (f *roomFlags) newOwner(io stdio) *cobra.Command {
+	return f.newManage(io, "owner ROOM NAME", "Make a member the owner of a room that has none")
+}
+
+func (f *roomFlags) newManage(io stdio, use, short string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: use + " --data DIR", Short: short,
+		Long: short + ". ROOM is ops or '#ops'.\nIt works on any server that runs, can be repeated, and needs feature level 7.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
+				return usage("it is parleyd room %s", cmd.Use)
+			}
+			return f.manage(cmd.Context(), io, "#"+strings.TrimPrefix(args[0], "#"), strings.Join(args[1:], ""))
+		},
+	}
+	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	return cmd
+}
+
+func (f *roomFlags) read(ctx context.Context) ([]chat.RoomOverview, error) {
+	if f.data == "" {
+		return nil, usage("room needs --data DIR")
+	}
+	rooms, err := realnet.ReadRooms(ctx, f.data)
+	return rooms, explainOperator(f.data, err)
+}
+
+// find gives the newest room of a name. That is the active one, if one is.
+func (f *roomFlags) find(ctx context.Context, name string) (chat.RoomOverview, error) {
+	rooms, err := f.read(ctx)
+	if err != nil {
+		return chat.RoomOverview{}, err
+	}
+	for _, r := range slices.Backward(rooms) {
+		if strings.EqualFold(r.Name, name) || strings.EqualFold(overview.RoomName(r), name) {
+			return r, nil
+		}
+	}
+	return chat.RoomOverview{}, &exitError{exitNo, fmt.Errorf("there is no room %.40q", name), "parleyd room list shows all rooms"}
+}
+
+// manage gives a room an owner, or archives it if owner is empty.
+func (f *roomFlags) manage(ctx context.Context, io stdio, name, owner string) error {
+	room, err := f.find(ctx, name)
+	if err == nil && owner == "" && len(room.Owners) == 0 && !room.Archived {
+		err = f.confirm(ctx, io)
+	}
+	if err != nil {
+		return err
+	}
+	cmd := chat.ManageRoom{Room: room.ID, Owner: owner}
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+		return err
+	}
+	switch did, err := operateFor(ctx, f.data, cmd); {
+	case did.Code == chat.NotAllowed:
+		return &exitError{exitNo, fmt.Errorf("%s has an owner, and only owners manage it", room.Name), "parleyd room list shows who that is"}
+	case did.Code == chat.NotMember:
+		return &exitError{exitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name), "choose a member, or have a member invite " + owner}
+	case did.Code == chat.NoSuchRoom:
+		return fmt.Errorf("%s is archived", room.Name)
+	case err != nil:
+		return err
+	}
+	_, err = fmt.Fprintln(io.out, either(owner == "", room.Name+" is archived", owner+" is an owner of "+room.Name))
+	return err
+}
