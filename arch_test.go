@@ -140,6 +140,7 @@ var rooms = []room{
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
+	{name: "cmd/internal/overview", ours: "core/chat realnet/trust"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/format", ours: "core/chat"},
@@ -161,12 +162,12 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/client", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode problem profile render safe textinput") +
-		"cmd/internal/invites cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13",
+		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/hinttest golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
-	{name: "cmd/parleyd", ours: machines + " cmd/internal/invites cmd/internal/shell cmd/internal/textio linearizability realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
+	{name: "cmd/parleyd", ours: machines + " cmd/internal/invites cmd/internal/overview cmd/internal/shell cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "cmd/internal/hinttest cmd/parleybench/gauge realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},

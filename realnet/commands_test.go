@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -24,6 +25,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -223,6 +225,18 @@ func wantDecided(t *testing.T) {
 		member := person(info.Name)
 		if info.SetsPassword {
 			member.Secrets.NewPassword = "another"
+		}
+		switch own := cmd.(type) { // these examples would name somebody else
+		case chat.EndDevices:
+			own.Name = member.Name
+			cmd = own
+		case chat.UseReset:
+			code, create := trust.NewReset(member.Name, time.Hour)
+			if _, err := realnet.Operate(ctx, c.Dir(0), create); err != nil {
+				t.Fatal(err)
+			}
+			own.Name, member.Secrets.Invite = member.Name, string(code)
+			cmd = own
 		}
 		r, err := member.Command(ctx, cmd)
 		decided(cmd, r, err)

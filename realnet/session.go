@@ -287,7 +287,7 @@ func (s *Server) policy() *wire.Policy {
 	return &wire.Policy{
 		OpenAuth: set.OpenAuth, MultiLogin: set.MultiLogin,
 		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody),
-		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly,
+		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly, Contact: *s.helpContact.Load(),
 	}
 }
 

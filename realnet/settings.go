@@ -15,6 +15,9 @@ func (s *Server) noteSettings() {
 	if now := s.machine.Settings(); now != *s.settings.Load() && now != (chat.Settings{}) {
 		s.settings.Store(new(now))
 	}
+	if s.machine.Settings() != (chat.Settings{}) && s.machine.Chat().Contact() != *s.helpContact.Load() {
+		s.helpContact.Store(new(s.machine.Chat().Contact()))
+	}
 }
 
 // Settings are the cluster's, as far as this server has applied the log.

@@ -26,6 +26,7 @@ var commands = []Command{
 	CreateInvite{}, SetRole{}, Suspend{}, Resume{}, ResetPassword{}, Set{}, SetPassword{}, DeleteUser{},
 	CleanRooms{}, LeaveRooms{}, RevokeInvite{},
 	Warn{},
+	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

@@ -12,7 +12,7 @@ type Outcome struct {
 	Opened  bool         // first contact succeeded: the calling device is open from here on
 	Lapsed  []DeviceID   // devices whose lease this entry ended because it had run out
 	Closed  []DeviceID   // devices closed by this entry, the caller's own included
-	Name    string       // DeleteAccount: the name that has become free. Logout: whose device it was
+	Name    string       // DeleteAccount: the name that has become free. Logout: whose device it was. Others: for Audit
 	Edited  *Message     // Edit, Unsend: the message as it is now
 	Reader  UID          // MarkRead: whose mark it was
 

@@ -32,7 +32,7 @@ func TestAgreesWithTwin(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"first": p.first, "command": p.command, "send": p.say, "burst": p.burst, "heard": p.report,
 			"expire": p.expire, "idle": p.idle, "wait": p.wait, "reload": p.restart, "raise": p.raise, "": p.compare,
-			"administer": p.administer, "join": p.join,
+			"administer": p.administer, "join": p.join, "manage": p.manage,
 		})
 	})
 }
@@ -222,6 +222,9 @@ func (p *pair) restart(t *rapid.T) {
 
 func (p *pair) compare(t *rapid.T) {
 	if err := p.twin.differsIn(p.s, p.store); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.twin.differsInDevices(p.s, p.at.Time); err != nil {
 		t.Fatal(err)
 	}
 }

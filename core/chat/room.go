@@ -177,6 +177,9 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
+	if m := r.member(caller); at.Level >= Teams && c.Op.needsManager() && (m == nil || !m.owner) {
+		out.Name = r.name
+	}
 	wasMember := r.member(user) != nil
 	switch m := r.member(user); c.Op {
 	case SetTopic:

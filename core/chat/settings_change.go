@@ -15,7 +15,7 @@ type Set struct{ Name, Value string }
 func (c Set) info() Info {
 	info := Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
 	_, isLimit := limitNamed(c.Name)
-	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam {
+	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam || c.Name == contactName {
 		info.Level = Teams
 	}
 	return info
@@ -25,6 +25,8 @@ func (c Set) info() Info {
 func (c Set) Check() (err error) {
 	if l, ok := limitNamed(c.Name); ok {
 		_, err = l.parse(c.Value)
+	} else if c.Name == contactName {
+		err = checkContact(c.Value)
 	} else {
 		_, err = DefaultSettings().With(c.Name, c.Value)
 	}
@@ -162,6 +164,10 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 	}
 	if id, ok := teamSettingNamed(c.Name); ok {
 		out.Result.Code = s.setForTeam(at, id, c)
+		return
+	}
+	if c.Name == contactName {
+		out.Result.Code = s.setContact(at, c.Value)
 		return
 	}
 	was := s.settings

@@ -50,6 +50,10 @@ type State struct {
 	operatorSeq uint64   // see ByOperator
 	longestBody int      // see LongestBody; 0: MaxBody was never lowered
 
+	contact string        // see Contact
+	resets  []*resetLink  // by account
+	ended   []endedDevice // by key, and so by time
+
 	changed changes
 	chained []byte      // scratch of Chain
 	values  []row.Value // what is left of the block that rows are cut from …

@@ -17,6 +17,7 @@ var tables = []*table{
 	limitState, writingDayState, roomCreatorState, membershipMakerState,
 	warningState,
 	teamSettingState,
+	resetLinkState, endedDeviceState, contactState,
 }
 
 // Tables lists the row kinds of the chat.

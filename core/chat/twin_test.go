@@ -21,6 +21,7 @@ type twin struct {
 	convs    []*twinConv
 	invites  map[InviteHash]*twinInvite
 	operated uint64
+	ended    []twinEnded
 }
 
 type twinAccount struct {
@@ -39,6 +40,7 @@ type twinAccount struct {
 	cursor    uint64
 	floor     uint64
 	devices   []*twinDevice
+	reset     *twinReset
 }
 
 type twinDevice struct {
@@ -130,7 +132,8 @@ func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outco
 	_, login := cmd.(Login)
 	_, logout := cmd.(Logout)
 	_, signup := cmd.(Signup)
-	if d == nil && !login && !signup || d != nil && w.fenced(a, d) && !login && !logout {
+	_, reset := cmd.(UseReset)
+	if d == nil && !login && !signup && !reset || d != nil && w.fenced(a, d) && !login && !logout {
 		out.Result.Code = Fenced
 		return
 	}
@@ -162,7 +165,11 @@ func (w *twin) apply(at Stamp, id DeviceID, cmd Command, ev Evidence, out *Outco
 		w.block(a, c.Name, true, out)
 	case Unblock:
 		w.block(a, c.Name, false, out)
-	case CreateInvite, RevokeInvite, SetRole, Suspend, Resume, ResetPassword:
+	case UseReset:
+		w.useReset(at, id, c, ev, out)
+	case EndDevices:
+		w.endDevices(at, a, d, c, out)
+	case CreateInvite, RevokeInvite, SetRole, Suspend, Resume, ResetPassword, CreateReset:
 		w.administer(at, a, cmd, ev, out)
 	case Send:
 		w.send(at, a, c, out)
@@ -200,6 +207,7 @@ type twinInvite struct {
 
 // sweep forgets the invites that are of no use any more.
 func (w *twin) sweep(at Stamp) {
+	w.sweepResets(at)
 	for hash, v := range w.invites {
 		if v.Uses == 0 || at.Time-v.made >= v.LifeNs || v.by != nil && (!v.by.admin || v.by.suspended || v.by.gone) {
 			delete(w.invites, hash)
@@ -230,6 +238,10 @@ func (w *twin) administer(at Stamp, by *twinAccount, cmd Command, ev Evidence, o
 		}
 		return
 	}
+	if c, ok := cmd.(EndDevices); ok {
+		w.endDevices(at, nil, nil, c, out)
+		return
+	}
 	if c, ok := cmd.(RevokeInvite); ok {
 		delete(w.invites, c.Hash)
 		return
@@ -247,6 +259,9 @@ func (w *twin) administer(at Stamp, by *twinAccount, cmd Command, ev Evidence, o
 	switch c := cmd.(type) {
 	case SetRole:
 		a.admin = c.Admin
+		return
+	case CreateReset:
+		w.createReset(at, by, a, c, out)
 		return
 	case Resume:
 		a.suspended = false

@@ -157,7 +157,7 @@ func (m *Message) Unsent() bool { return m.Body == "" }
 type Ending struct {
 	Device DeviceID
 	Reason EndReason
-	By     string // TakenOver: the label of the device that took over
+	By     string // TakenOver: the label of the device that took over. DeviceClosed: who did it, "an operator"; may be empty
 }
 
 // EndReason says why a feed ended.

@@ -353,6 +353,9 @@ func (m *Machine) reply(c *Call, r Reply, out *Output) {
 	if r.Class == session.Applied {
 		r.Name = m.trueName(c.Command)
 	}
+	if r.Code == string(session.NoSession) {
+		r.Why = m.endedBy(c.Device, c.Token)
+	}
 	if r.Class != session.NotApplied && !c.Stale { // only then was the client's anchor judged
 		r.Check = m.checkAt(r.Pos.Index)
 	}

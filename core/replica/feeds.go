@@ -80,6 +80,7 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 	}
 	if m.sessions.Authenticate(in.Device, in.Token) != session.Known {
 		m.decline(in, NoSession, out)
+		out.Closings[len(out.Closings)-1].By = m.endedBy(in.Device, in.Token)
 		return true
 	}
 	a, code := m.chat.Attach(chat.DeviceID(in.Device))

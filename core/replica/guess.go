@@ -103,6 +103,9 @@ func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 	if login, ok := c.Command.(chat.Login); ok {
 		who.name = chat.Key(login.Name)
 	}
+	if reset, ok := c.Command.(chat.UseReset); ok { // apart from passwords: who needs a link has just tried many of those
+		who.name = "reset " + chat.Key(reset.Name)
+	}
 	if me.UID != 0 && who.name == chat.Key(me.Name) && m.sessions.Authenticate(c.Device, c.Token) == session.Known {
 		who.from = ownDevice + string(dev[:])
 		return who, false

@@ -175,7 +175,7 @@ type Call struct {
 	Date   int64  // the shell's wall clock, Unix milliseconds
 	Short  bool   // the new password is shorter than this server takes
 
-	Invite chat.InviteHash // Signup: SHA-256 of the code that the client presented; zero: none
+	Invite chat.InviteHash // Signup, UseReset: SHA-256 of the code that the client presented; zero: none
 
 	Anchor session.Anchor // the newest that the client got: rollback.go
 }
@@ -216,7 +216,7 @@ type Reply struct {
 	Thread   *Thread        // History
 	Identity *chat.Identity // Whoami
 
-	Why string // for people. E_OLDER_SERVER: who is behind, and what to do; E_BUSY: what there is too much of
+	Why string // for people. E_OLDER_SERVER: who is behind, and what to do; E_BUSY: what there is too much of; E_NO_SESSION: as Closing.By
 
 	Name string // the account that a Send or Login named, if it is spelled otherwise
 
@@ -227,6 +227,11 @@ type Reply struct {
 
 	Check   uint64      // of the log up to Pos: see session.Anchor. 0: none
 	Invites *InviteList // ListInvites
+
+	Devices  *DeviceList  // ListDevices
+	Accounts *AccountList // ListAccounts
+	Rooms    *RoomList    // ListAllRooms
+	Settings *SettingList // ListSettings
 }
 
 // Page is a page of names in key order.
@@ -287,7 +292,7 @@ type Closing struct {
 	Conn Conn
 	Sub  uint64
 	Why  Why
-	By   string // TakenOver: the label of the device that took over. Resume: the limit that was met, if any
+	By   string // TakenOver: the label of the device that took over. Resume: the limit that was met, if any. Else as chat.Ending.By
 	Pos  Pos
 
 	WentBack bool // OtherHistory: the cluster lacks the anchor

@@ -145,7 +145,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 	if _, ok := c.Command.(chat.Send); ok && !m.modern() {
 		return false // in old input logs "#ops" is an unknown account
 	}
-	if c.Command != nil && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
+	if c.Command != nil && !chat.InfoOf(c.Command).FirstContact && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
 		return false // a stranger raises no level: identify turns the call away
 	}
 	if _, operator := c.Query.(Operate); operator && level > lastOnDemand {

@@ -23,12 +23,13 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.busy(w, out)
 		return
 	}
+	_, reset := w.call.Command.(chat.UseReset)
 	switch info := chat.InfoOf(w.call.Command); {
 	case !info.ChecksPassword && !info.SetsPassword:
 		m.enqueue(*w, out)
 	case !w.call.Secret:
 		m.refuse(&w.call, string(BadPassword), out)
-	case !info.ChecksPassword:
+	case !info.ChecksPassword && !reset:
 		m.askHash(*w, out)
 	default:
 		if code, after := m.guess(now, w); code != "" {
@@ -68,6 +69,10 @@ func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *O
 	case !known && !w.first(): // closed meanwhile
 		m.door.guessed(&w, false)
 		m.refuse(c, string(session.NoSession), out)
+		return
+	}
+	if reset, ok := c.Command.(chat.UseReset); ok {
+		m.checkReset(w, reset, out)
 		return
 	}
 	hash, version := m.credential(c)

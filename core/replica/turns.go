@@ -375,7 +375,7 @@ func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
 
 // size is about how long an answer is.
 func (r *Reply) size() int {
-	n := 0
+	n := perLine * r.lines()
 	if r.Found != nil {
 		n = r.Found.size()
 	}

@@ -72,7 +72,7 @@ type Request struct {
 	Void    uint64 // settle the doubt about this number
 	Retry   uint64 // take up this number of the outbox again
 
-	// Password goes with Signup, Login, DeleteAccount and Passwd, NewPassword with Passwd and ResetPassword, and
+	// Password goes with Signup, Login, UseReset, DeleteAccount and Passwd, NewPassword with Passwd and ResetPassword, and
 	// both with a Retry of one of them. They live here no longer than the request.
 	Password, NewPassword string
 
@@ -88,7 +88,7 @@ type Request struct {
 	// Done gets the outcome, on the goroutine that owns the client; it must not wait for anything.
 	Done func(Outcome)
 
-	// Invite is the code that goes with a Signup, and with a Retry of one. Like a password it is stored nowhere.
+	// Invite is the code that goes with a Signup or a UseReset, and with a Retry of one. Like a password it is stored nowhere.
 	Invite []byte
 }
 

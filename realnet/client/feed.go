@@ -46,7 +46,7 @@ type GapError = feed.Gap
 // FeedEndedError says that the cluster ended a feed for good.
 type FeedEndedError struct {
 	Why replica.Why
-	By  string // replica.TakenOver: the label of the device that took over
+	By  string // as replica.Closing.By
 	Pos replica.Pos
 
 	// WentBack says that the cluster went back in time, and has given the numbers of lost events to new ones. Watch again with
@@ -63,6 +63,9 @@ func (e *FeedEndedError) Error() string {
 
 // WhyText says in words why a feed ended.
 func WhyText(why replica.Why, by string) string {
+	if by != "" && (why == replica.DeviceClosed || why == replica.NoSession) {
+		return "logged out by " + by
+	}
 	switch why {
 	case 0:
 		return "for a reason that this version does not know"

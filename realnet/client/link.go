@@ -300,7 +300,9 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 	if date := r.Result.Date; r.Replayed && date != 0 { // clocks may differ by so much
 		in.Earlier = time.UnixMilli(date).Before(c.born.Add(-time.Minute))
 	}
-	if r.Why != "" {
+	if r.Why != "" && r.Code == string(session.NoSession) {
+		c.trouble = &FeedEndedError{Why: replica.NoSession, By: r.Why, Pos: r.Pos}
+	} else if r.Why != "" {
 		c.trouble = errors.New(r.Why)
 	}
 	c.current = &r

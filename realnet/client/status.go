@@ -71,6 +71,7 @@ type ServerPolicy struct {
 	MaxBody            int // bytes
 	MinPassword        int // characters of a new one
 	InviteOnly         bool
+	Contact            string // whom to ask after forgetting a password, as an administrator wrote it; may be empty
 }
 
 // Status asks all servers at the same time, those too that only the cluster told of; each has as
@@ -166,7 +167,7 @@ func policyOf(p *wire.Policy) ServerPolicy {
 	return ServerPolicy{
 		OpenAuth: p.GetOpenAuth(), MultiLogin: p.GetMultiLogin(),
 		ClosedRegistration: p.GetClosedRegistration(), MaxBody: int(p.GetMaxBody()),
-		MinPassword: int(p.GetMinPassword()), InviteOnly: p.GetInviteOnly(),
+		MinPassword: int(p.GetMinPassword()), InviteOnly: p.GetInviteOnly(), Contact: p.GetContact(),
 	}
 }
 

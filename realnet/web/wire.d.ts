@@ -69,6 +69,13 @@ declare namespace Sent {
     search: Search;
     revokeInvite: RevokeInvite;
     listInvites: ListInvites;
+    listDevices: ListDevices;
+    endDevices: EndDevices;
+    createReset: CreateReset;
+    useReset: UseReset;
+    listAccounts: AccountsRequest;
+    listAllRooms: ListAllRooms;
+    listSettings: SettingsRequest;
   };
 
   type Signup = {
@@ -237,6 +244,38 @@ declare namespace Sent {
 
   type ListInvites = Record<string, never>;
 
+  type ListDevices = {
+    name?: string;
+  };
+
+  type EndDevices = {
+    name?: string;
+    device?: Base64;
+    all?: boolean;
+  };
+
+  type CreateReset = {
+    name?: string;
+    hash?: Base64;
+    lifeNs?: number | `${bigint}`;
+  };
+
+  type UseReset = {
+    name?: string;
+    label?: string;
+    code?: Base64;
+  };
+
+  type AccountsRequest = {
+    from?: string;
+  };
+
+  type ListAllRooms = {
+    after?: number | `${bigint}`;
+  };
+
+  type SettingsRequest = Record<string, never>;
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -307,6 +346,7 @@ declare namespace Received {
     maxBody: number;
     minPassword: number;
     inviteOnly: boolean;
+    contact: string;
   };
 
   type Ancestor = {
@@ -418,6 +458,10 @@ declare namespace Received {
     listing?: Listing;
     check: number;
     invites?: InviteList;
+    devices?: DeviceList;
+    accounts?: AccountsReply;
+    rooms?: RoomList;
+    settings?: SettingsReply;
   };
 
   type Class =
@@ -508,6 +552,61 @@ declare namespace Received {
     uses: number;
     admins: number;
     leftNs: number;
+  };
+
+  type DeviceList = {
+    name: string;
+    devices: Array<Device>;
+  };
+
+  type Device = {
+    id: Base64 | null;
+    label: string;
+    since: number;
+    idleNs: number;
+    online: boolean;
+    current: boolean;
+  };
+
+  type AccountsReply = {
+    accounts: Array<Account>;
+    next: string;
+  };
+
+  type Account = {
+    name: string;
+    uid: number;
+    admin: boolean;
+    suspended: boolean;
+    devices: number;
+    online: boolean;
+    queued: number;
+    recreated: number;
+  };
+
+  type RoomList = {
+    rooms: Array<RoomOverview>;
+    more: boolean;
+  };
+
+  type RoomOverview = {
+    id: number;
+    name: string;
+    owners: Array<string>;
+    members: number;
+    private: boolean;
+    archived: boolean;
+  };
+
+  type SettingsReply = {
+    settings: Array<Setting>;
+  };
+
+  type Setting = {
+    name: string;
+    value: string;
+    allowed: string;
+    meaning: string;
   };
 
   type Closing = {

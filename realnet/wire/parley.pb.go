@@ -3148,7 +3148,7 @@ type Call struct {
 	Epoch       uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`     // epoch and index: the highest position the client has seen
 	Index       uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
 	Stale       bool                   `protobuf:"varint,8,opt,name=stale,proto3" json:"stale,omitempty"`                                // queries: answer from what is here, however old
-	Password    string                 `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`                           // signup, login, delete account; passwd: the present one
+	Password    string                 `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`                           // signup, login, use reset, delete account; passwd: the present one
 	NewPassword string                 `protobuf:"bytes,10,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // passwd, reset password
 	Anchor      uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"`                             // the highest index for which the client got a check, and …
 	Check       uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`                               // … that check. A cluster that went back in time answers E_OTHER_HISTORY
@@ -3185,6 +3185,13 @@ type Call struct {
 	//	*Call_Search
 	//	*Call_RevokeInvite
 	//	*Call_ListInvites
+	//	*Call_ListDevices
+	//	*Call_EndDevices
+	//	*Call_CreateReset
+	//	*Call_UseReset
+	//	*Call_ListAccounts
+	//	*Call_ListAllRooms
+	//	*Call_ListSettings
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3590,6 +3597,69 @@ func (x *Call) GetListInvites() *ListInvites {
 	return nil
 }
 
+func (x *Call) GetListDevices() *ListDevices {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListDevices); ok {
+			return x.ListDevices
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetEndDevices() *EndDevices {
+	if x != nil {
+		if x, ok := x.What.(*Call_EndDevices); ok {
+			return x.EndDevices
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetCreateReset() *CreateReset {
+	if x != nil {
+		if x, ok := x.What.(*Call_CreateReset); ok {
+			return x.CreateReset
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetUseReset() *UseReset {
+	if x != nil {
+		if x, ok := x.What.(*Call_UseReset); ok {
+			return x.UseReset
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListAccounts() *AccountsRequest {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListAccounts); ok {
+			return x.ListAccounts
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListAllRooms() *ListAllRooms {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListAllRooms); ok {
+			return x.ListAllRooms
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListSettings() *SettingsRequest {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListSettings); ok {
+			return x.ListSettings
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -3718,6 +3788,34 @@ type Call_ListInvites struct {
 	ListInvites *ListInvites `protobuf:"bytes,71,opt,name=list_invites,json=listInvites,proto3,oneof"`
 }
 
+type Call_ListDevices struct {
+	ListDevices *ListDevices `protobuf:"bytes,140,opt,name=list_devices,json=listDevices,proto3,oneof"`
+}
+
+type Call_EndDevices struct {
+	EndDevices *EndDevices `protobuf:"bytes,141,opt,name=end_devices,json=endDevices,proto3,oneof"`
+}
+
+type Call_CreateReset struct {
+	CreateReset *CreateReset `protobuf:"bytes,142,opt,name=create_reset,json=createReset,proto3,oneof"`
+}
+
+type Call_UseReset struct {
+	UseReset *UseReset `protobuf:"bytes,143,opt,name=use_reset,json=useReset,proto3,oneof"`
+}
+
+type Call_ListAccounts struct {
+	ListAccounts *AccountsRequest `protobuf:"bytes,144,opt,name=list_accounts,json=listAccounts,proto3,oneof"`
+}
+
+type Call_ListAllRooms struct {
+	ListAllRooms *ListAllRooms `protobuf:"bytes,145,opt,name=list_all_rooms,json=listAllRooms,proto3,oneof"`
+}
+
+type Call_ListSettings struct {
+	ListSettings *SettingsRequest `protobuf:"bytes,146,opt,name=list_settings,json=listSettings,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -3779,6 +3877,20 @@ func (*Call_Search) isCall_What() {}
 func (*Call_RevokeInvite) isCall_What() {}
 
 func (*Call_ListInvites) isCall_What() {}
+
+func (*Call_ListDevices) isCall_What() {}
+
+func (*Call_EndDevices) isCall_What() {}
+
+func (*Call_CreateReset) isCall_What() {}
+
+func (*Call_UseReset) isCall_What() {}
+
+func (*Call_ListAccounts) isCall_What() {}
+
+func (*Call_ListAllRooms) isCall_What() {}
+
+func (*Call_ListSettings) isCall_What() {}
 
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5234,6 +5346,548 @@ func (x *OpenInvite) GetLeftNs() int64 {
 	return 0
 }
 
+// EndDevices, CreateReset and UseReset need feature level 7. A server that knows that level answers the lists whichever is in
+// force. Package chat says what the fields mean.
+type ListDevices struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDevices) Reset() {
+	*x = ListDevices{}
+	mi := &file_parley_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDevices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDevices) ProtoMessage() {}
+
+func (x *ListDevices) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
+func (*ListDevices) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *ListDevices) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type DeviceList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Devices       []*Device              `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceList) Reset() {
+	*x = DeviceList{}
+	mi := &file_parley_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceList) ProtoMessage() {}
+
+func (x *DeviceList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
+func (*DeviceList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *DeviceList) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeviceList) GetDevices() []*Device {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+type Device struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Since         int64                  `protobuf:"varint,3,opt,name=since,proto3" json:"since,omitempty"`                 // date of its login
+	IdleNs        int64                  `protobuf:"varint,4,opt,name=idle_ns,json=idleNs,proto3" json:"idle_ns,omitempty"` // cluster time since its last use; up to an hour too long
+	Online        bool                   `protobuf:"varint,5,opt,name=online,proto3" json:"online,omitempty"`
+	Current       bool                   `protobuf:"varint,6,opt,name=current,proto3" json:"current,omitempty"` // it is the one that asks
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Device) Reset() {
+	*x = Device{}
+	mi := &file_parley_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Device) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Device) ProtoMessage() {}
+
+func (x *Device) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Device.ProtoReflect.Descriptor instead.
+func (*Device) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *Device) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *Device) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *Device) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *Device) GetIdleNs() int64 {
+	if x != nil {
+		return x.IdleNs
+	}
+	return 0
+}
+
+func (x *Device) GetOnline() bool {
+	if x != nil {
+		return x.Online
+	}
+	return false
+}
+
+func (x *Device) GetCurrent() bool {
+	if x != nil {
+		return x.Current
+	}
+	return false
+}
+
+type EndDevices struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`     // empty: the caller's own
+	Device        []byte                 `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"` // 16 bytes; none with all
+	All           bool                   `protobuf:"varint,3,opt,name=all,proto3" json:"all,omitempty"`      // but the caller
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndDevices) Reset() {
+	*x = EndDevices{}
+	mi := &file_parley_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndDevices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndDevices) ProtoMessage() {}
+
+func (x *EndDevices) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
+func (*EndDevices) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *EndDevices) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *EndDevices) GetDevice() []byte {
+	if x != nil {
+		return x.Device
+	}
+	return nil
+}
+
+func (x *EndDevices) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+type CreateReset struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`                    // SHA-256 of the code
+	LifeNs        int64                  `protobuf:"varint,3,opt,name=life_ns,json=lifeNs,proto3" json:"life_ns,omitempty"` // cluster time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateReset) Reset() {
+	*x = CreateReset{}
+	mi := &file_parley_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateReset) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateReset) ProtoMessage() {}
+
+func (x *CreateReset) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
+func (*CreateReset) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *CreateReset) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateReset) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *CreateReset) GetLifeNs() int64 {
+	if x != nil {
+		return x.LifeNs
+	}
+	return 0
+}
+
+type UseReset struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Label         string                 `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Code          []byte                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"` // 16 bytes; the server keeps its SHA-256 only
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UseReset) Reset() {
+	*x = UseReset{}
+	mi := &file_parley_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UseReset) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UseReset) ProtoMessage() {}
+
+func (x *UseReset) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
+func (*UseReset) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *UseReset) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UseReset) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *UseReset) GetCode() []byte {
+	if x != nil {
+		return x.Code
+	}
+	return nil
+}
+
+type ListAllRooms struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAllRooms) Reset() {
+	*x = ListAllRooms{}
+	mi := &file_parley_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAllRooms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAllRooms) ProtoMessage() {}
+
+func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
+func (*ListAllRooms) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *ListAllRooms) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+type RoomList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rooms         []*RoomOverview        `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"` // by id
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoomList) Reset() {
+	*x = RoomList{}
+	mi := &file_parley_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoomList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoomList) ProtoMessage() {}
+
+func (x *RoomList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
+func (*RoomList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *RoomList) GetRooms() []*RoomOverview {
+	if x != nil {
+		return x.Rooms
+	}
+	return nil
+}
+
+func (x *RoomList) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+type RoomOverview struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Owners        []string               `protobuf:"bytes,3,rep,name=owners,proto3" json:"owners,omitempty"` // the first few; none: administrators manage the room
+	Members       uint32                 `protobuf:"varint,4,opt,name=members,proto3" json:"members,omitempty"`
+	Private       bool                   `protobuf:"varint,5,opt,name=private,proto3" json:"private,omitempty"`
+	Archived      bool                   `protobuf:"varint,6,opt,name=archived,proto3" json:"archived,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoomOverview) Reset() {
+	*x = RoomOverview{}
+	mi := &file_parley_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoomOverview) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoomOverview) ProtoMessage() {}
+
+func (x *RoomOverview) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
+func (*RoomOverview) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *RoomOverview) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *RoomOverview) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RoomOverview) GetOwners() []string {
+	if x != nil {
+		return x.Owners
+	}
+	return nil
+}
+
+func (x *RoomOverview) GetMembers() uint32 {
+	if x != nil {
+		return x.Members
+	}
+	return 0
+}
+
+func (x *RoomOverview) GetPrivate() bool {
+	if x != nil {
+		return x.Private
+	}
+	return false
+}
+
+func (x *RoomOverview) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
 // Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
 // down to Listing. Package chat says what the fields mean.
 type Where struct {
@@ -5246,7 +5900,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5258,7 +5912,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5271,7 +5925,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Where) GetName() string {
@@ -5302,7 +5956,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5314,7 +5968,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5327,7 +5981,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -5383,7 +6037,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5395,7 +6049,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5408,7 +6062,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -5442,7 +6096,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +6108,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +6121,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -5495,7 +6149,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5507,7 +6161,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5520,7 +6174,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -5555,7 +6209,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5567,7 +6221,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5580,7 +6234,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -5614,7 +6268,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5626,7 +6280,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5639,7 +6293,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -5665,7 +6319,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5677,7 +6331,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5690,7 +6344,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -5723,7 +6377,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5735,7 +6389,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5748,7 +6402,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -5867,7 +6521,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5879,7 +6533,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5892,7 +6546,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -5927,7 +6581,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5939,7 +6593,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5952,7 +6606,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -5997,7 +6651,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6009,7 +6663,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6022,7 +6676,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -6122,7 +6776,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6134,7 +6788,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6147,7 +6801,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -6187,7 +6841,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6199,7 +6853,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6212,7 +6866,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -6236,7 +6890,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6248,7 +6902,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6261,7 +6915,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -6321,7 +6975,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6333,7 +6987,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6346,7 +7000,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -6444,7 +7098,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6456,7 +7110,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6469,7 +7123,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -6498,7 +7152,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6510,7 +7164,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6523,7 +7177,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Member) GetId() uint64 {
@@ -6556,13 +7210,14 @@ type Policy struct {
 	MaxBody            uint64                 `protobuf:"varint,4,opt,name=max_body,json=maxBody,proto3" json:"max_body,omitempty"`             // bytes
 	MinPassword        uint32                 `protobuf:"varint,5,opt,name=min_password,json=minPassword,proto3" json:"min_password,omitempty"` // characters of a new one
 	InviteOnly         bool                   `protobuf:"varint,6,opt,name=invite_only,json=inviteOnly,proto3" json:"invite_only,omitempty"`    // a signup needs an invite
+	Contact            string                 `protobuf:"bytes,140,opt,name=contact,proto3" json:"contact,omitempty"`                           // whom to ask for a reset link, as an administrator wrote it; may be empty
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6574,7 +7229,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6587,7 +7242,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -6632,6 +7287,13 @@ func (x *Policy) GetInviteOnly() bool {
 	return false
 }
 
+func (x *Policy) GetContact() string {
+	if x != nil {
+		return x.Contact
+	}
+	return ""
+}
+
 // Reply answers a call.
 type Reply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6650,18 +7312,22 @@ type Reply struct {
 	Thread        *Thread                `protobuf:"bytes,13,opt,name=thread,proto3" json:"thread,omitempty"`                  // History
 	Identity      *Identity              `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`              // Whoami
 	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                    // Search
-	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                        // E_OLDER_SERVER: who is behind, for people
+	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                        // for people. E_OLDER_SERVER: who is behind. E_NO_SESSION: as Closing.by
 	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                      // the account that a Send or Login named, if it is spelled otherwise
 	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                // ListConversations, ListRooms, ListMembers
 	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                   // of the log up to index: see Call.anchor. 0: none
 	Invites       *InviteList            `protobuf:"bytes,70,opt,name=invites,proto3" json:"invites,omitempty"`                // ListInvites
+	Devices       *DeviceList            `protobuf:"bytes,140,opt,name=devices,proto3" json:"devices,omitempty"`               // ListDevices
+	Accounts      *AccountsReply         `protobuf:"bytes,141,opt,name=accounts,proto3" json:"accounts,omitempty"`             // list_accounts
+	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                   // ListAllRooms
+	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`             // list_settings
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6673,7 +7339,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6686,7 +7352,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -6829,6 +7495,34 @@ func (x *Reply) GetInvites() *InviteList {
 	return nil
 }
 
+func (x *Reply) GetDevices() *DeviceList {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+func (x *Reply) GetAccounts() *AccountsReply {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *Reply) GetRooms() *RoomList {
+	if x != nil {
+		return x.Rooms
+	}
+	return nil
+}
+
+func (x *Reply) GetSettings() *SettingsReply {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
 // Result is the answer to a command; which fields count depends on it.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6854,7 +7548,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +7560,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +7573,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Result) GetCode() string {
@@ -7005,7 +7699,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7017,7 +7711,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7030,7 +7724,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Page) GetNames() []string {
@@ -7067,7 +7761,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7079,7 +7773,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7092,7 +7786,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -7187,7 +7881,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7199,7 +7893,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7212,7 +7906,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -7285,7 +7979,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7297,7 +7991,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7310,7 +8004,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -7414,7 +8108,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7426,7 +8120,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7439,7 +8133,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -7514,7 +8208,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7526,7 +8220,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7539,7 +8233,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -7614,7 +8308,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7626,7 +8320,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7639,7 +8333,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -7745,7 +8439,7 @@ type Closing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sub           uint64                 `protobuf:"varint,1,opt,name=sub,proto3" json:"sub,omitempty"`
 	Why           Why                    `protobuf:"varint,2,opt,name=why,proto3,enum=parley.v1.Why" json:"why,omitempty"`
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // taken over: the label of the device that did
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // taken over: the label of the device that did. Device closed, no session: who or what ended it, if that is known
 	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	WentBack      bool                   `protobuf:"varint,6,opt,name=went_back,json=wentBack,proto3" json:"went_back,omitempty"` // other history: the cluster lacks the anchor
@@ -7755,7 +8449,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7767,7 +8461,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7780,7 +8474,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -7834,7 +8528,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7846,7 +8540,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7859,7 +8553,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -7925,7 +8619,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7937,7 +8631,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7950,7 +8644,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -8293,7 +8987,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8305,7 +8999,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8318,7 +9012,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -8357,7 +9051,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8369,7 +9063,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8382,7 +9076,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -8489,7 +9183,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8501,7 +9195,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8514,7 +9208,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -8553,7 +9247,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8565,7 +9259,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8578,7 +9272,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 type UpgradeRequest struct {
@@ -8589,7 +9283,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8601,7 +9295,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8614,7 +9308,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 type UpgradeReply struct {
@@ -8626,7 +9320,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8638,7 +9332,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8651,7 +9345,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -8672,7 +9366,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8684,7 +9378,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8697,7 +9391,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -8727,7 +9421,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8739,7 +9433,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8752,7 +9446,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -8993,7 +9687,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xe0\x0e\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x96\x12\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -9042,7 +9736,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x03set\x18< \x01(\v2\x0e.parley.v1.SetH\x00R\x03set\x12+\n" +
 	"\x06search\x18= \x01(\v2\x11.parley.v1.SearchH\x00R\x06search\x12>\n" +
 	"\rrevoke_invite\x18F \x01(\v2\x17.parley.v1.RevokeInviteH\x00R\frevokeInvite\x12;\n" +
-	"\flist_invites\x18G \x01(\v2\x16.parley.v1.ListInvitesH\x00R\vlistInvitesB\x06\n" +
+	"\flist_invites\x18G \x01(\v2\x16.parley.v1.ListInvitesH\x00R\vlistInvites\x12<\n" +
+	"\flist_devices\x18\x8c\x01 \x01(\v2\x16.parley.v1.ListDevicesH\x00R\vlistDevices\x129\n" +
+	"\vend_devices\x18\x8d\x01 \x01(\v2\x15.parley.v1.EndDevicesH\x00R\n" +
+	"endDevices\x12<\n" +
+	"\fcreate_reset\x18\x8e\x01 \x01(\v2\x16.parley.v1.CreateResetH\x00R\vcreateReset\x123\n" +
+	"\tuse_reset\x18\x8f\x01 \x01(\v2\x13.parley.v1.UseResetH\x00R\buseReset\x12B\n" +
+	"\rlist_accounts\x18\x90\x01 \x01(\v2\x1a.parley.v1.AccountsRequestH\x00R\flistAccounts\x12@\n" +
+	"\x0elist_all_rooms\x18\x91\x01 \x01(\v2\x17.parley.v1.ListAllRoomsH\x00R\flistAllRooms\x12B\n" +
+	"\rlist_settings\x18\x92\x01 \x01(\v2\x1a.parley.v1.SettingsRequestH\x00R\flistSettingsB\x06\n" +
 	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -9131,7 +9833,45 @@ const file_parley_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x12\n" +
 	"\x04uses\x18\x03 \x01(\x04R\x04uses\x12\x16\n" +
 	"\x06admins\x18\x04 \x01(\x04R\x06admins\x12\x17\n" +
-	"\aleft_ns\x18\x05 \x01(\x03R\x06leftNs\"+\n" +
+	"\aleft_ns\x18\x05 \x01(\x03R\x06leftNs\"!\n" +
+	"\vListDevices\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"M\n" +
+	"\n" +
+	"DeviceList\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
+	"\adevices\x18\x02 \x03(\v2\x11.parley.v1.DeviceR\adevices\"\x8f\x01\n" +
+	"\x06Device\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
+	"\x05since\x18\x03 \x01(\x03R\x05since\x12\x17\n" +
+	"\aidle_ns\x18\x04 \x01(\x03R\x06idleNs\x12\x16\n" +
+	"\x06online\x18\x05 \x01(\bR\x06online\x12\x18\n" +
+	"\acurrent\x18\x06 \x01(\bR\acurrent\"J\n" +
+	"\n" +
+	"EndDevices\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\fR\x06device\x12\x10\n" +
+	"\x03all\x18\x03 \x01(\bR\x03all\"N\n" +
+	"\vCreateReset\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x17\n" +
+	"\alife_ns\x18\x03 \x01(\x03R\x06lifeNs\"H\n" +
+	"\bUseReset\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\fR\x04code\"$\n" +
+	"\fListAllRooms\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\"M\n" +
+	"\bRoomList\x12-\n" +
+	"\x05rooms\x18\x01 \x03(\v2\x17.parley.v1.RoomOverviewR\x05rooms\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x9a\x01\n" +
+	"\fRoomOverview\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06owners\x18\x03 \x03(\tR\x06owners\x12\x18\n" +
+	"\amembers\x18\x04 \x01(\rR\amembers\x12\x18\n" +
+	"\aprivate\x18\x05 \x01(\bR\aprivate\x12\x1a\n" +
+	"\barchived\x18\x06 \x01(\bR\barchived\"+\n" +
 	"\x05Where\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"\xaf\x01\n" +
@@ -9237,7 +9977,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\xd6\x01\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\xf1\x01\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -9246,7 +9986,8 @@ const file_parley_proto_rawDesc = "" +
 	"\bmax_body\x18\x04 \x01(\x04R\amaxBody\x12!\n" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
-	"inviteOnly\"\x80\x05\n" +
+	"inviteOnly\x12\x19\n" +
+	"\acontact\x18\x8c\x01 \x01(\tR\acontact\"\xcc\x06\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -9268,7 +10009,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x04name\x18\x10 \x01(\tR\x04name\x12,\n" +
 	"\alisting\x18\x11 \x01(\v2\x12.parley.v1.ListingR\alisting\x12\x14\n" +
 	"\x05check\x18\x12 \x01(\x04R\x05check\x12/\n" +
-	"\ainvites\x18F \x01(\v2\x15.parley.v1.InviteListR\ainvites\"\x86\x03\n" +
+	"\ainvites\x18F \x01(\v2\x15.parley.v1.InviteListR\ainvites\x120\n" +
+	"\adevices\x18\x8c\x01 \x01(\v2\x15.parley.v1.DeviceListR\adevices\x125\n" +
+	"\baccounts\x18\x8d\x01 \x01(\v2\x18.parley.v1.AccountsReplyR\baccounts\x12*\n" +
+	"\x05rooms\x18\x8e\x01 \x01(\v2\x13.parley.v1.RoomListR\x05rooms\x125\n" +
+	"\bsettings\x18\x8f\x01 \x01(\v2\x18.parley.v1.SettingsReplyR\bsettings\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -9522,12 +10267,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x04Meet\x12\x16.parley.v1.MeetRequest\x1a\x14.parley.v1.MeetReply2\x81\x01\n" +
 	"\x04Chat\x12=\n" +
 	"\aSession\x12\x16.parley.v1.ClientFrame\x1a\x16.parley.v1.ServerFrame(\x010\x01\x12:\n" +
-	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\xb1\x03\n" +
+	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x9d\x04\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
 	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x128\n" +
-	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x12=\n" +
+	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x123\n" +
+	"\aDevices\x12\x16.parley.v1.ListDevices\x1a\x10.parley.v1.Reply\x125\n" +
+	"\x05Rooms\x12\x17.parley.v1.ListAllRooms\x1a\x13.parley.v1.RoomList\x12=\n" +
 	"\aUpgrade\x12\x19.parley.v1.UpgradeRequest\x1a\x17.parley.v1.UpgradeReply\x127\n" +
 	"\aOperate\x12\x1a.parley.v1.OperatorCommand\x1a\x10.parley.v1.Reply\x125\n" +
 	"\x06Change\x12\x18.parley.v1.ChangeRequest\x1a\x11.parley.v1.Rosterb\x06proto3"
@@ -9545,7 +10292,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -9618,45 +10365,54 @@ var file_parley_proto_goTypes = []any{
 	(*ListInvites)(nil),       // 68: parley.v1.ListInvites
 	(*InviteList)(nil),        // 69: parley.v1.InviteList
 	(*OpenInvite)(nil),        // 70: parley.v1.OpenInvite
-	(*Where)(nil),             // 71: parley.v1.Where
-	(*ChangeRoom)(nil),        // 72: parley.v1.ChangeRoom
-	(*Edit)(nil),              // 73: parley.v1.Edit
-	(*Unsend)(nil),            // 74: parley.v1.Unsend
-	(*MarkRead)(nil),          // 75: parley.v1.MarkRead
-	(*ListConversations)(nil), // 76: parley.v1.ListConversations
-	(*ListRooms)(nil),         // 77: parley.v1.ListRooms
-	(*ListMembers)(nil),       // 78: parley.v1.ListMembers
-	(*Summary)(nil),           // 79: parley.v1.Summary
-	(*RoomMember)(nil),        // 80: parley.v1.RoomMember
-	(*Listing)(nil),           // 81: parley.v1.Listing
-	(*Attach)(nil),            // 82: parley.v1.Attach
-	(*Ack)(nil),               // 83: parley.v1.Ack
-	(*Detach)(nil),            // 84: parley.v1.Detach
-	(*ServerFrame)(nil),       // 85: parley.v1.ServerFrame
-	(*ServerHello)(nil),       // 86: parley.v1.ServerHello
-	(*Ancestor)(nil),          // 87: parley.v1.Ancestor
-	(*Member)(nil),            // 88: parley.v1.Member
-	(*Policy)(nil),            // 89: parley.v1.Policy
-	(*Reply)(nil),             // 90: parley.v1.Reply
-	(*Result)(nil),            // 91: parley.v1.Result
-	(*Page)(nil),              // 92: parley.v1.Page
-	(*Thread)(nil),            // 93: parley.v1.Thread
-	(*Identity)(nil),          // 94: parley.v1.Identity
-	(*Message)(nil),           // 95: parley.v1.Message
-	(*Event)(nil),             // 96: parley.v1.Event
-	(*Attached)(nil),          // 97: parley.v1.Attached
-	(*Push)(nil),              // 98: parley.v1.Push
-	(*Closing)(nil),           // 99: parley.v1.Closing
-	(*StatusRequest)(nil),     // 100: parley.v1.StatusRequest
-	(*StatusReply)(nil),       // 101: parley.v1.StatusReply
-	(*RollbackReport)(nil),    // 102: parley.v1.RollbackReport
-	(*MemberStatus)(nil),      // 103: parley.v1.MemberStatus
-	(*BackupStatus)(nil),      // 104: parley.v1.BackupStatus
-	(*BackupRequest)(nil),     // 105: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 106: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 107: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 108: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 109: parley.v1.BackupHead
+	(*ListDevices)(nil),       // 71: parley.v1.ListDevices
+	(*DeviceList)(nil),        // 72: parley.v1.DeviceList
+	(*Device)(nil),            // 73: parley.v1.Device
+	(*EndDevices)(nil),        // 74: parley.v1.EndDevices
+	(*CreateReset)(nil),       // 75: parley.v1.CreateReset
+	(*UseReset)(nil),          // 76: parley.v1.UseReset
+	(*ListAllRooms)(nil),      // 77: parley.v1.ListAllRooms
+	(*RoomList)(nil),          // 78: parley.v1.RoomList
+	(*RoomOverview)(nil),      // 79: parley.v1.RoomOverview
+	(*Where)(nil),             // 80: parley.v1.Where
+	(*ChangeRoom)(nil),        // 81: parley.v1.ChangeRoom
+	(*Edit)(nil),              // 82: parley.v1.Edit
+	(*Unsend)(nil),            // 83: parley.v1.Unsend
+	(*MarkRead)(nil),          // 84: parley.v1.MarkRead
+	(*ListConversations)(nil), // 85: parley.v1.ListConversations
+	(*ListRooms)(nil),         // 86: parley.v1.ListRooms
+	(*ListMembers)(nil),       // 87: parley.v1.ListMembers
+	(*Summary)(nil),           // 88: parley.v1.Summary
+	(*RoomMember)(nil),        // 89: parley.v1.RoomMember
+	(*Listing)(nil),           // 90: parley.v1.Listing
+	(*Attach)(nil),            // 91: parley.v1.Attach
+	(*Ack)(nil),               // 92: parley.v1.Ack
+	(*Detach)(nil),            // 93: parley.v1.Detach
+	(*ServerFrame)(nil),       // 94: parley.v1.ServerFrame
+	(*ServerHello)(nil),       // 95: parley.v1.ServerHello
+	(*Ancestor)(nil),          // 96: parley.v1.Ancestor
+	(*Member)(nil),            // 97: parley.v1.Member
+	(*Policy)(nil),            // 98: parley.v1.Policy
+	(*Reply)(nil),             // 99: parley.v1.Reply
+	(*Result)(nil),            // 100: parley.v1.Result
+	(*Page)(nil),              // 101: parley.v1.Page
+	(*Thread)(nil),            // 102: parley.v1.Thread
+	(*Identity)(nil),          // 103: parley.v1.Identity
+	(*Message)(nil),           // 104: parley.v1.Message
+	(*Event)(nil),             // 105: parley.v1.Event
+	(*Attached)(nil),          // 106: parley.v1.Attached
+	(*Push)(nil),              // 107: parley.v1.Push
+	(*Closing)(nil),           // 108: parley.v1.Closing
+	(*StatusRequest)(nil),     // 109: parley.v1.StatusRequest
+	(*StatusReply)(nil),       // 110: parley.v1.StatusReply
+	(*RollbackReport)(nil),    // 111: parley.v1.RollbackReport
+	(*MemberStatus)(nil),      // 112: parley.v1.MemberStatus
+	(*BackupStatus)(nil),      // 113: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 114: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 115: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 116: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 117: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 118: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	10,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -9693,9 +10449,9 @@ var file_parley_proto_depIdxs = []int32{
 	34,  // 31: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
 	41,  // 32: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
 	42,  // 33: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	82,  // 34: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	83,  // 35: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	84,  // 36: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	91,  // 34: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	92,  // 35: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	93,  // 36: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
 	43,  // 37: parley.v1.Call.signup:type_name -> parley.v1.Signup
 	44,  // 38: parley.v1.Call.login:type_name -> parley.v1.Login
 	45,  // 39: parley.v1.Call.logout:type_name -> parley.v1.Logout
@@ -9710,13 +10466,13 @@ var file_parley_proto_depIdxs = []int32{
 	62,  // 48: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
 	63,  // 49: parley.v1.Call.resume:type_name -> parley.v1.Resume
 	64,  // 50: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	72,  // 51: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	73,  // 52: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	74,  // 53: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	75,  // 54: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	76,  // 55: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	77,  // 56: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	78,  // 57: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	81,  // 51: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	82,  // 52: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	83,  // 53: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	84,  // 54: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	85,  // 55: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	86,  // 56: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	87,  // 57: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
 	65,  // 58: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
 	66,  // 59: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
 	50,  // 60: parley.v1.Call.list:type_name -> parley.v1.List
@@ -9727,77 +10483,94 @@ var file_parley_proto_depIdxs = []int32{
 	54,  // 65: parley.v1.Call.search:type_name -> parley.v1.Search
 	67,  // 66: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
 	68,  // 67: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	56,  // 68: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	95,  // 69: parley.v1.Hit.message:type_name -> parley.v1.Message
-	70,  // 70: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	1,   // 71: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	71,  // 72: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	71,  // 73: parley.v1.Edit.in:type_name -> parley.v1.Where
-	71,  // 74: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	71,  // 75: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	71,  // 76: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	71,  // 77: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	79,  // 78: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	80,  // 79: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	37,  // 80: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	86,  // 81: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	97,  // 82: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	98,  // 83: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	90,  // 84: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	99,  // 85: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	88,  // 86: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	89,  // 87: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	87,  // 88: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	2,   // 89: parley.v1.Reply.class:type_name -> parley.v1.Class
-	91,  // 90: parley.v1.Reply.result:type_name -> parley.v1.Result
-	92,  // 91: parley.v1.Reply.page:type_name -> parley.v1.Page
-	93,  // 92: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	94,  // 93: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	55,  // 94: parley.v1.Reply.found:type_name -> parley.v1.Found
-	81,  // 95: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	69,  // 96: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	95,  // 97: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	3,   // 98: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	96,  // 99: parley.v1.Push.event:type_name -> parley.v1.Event
-	95,  // 100: parley.v1.Push.message:type_name -> parley.v1.Message
-	79,  // 101: parley.v1.Push.read:type_name -> parley.v1.Summary
-	4,   // 102: parley.v1.Closing.why:type_name -> parley.v1.Why
-	5,   // 103: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	103, // 104: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	89,  // 105: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	104, // 106: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	102, // 107: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	109, // 108: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	34,  // 109: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	8,   // 110: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	13,  // 111: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	6,   // 112: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	40,  // 113: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	100, // 114: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	105, // 115: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	22,  // 116: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	25,  // 117: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	68,  // 118: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	106, // 119: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	21,  // 120: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	15,  // 121: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	8,   // 122: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	14,  // 123: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	7,   // 124: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	85,  // 125: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	101, // 126: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	108, // 127: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	23,  // 128: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	26,  // 129: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	69,  // 130: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	107, // 131: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	90,  // 132: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	12,  // 133: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	122, // [122:134] is the sub-list for method output_type
-	110, // [110:122] is the sub-list for method input_type
-	110, // [110:110] is the sub-list for extension type_name
-	110, // [110:110] is the sub-list for extension extendee
-	0,   // [0:110] is the sub-list for field type_name
+	71,  // 68: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	74,  // 69: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	75,  // 70: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	76,  // 71: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	25,  // 72: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	77,  // 73: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	22,  // 74: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	56,  // 75: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	104, // 76: parley.v1.Hit.message:type_name -> parley.v1.Message
+	70,  // 77: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	73,  // 78: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	79,  // 79: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	1,   // 80: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	80,  // 81: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	80,  // 82: parley.v1.Edit.in:type_name -> parley.v1.Where
+	80,  // 83: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	80,  // 84: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	80,  // 85: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	80,  // 86: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	88,  // 87: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	89,  // 88: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	37,  // 89: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	95,  // 90: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	106, // 91: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	107, // 92: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	99,  // 93: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	108, // 94: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	97,  // 95: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	98,  // 96: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	96,  // 97: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	2,   // 98: parley.v1.Reply.class:type_name -> parley.v1.Class
+	100, // 99: parley.v1.Reply.result:type_name -> parley.v1.Result
+	101, // 100: parley.v1.Reply.page:type_name -> parley.v1.Page
+	102, // 101: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	103, // 102: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	55,  // 103: parley.v1.Reply.found:type_name -> parley.v1.Found
+	90,  // 104: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	69,  // 105: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	72,  // 106: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	26,  // 107: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	78,  // 108: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	23,  // 109: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	104, // 110: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	3,   // 111: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	105, // 112: parley.v1.Push.event:type_name -> parley.v1.Event
+	104, // 113: parley.v1.Push.message:type_name -> parley.v1.Message
+	88,  // 114: parley.v1.Push.read:type_name -> parley.v1.Summary
+	4,   // 115: parley.v1.Closing.why:type_name -> parley.v1.Why
+	5,   // 116: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	112, // 117: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	98,  // 118: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	113, // 119: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	111, // 120: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	118, // 121: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	34,  // 122: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	8,   // 123: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	13,  // 124: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	6,   // 125: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	40,  // 126: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	109, // 127: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	114, // 128: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	22,  // 129: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	25,  // 130: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	68,  // 131: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	71,  // 132: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	77,  // 133: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	115, // 134: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	21,  // 135: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	15,  // 136: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	8,   // 137: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	14,  // 138: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	7,   // 139: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	94,  // 140: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	110, // 141: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	117, // 142: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	23,  // 143: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	26,  // 144: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	69,  // 145: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	99,  // 146: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	78,  // 147: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	116, // 148: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	99,  // 149: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	12,  // 150: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	137, // [137:151] is the sub-list for method output_type
+	123, // [123:137] is the sub-list for method input_type
+	123, // [123:123] is the sub-list for extension type_name
+	123, // [123:123] is the sub-list for extension extendee
+	0,   // [0:123] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -9850,6 +10623,13 @@ func file_parley_proto_init() {
 		(*Call_Search)(nil),
 		(*Call_RevokeInvite)(nil),
 		(*Call_ListInvites)(nil),
+		(*Call_ListDevices)(nil),
+		(*Call_EndDevices)(nil),
+		(*Call_CreateReset)(nil),
+		(*Call_UseReset)(nil),
+		(*Call_ListAccounts)(nil),
+		(*Call_ListAllRooms)(nil),
+		(*Call_ListSettings)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -9857,7 +10637,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   104,
+			NumMessages:   113,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

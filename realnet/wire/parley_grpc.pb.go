@@ -435,6 +435,8 @@ const (
 	Admin_Settings_FullMethodName = "/parley.v1.Admin/Settings"
 	Admin_Accounts_FullMethodName = "/parley.v1.Admin/Accounts"
 	Admin_Invites_FullMethodName  = "/parley.v1.Admin/Invites"
+	Admin_Devices_FullMethodName  = "/parley.v1.Admin/Devices"
+	Admin_Rooms_FullMethodName    = "/parley.v1.Admin/Rooms"
 	Admin_Upgrade_FullMethodName  = "/parley.v1.Admin/Upgrade"
 	Admin_Operate_FullMethodName  = "/parley.v1.Admin/Operate"
 	Admin_Change_FullMethodName   = "/parley.v1.Admin/Change"
@@ -449,10 +451,12 @@ type AdminClient interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
-	// Settings, Accounts and Invites read at or after everything acknowledged before the call.
+	// Settings, Accounts, Invites, Devices and Rooms read at or after everything acknowledged before the call.
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error)
 	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error)
 	Invites(ctx context.Context, in *ListInvites, opts ...grpc.CallOption) (*InviteList, error)
+	Devices(ctx context.Context, in *ListDevices, opts ...grpc.CallOption) (*Reply, error)
+	Rooms(ctx context.Context, in *ListAllRooms, opts ...grpc.CallOption) (*RoomList, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
@@ -518,6 +522,26 @@ func (c *adminClient) Invites(ctx context.Context, in *ListInvites, opts ...grpc
 	return out, nil
 }
 
+func (c *adminClient) Devices(ctx context.Context, in *ListDevices, opts ...grpc.CallOption) (*Reply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Reply)
+	err := c.cc.Invoke(ctx, Admin_Devices_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) Rooms(ctx context.Context, in *ListAllRooms, opts ...grpc.CallOption) (*RoomList, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RoomList)
+	err := c.cc.Invoke(ctx, Admin_Rooms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpgradeReply)
@@ -557,10 +581,12 @@ type AdminServer interface {
 	// Backup sends a snapshot of the rows, taken at or after everything acknowledged before the call:
 	// first its head, then its bytes in pieces.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error
-	// Settings, Accounts and Invites read at or after everything acknowledged before the call.
+	// Settings, Accounts, Invites, Devices and Rooms read at or after everything acknowledged before the call.
 	Settings(context.Context, *SettingsRequest) (*SettingsReply, error)
 	Accounts(context.Context, *AccountsRequest) (*AccountsReply, error)
 	Invites(context.Context, *ListInvites) (*InviteList, error)
+	Devices(context.Context, *ListDevices) (*Reply, error)
+	Rooms(context.Context, *ListAllRooms) (*RoomList, error)
 	// Upgrade puts the newest feature level of this server in force in the whole cluster.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error)
 	// Operate has the cluster decide a command of an operator, and answers once this server has applied it.
@@ -588,6 +614,12 @@ func (UnimplementedAdminServer) Accounts(context.Context, *AccountsRequest) (*Ac
 }
 func (UnimplementedAdminServer) Invites(context.Context, *ListInvites) (*InviteList, error) {
 	return nil, status.Error(codes.Unimplemented, "method Invites not implemented")
+}
+func (UnimplementedAdminServer) Devices(context.Context, *ListDevices) (*Reply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Devices not implemented")
+}
+func (UnimplementedAdminServer) Rooms(context.Context, *ListAllRooms) (*RoomList, error) {
+	return nil, status.Error(codes.Unimplemented, "method Rooms not implemented")
 }
 func (UnimplementedAdminServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -684,6 +716,42 @@ func _Admin_Invites_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Devices_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDevices)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Devices(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Devices_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Devices(ctx, req.(*ListDevices))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_Rooms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListAllRooms)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Rooms(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Rooms_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Rooms(ctx, req.(*ListAllRooms))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Admin_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
 	if err := dec(in); err != nil {
@@ -756,6 +824,14 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Invites",
 			Handler:    _Admin_Invites_Handler,
+		},
+		{
+			MethodName: "Devices",
+			Handler:    _Admin_Devices_Handler,
+		},
+		{
+			MethodName: "Rooms",
+			Handler:    _Admin_Rooms_Handler,
 		},
 		{
 			MethodName: "Upgrade",

@@ -42,6 +42,7 @@ var (
 	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley[12]-`)
 
 	withCode    = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
+	resetLink   = regexp.MustCompile(`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/reset(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`)
 	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
 	founder     = regexp.MustCompile(`^(parley[12]-)([\w-]*)`)
 	extent      = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?") // up to where no token can go on
@@ -137,7 +138,7 @@ func codelessLens(text string) (lens []int) {
 func completeLen(text string) int {
 	m := founder.FindStringSubmatch(text)
 	if m == nil {
-		return len(withCode.FindString(text))
+		return max(len(withCode.FindString(text)), len(resetLink.FindString(text)))
 	}
 	// A founder's token is JSON and 4 bytes of checksum, in base64.
 	raw, _ := base64.RawURLEncoding.DecodeString(m[2]) // up to the error, if other text follows
