@@ -96,6 +96,12 @@ const (
 	RotExport  FaultKind = "rot-export"  // a row is lost while a snapshot is written, and that is found before the snapshot is done
 	RotInstall FaultKind = "rot-install" // the same while one is installed; then the receiver restarts
 	RotStage   FaultKind = "rot-stage"   // what has arrived of a snapshot changes on the disk; then the receiver restarts
+
+	// RotLog crashes a server, and damages an entry that it has not applied. The bits of Arg add to that: 1, it is cut off a moment
+	// before, so that a leader has entries that come to nothing; 2, a row is lost as well; 4, so is any other entry.
+	RotLog FaultKind = "rot-log"
+
+	ReadCondemned FaultKind = "read-condemned" // a replica is asked to read just when it has gone into quarantine
 )
 
 // ClientCrashWhen has a client die between two steps of its outbox or its feed.

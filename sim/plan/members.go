@@ -7,23 +7,54 @@ import "slices"
 const (
 	AddServer     FaultKind = "add-server"     // one token, with which two spares join; with an odd Arg, one
 	ReplaceServer FaultKind = "replace-server" // a spare joins instead of a server, which runs on (Arg 0), is dead (1) or wiped (2)
-	RemoveServer  FaultKind = "remove-server"  // with Arg 1, together with the next member
+	RemoveServer  FaultKind = "remove-server"  // the next member goes too (Arg 1), or a minority is cut off (2) or out of space (3)
 	MoveServer    FaultKind = "move-server"    // a server is stopped, and comes back at another address
 	LeadServer    FaultKind = "lead"           // a server is to lead; the operator gives up when the time is over
 
 	CrashInChange   FaultKind = "crash-in-change"   // a leader dies between two steps of a change
 	IsolateInChange FaultKind = "isolate-in-change" // … or is cut off from its peers
+
+	// SplitInChange leaves it with as many servers as are just no quorum, and they are asked to read. They are first of all those who
+	// leave, or with Arg 1 those who come.
+	SplitInChange FaultKind = "split-in-change"
+
+	// TimedChanges has a world end with three changes without faults, whose elections and pauses are counted.
+	TimedChanges FaultKind = "timed-changes"
+)
+
+// Joins that go wrong, and other mistakes of operators.
+const (
+	// LateJoin uses a token in the millisecond in which it expires, or with Arg 1 some seconds after it was made. From Arg 2 on it is
+	// used at once, by a clock that is within a millisecond of its end.
+	LateJoin FaultKind = "late-join"
+
+	WrongChange  FaultKind = "wrong-change"  // Arg chooses the mistake: see operators_joins.go in package world
+	OlderJoin    FaultKind = "older-join"    // a newcomer knows 1 + Arg%3 feature levels less; from Arg 3 on, the level rises as it asks
+	LostNewcomer FaultKind = "lost-newcomer" // a newcomer is cut off at once, and replaced
+)
+
+// Versions, beside those of Plan.Older.
+const (
+	// Downgrade puts the version before on a server, whatever level is in force. It may refuse its data, or stop at an entry because
+	// the others raised the level before they heard of it. Then it is upgraded again.
+	Downgrade FaultKind = "downgrade"
+
+	// FoundedWithRooms says that a cluster of mixed versions was founded with that level, which comes by itself once all know it.
+	FoundedWithRooms FaultKind = "founded-with-rooms"
 )
 
 // ChangesMembers says that the members may change.
 func (p *Plan) ChangesMembers() bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool {
-		return slices.Contains([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer}, f.Kind)
+		return slices.Contains([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer, LateJoin, WrongChange, OlderJoin, TimedChanges}, f.Kind)
 	})
 }
 
 // Machines is how many servers a world has room for.
 func (p *Plan) Machines() int {
+	if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == TimedChanges }) {
+		return min(p.Voters+p.Spares+2, MaxMachines) // the spares may be used up by then
+	}
 	if p.ChangesMembers() {
 		return p.Voters + p.Spares
 	}

@@ -35,6 +35,8 @@ const (
 	EntriesMissed          plan.Mark = "damaged entries asked of others"
 	EntriesMended          plan.Mark = "log mended with entries of others"
 	RowAstray              plan.Mark = "row wrong, and nothing to tell"
+	MendedBySnapshot       plan.Mark = "log mended with a snapshot"
+	MendedAnotherLog       plan.Mark = "log mended with other entries than it had"
 	QuarantineBegins       plan.Mark = "rows differ: quarantined"
 	QuarantineEnds         plan.Mark = "quarantined replica refilled"
 	ReplicasDiffer         plan.Mark = "replicas differ, and nobody is right"
@@ -50,6 +52,7 @@ var diskMarks = []plan.Mark{
 	OutOfSpace, RefusedForSpace, EntriesDeclined, FullHandOver, CommandRefusedForSpace, RefusedUnreadable,
 	RefusedForFiles, DamageUnconfirmed, PersonCame, AsideReleased, RefusedDamaged, HaltedForDamage,
 	StoppedForDamage, StartedDamaged, StartedWithHoles, RotScrubbed, EntriesMissed, EntriesMended,
+	MendedBySnapshot, MendedAnotherLog,
 	RowAstray, QuarantineBegins, QuarantineEnds, ReplicasDiffer, SnapshotSpoiled, StageLost,
 	DamageForbidden, PeerNotBelieved, BeyondExcused,
 }

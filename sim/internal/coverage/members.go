@@ -18,6 +18,12 @@ const (
 	ChangeWaitsForUpgrade plan.Mark = "change of members waits for an upgrade"
 	ChangedInChaos        plan.Mark = "voters changed while faults were on"
 	ChangedWithoutSome    plan.Mark = "voters changed while some were outside the core"
+	NewcomerStarts        plan.Mark = "newcomer starts"
+	JoinRefused           plan.Mark = "join refused"
+	ReadWhileJoint        plan.Mark = "read granted in the joint state"
+	ChangeTimed           plan.Mark = "change of members timed"
+	OlderInstalled        plan.Mark = "older version installed on a newcomer, or by a downgrade"
+	OlderStopped          plan.Mark = "older version stops at a feature level, and is upgraded"
 )
 
 // The marks of takeOver. Without Plan.Prefer they show how often the lowest voter wins by itself.
@@ -30,4 +36,5 @@ var memberMarks = []plan.Mark{
 	ConfigAppended, JointAppended, FinalAppended, JointInherited, ConfigCut, ConfigInstalled,
 	LearnerPromoted, LeaderRemoved, BrokenRemoved, AddressChanged, ChangeRejected, ChangeWaitsForUpgrade,
 	ChangedInChaos, ChangedWithoutSome, LowestLeads, HigherLeads,
+	NewcomerStarts, JoinRefused, ReadWhileJoint, ChangeTimed, OlderInstalled, OlderStopped,
 }

@@ -43,8 +43,8 @@ func (d *Disk) check() error {
 	return d.Trouble.open()
 }
 
-// headIntact looks at term and vote.
-func (d *Disk) headIntact() error {
+// HeadIntact looks at term and vote.
+func (d *Disk) HeadIntact() error {
 	if slices.ContainsFunc(d.Scars, func(s Scar) bool { return s.Index == 0 && s.Row.Table == nil }) {
 		return damage{"the row of term and vote does not have the sum it was written with"}
 	}
@@ -241,20 +241,25 @@ func ChangeRow(d *Disk, r row.Row) Scar {
 // spoilEntry does something to an entry, in a copy of the log.
 func spoilEntry(how func(d *Disk, at int, r *plan.Roll)) func(*Disk, *plan.Roll) bool {
 	return func(d *Disk, r *plan.Roll) bool {
-		if len(d.Log) == 0 {
-			return false
-		}
-		at := r.UpTo(len(d.Log))
-		e := d.Log[at]
-		if d.ScarAt(e.Index) != nil || e.Index != d.Compact.Index+1+raft.Index(at) {
-			return false
-		}
-		d.Log = slices.Clone(d.Log)
-		d.AddScar(Scar{Index: e.Index, Mark: markOf(e)})
-		d.Scars = slices.Clone(d.Scars)
-		how(d, at, r)
-		return true
+		return len(d.Log) > 0 && spoilEntryAt(d, r.UpTo(len(d.Log)), r, how)
 	}
+}
+
+// LoseEntry makes an entry of the log unreadable.
+func LoseEntry(d *Disk, i raft.Index) {
+	spoilEntryAt(d, int(i-d.Compact.Index-1), nil, func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })
+}
+
+func spoilEntryAt(d *Disk, at int, r *plan.Roll, how func(d *Disk, at int, r *plan.Roll)) bool {
+	e := d.Log[at]
+	if d.ScarAt(e.Index) != nil || e.Index != d.Compact.Index+1+raft.Index(at) {
+		return false
+	}
+	d.Log = slices.Clone(d.Log)
+	d.AddScar(Scar{Index: e.Index, Mark: markOf(e)})
+	d.Scars = slices.Clone(d.Scars)
+	how(d, at, r)
+	return true
 }
 
 // spoilRow does something to a row, of any table that has some.

@@ -64,7 +64,7 @@ type Image struct {
 	Digest    row.Digest
 	Scars     []Scar // what of it is not as it was written; never changed in place
 	Condemned bool   // the rows were condemned
-	copied    bool   // they came in a snapshot, and nobody is known to hold the same
+	Copied    bool   // they came in a snapshot, and nobody is known to hold the same
 	Aside     *Image // what was set aside before a repair; nil: nothing. It is never changed
 }
 
@@ -106,7 +106,7 @@ func (d *Disk) Reopen() error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(d.sums(), d.headIntact()); err != nil {
+	if err := errors.Join(d.sums(), d.HeadIntact()); err != nil {
 		return err
 	}
 	if found.Verdict != replica.Clean {
@@ -152,7 +152,7 @@ func (d *Disk) Recover() (replica.Recovered, error) {
 	if rec.Condemned {
 		return rec, nil
 	}
-	rec.Digest, rec.Copy = d.Digest, d.copied
+	rec.Digest, rec.Copy = d.Digest, d.Copied
 	var err error
 	rec.Hot, err = d.hot()
 	return rec, err

@@ -28,7 +28,7 @@ func (d *Disk) Apply(s *replica.Save, u *undo) error {
 	d.Seq, d.members = s.Seq, cmp.Or(s.Members, d.members)
 	committed := d.Hard.Commit
 	d.rewriteHead()
-	d.Condemned, d.copied = d.Condemned || s.Condemn, d.copied && !s.Proven
+	d.Condemned, d.Copied = d.Condemned || s.Condemn, d.Copied && !s.Proven
 	if s.Release {
 		d.Aside = nil
 	}
@@ -202,7 +202,7 @@ func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
 	}
 	old := d.rows
 	u.add(func() { d.rows = old })
-	d.rows, d.Digest, d.Compact, d.Log, d.Applied, d.Condemned, d.copied = rows, s.Digest, s.Mark, kept, at, false, true
+	d.rows, d.Digest, d.Compact, d.Log, d.Applied, d.Condemned, d.Copied = rows, s.Digest, s.Mark, kept, at, false, true
 	d.forget(func(s *Scar) bool { return s.Index <= at })
 	return nil
 }
