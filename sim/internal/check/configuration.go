@@ -11,7 +11,6 @@ import (
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/view"
-	"parley/sim/plan"
 )
 
 // The checker "configuration":
@@ -20,7 +19,7 @@ import (
 //   - Each replica has the last configuration of its log in force, after cuts, snapshots and restarts, too.
 //   - A leader appends a configuration only when the one before and an entry of its own term are committed.
 //   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice. No token outlives a removal.
-//   - What an operator is told agrees with the committed log.
+//   - What an operator is told agrees with the committed log, and each configuration with the rules: see configuration_rules.go.
 //
 // It counts majorities by itself, as do the other checkers: core's way to count is under test.
 
@@ -31,7 +30,12 @@ func configurationChecker() Checker {
 		Name:   ofConfiguration,
 		Demand: "any two groups that could decide have a server in common; members change one step at a time, as operators are told",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: func(step view.Step) { k.configured(step.Server, &step.Server.Status.Raft) }}
+			return Hooks{Stepped: func(step view.Step) {
+				k.configured(step.Server, step.In, &step.Server.Status.Raft)
+				if k.w.MembersMayChange() && !k.found.Failed() {
+					k.changesStepped(step.Server, step.In)
+				}
+			}}
 		},
 	}
 }
@@ -49,7 +53,7 @@ func (k *Checks) MembersAt(at raft.Index) *raft.Members {
 }
 
 // configured looks at the configuration of a replica after a step.
-func (k *Checks) configured(s *view.Server, st *raft.Status) {
+func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
 	w, was, c := k.w, &k.order.seen[s.ID-1], s.InForce()
 	won := s.Leads() != 0 && was.led != s.Leads()
 	if k.found.Failed() || c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last) {
@@ -66,7 +70,7 @@ func (k *Checks) configured(s *view.Server, st *raft.Status) {
 	switch {
 	case was.members == nil || c == was.members:
 	case s.Leads() != 0:
-		k.appended(s, st, was.members, c)
+		k.appended(s, in, st, was.members, c)
 	default:
 		k.markOn(c.Index <= was.members.Index, coverage.ConfigCut, s.Name)
 		k.markOn(c.Index > was.last.Index && c.Index <= st.Compact.Index, coverage.ConfigInstalled, s.Name)
@@ -120,7 +124,7 @@ func (k *Checks) intersect() {
 }
 
 // appended looks at a configuration that a leader has just put into its log.
-func (k *Checks) appended(s *view.Server, st *raft.Status, from, to *raft.Members) {
+func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
 	w := k.w
 	k.found.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
 	same := *from
@@ -145,6 +149,12 @@ func (k *Checks) appended(s *view.Server, st *raft.Status, from, to *raft.Member
 		k.found.Mark(coverage.FinalAppended, s.Name)
 	default:
 		k.found.Mark(coverage.ConfigAppended, s.Name)
+	}
+	if k.found.Failed() {
+		return
+	}
+	if k.explained(s, in, from, to); k.found.Failed() {
+		return
 	}
 	for _, id := range to.Voters {
 		if k.server(id).Older && !w.Leaving(id) {
@@ -185,20 +195,16 @@ func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
 func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
 	k.Looked(ofConfiguration)
 	before := k.MembersAt(call.committed)
-	since := k.Configs[slices.Index(k.Configs, before):]
-	if r.Class == session.Rejected {
+	if k.ruledSo(s, call, c, r); r.Class == session.Rejected {
 		k.found.Mark(coverage.ChangeRejected, s.Name)
-		if !slices.ContainsFunc(since, func(m *raft.Members) bool { return mayReject(m, c, call.Date) }) {
-			k.fail(ofConfiguration, "n%d rejects a change that the committed configuration allows\nasked to %s among %v, it says: %s", s.ID, describe.Change(c), before, r.Why)
-		}
 		return
 	}
 	at, done := k.MembersAt(r.Pos.Index), false
 	switch c.Kind {
 	case replica.Invite:
-		done = ticketIn(at, c) != nil
+		done = ticketIn(at, c.Ticket.Hash) != nil
 	case replica.Join:
-		id := replica.WithKey(at, c.Server.Key)
+		id := KeyOwner(at, c.Server.Key)
 		if done = id != 0; before.Votes(id) {
 			k.fail(ofConfiguration, "n%d lets an empty directory join as n%d, which has voted before", s.ID, id)
 		}
@@ -212,27 +218,4 @@ func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change
 	if !done {
 		k.fail(ofConfiguration, "n%d says that a change is in force with entry %d, and it is not\nit was asked to %s; there are %v", s.ID, r.Pos.Index, describe.Change(c), at)
 	}
-}
-
-func unused(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
-
-func ticketIn(m *raft.Members, c *replica.Change) *raft.Ticket {
-	if i := slices.IndexFunc(m.Tickets, func(t raft.Ticket) bool { return t.Hash == c.Ticket.Hash }); i >= 0 {
-		return &m.Tickets[i]
-	}
-	return nil
-}
-
-// mayReject says that a configuration has a reason against what simulated operators ask.
-func mayReject(m *raft.Members, c *replica.Change, dateMs int64) bool {
-	switch old := c.Ticket.InsteadOf; c.Kind {
-	case replica.Invite:
-		return old != 0 && !m.Has(old) || old == 0 && len(m.Voters) == plan.MaxVoters
-	case replica.Join:
-		t, id := ticketIn(m, c), replica.WithKey(m, c.Server.Key)
-		return t == nil || m.Votes(id) || id == 0 && (dateMs >= t.UntilMs || !unused(*t) || slices.Contains(t.UsedBy, c.Server.Key) || len(m.Servers) == raft.MaxServers)
-	case replica.Remove:
-		return slices.Max(c.IDs) >= m.Next || GroupOf(m.Voters...)&^GroupOf(c.IDs...) == 0
-	}
-	return !slices.Contains(m.Voters, c.IDs[0])
 }

@@ -18,9 +18,13 @@ const ofFreshness = "freshness"
 func freshnessChecker() Checker {
 	return Checker{
 		Name:   ofFreshness,
-		Demand: "a read knows of everything that anybody had been answered before it was asked",
+		Demand: "a read knows of all that was committed before it was asked, and a quorum has followed its leader since",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Replying: func(step view.Step) { k.staleReads(step.Server, step.In, step.Was) }}
+			return Hooks{
+				Stepped:  k.readsStepped,
+				Replying: func(step view.Step) { k.staleReads(step.Server, step.In, step.Was) },
+				Answered: k.readAnswered,
+			}
 		},
 	}
 }
@@ -74,7 +78,7 @@ func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) 
 			c.earliest = now
 		}
 	}
-	if s.Machine.Raft().Members().Alone(s.ID) {
+	if SoleVoter(s.InForce(), s.ID) {
 		c.latest = now
 	}
 	calls, _ := in.(replica.Calls)

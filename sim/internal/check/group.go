@@ -43,3 +43,8 @@ func (g Group) Decides(c *raft.Members) bool {
 	_, of := g.short(c)
 	return of == 0
 }
+
+// SoleVoter says that a server decides alone.
+func SoleVoter(c *raft.Members, id raft.ID) bool {
+	return GroupOf(c.Voters...)|GroupOf(c.Old...) == GroupOf(id)
+}

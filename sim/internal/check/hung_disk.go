@@ -25,7 +25,7 @@ func (k *Checks) hanging(s *view.Server) {
 	w, st := k.w, &s.Status
 	saved, written := s.Machine.Raft().Stored()
 	waits := s.Stalled > 0 && s.Disk.InFlight != nil && max(written, st.Raft.Commit) > saved
-	if !waits || s.Leads() == 0 || s.InForce().Alone(s.ID) || st.Full || st.Quarantine != "" {
+	if !waits || s.Leads() == 0 || SoleVoter(s.InForce(), s.ID) || st.Full || st.Quarantine != "" {
 		k.hung[s.ID] = 0
 		return
 	}

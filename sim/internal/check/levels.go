@@ -1,8 +1,6 @@
 package check
 
 import (
-	"slices"
-
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
@@ -22,7 +20,10 @@ func levelsChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Committed: k.leveled,
-				Stepped:   func(step view.Step) { k.inForce(step.Server, k.order.seen[step.Server.ID-1].applied) },
+				Stepped: func(step view.Step) {
+					k.inForce(step.Server, k.order.seen[step.Server.ID-1].applied)
+					k.levelsStepped(step.Server, step.In)
+				},
 			}
 		},
 	}
@@ -84,17 +85,8 @@ func (k *Checks) inForce(s *view.Server, was raft.Index) {
 	k.markOn(st.Level > k.levels.at(was), coverage.LevelRaised, s.Name)
 }
 
-// UpgradeAnswered looks at the answer to who asked for the newest level.
-func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
-	k.Looked(ofLevels)
-	behind := func(id raft.ID) bool { return k.w.KnownLevel(s, id) < chat.NewestLevel }
-	if r.Code == string(replica.OlderServer) && s.Up && !slices.ContainsFunc(s.InForce().IDs(), behind) {
-		k.fail(ofLevels, "n%d refuses the newest level, though all have said that they know it: %s", s.ID, r.Why)
-	}
-	if r.Code == "" && s.Status.Level < chat.NewestLevel {
-		k.fail(ofLevels, "n%d grants the newest level, and has %d in force", s.ID, s.Status.Level)
-	}
-}
-
 // Level is the feature level that the committed log has put in force.
 func (k *Checks) Level() uint8 { return k.levels.at(raft.Index(len(k.Log))) }
+
+// LevelAt is the one that was in force at a committed entry.
+func (k *Checks) LevelAt(i raft.Index) uint8 { return k.levels.at(i) }

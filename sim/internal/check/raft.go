@@ -149,6 +149,9 @@ func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 // asked: nobody stands for election, and so ends the term of another, before a majority has said that it would
 // vote for it (Raft dissertation §9.6), or its leader has told it to stand.
 func (k *Checks) asked(s *view.Server, m *raft.Message) {
+	if m.Kind == raft.PreVote || m.Kind == raft.Vote {
+		k.mayStand(s, m)
+	}
 	switch {
 	case m.Kind == raft.PreVoteReply && !m.Reject:
 		k.raft.willing[candidacy{m.To, m.Term}] |= 1 << s.ID
@@ -183,7 +186,7 @@ func (k *Checks) leadership(s *view.Server, st *raft.Status) {
 func (k *Checks) elected(s *view.Server, st *raft.Status) {
 	k.Looked(ofRaft)
 	voted := k.those(func(o *view.Server) bool {
-		return k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID || o == s && s.InForce().Alone(s.ID)
+		return k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID || o == s && SoleVoter(s.InForce(), s.ID)
 	})
 	if votes, n := voted.short(s.InForce()); n > 0 {
 		k.fail(ofRaft, "n%d leads term %d by %d votes of %d", s.ID, st.Role.Term, votes, n)

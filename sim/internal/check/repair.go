@@ -36,6 +36,7 @@ func repairChecker() Checker {
 //   - Whose rows are condemned cuts nothing off the log, but for what another has rows instead of.
 //   - The store is told to condemn its rows when they are found wrong, and only then.
 //   - An orderly end leaves what a crash would.
+//   - Nobody stops for good whom the others could repair. In the end all is repaired: see finishRepairs in package world.
 type repairCheck struct {
 	rowless [plan.MaxMachines + 1]bool       // by replica: its rows were condemned when its life began
 	reached [plan.MaxMachines + 1]raft.Index // … and up to where it ever had rows durably

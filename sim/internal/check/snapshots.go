@@ -91,8 +91,9 @@ func (k *Checks) revived(s *view.Server, d *disk.Disk) (*replica.Machine, error)
 		return nil, err
 	}
 	cfg := k.w.Config(s)
-	if k.w.MembersMayChange() { // as a founder of today's version, which can apply the log from its beginning
-		cfg.Raft.ID, cfg.Raft.Joined, cfg.Older = 1, false, 0
+	cfg.Older = 0
+	if k.w.MembersMayChange() { // as a founder, which can apply the log from its beginning
+		cfg.Raft.ID, cfg.Raft.Joined = 1, false
 	}
 	return replica.New(cfg, rec, 0)
 }

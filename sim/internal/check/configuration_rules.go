@@ -1,0 +1,403 @@
+package check
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "configuration" has its own model of the rules in docs/members.md. Each configuration that a leader appends must be
+// what the model makes of the one before and of the request in that step. So tokens, addresses and places in a configuration are
+// never taken on trust. Each answer to an operator must be the model's for a configuration that was committed during the call.
+
+// ruling is what the rules say to a change. With neither field set, it is in force already.
+type ruling struct {
+	to      *raft.Members
+	against string
+}
+
+func against(format string, args ...any) ruling { return ruling{against: fmt.Sprintf(format, args...)} }
+
+// rule decides a change that is asked at a date, while a feature level is in force.
+func rule(from *raft.Members, c *replica.Change, dateMs int64, level uint8) ruling {
+	switch c.Kind {
+	case replica.Invite:
+		return ruleInvite(from, c.Ticket, dateMs)
+	case replica.Join:
+		return ruleJoin(from, c, dateMs, level)
+	case replica.Remove:
+		switch gone := GroupOf(c.IDs...); {
+		case slices.Max(c.IDs) >= from.Next:
+			return against("%v was never a member", slices.Max(c.IDs))
+		case gone&GroupOf(from.IDs()...) == 0:
+			return ruling{}
+		case GroupOf(from.Voters...)&^gone == 0:
+			return against("no voter would be left")
+		}
+		return ruling{to: removed(from.Clone(), c.IDs...)}
+	}
+	if !slices.Contains(from.Voters, c.IDs[0]) {
+		return against("%v does not vote", c.IDs[0])
+	}
+	return ruling{}
+}
+
+func ruleInvite(from *raft.Members, t raft.Ticket, dateMs int64) ruling {
+	switch {
+	case ticketIn(from, t.Hash) != nil:
+		return ruling{}
+	case t.InsteadOf != 0 && !from.Has(t.InsteadOf):
+		return against("%v is no member", t.InsteadOf)
+	case t.InsteadOf == 0 && len(from.Voters) >= plan.MaxVoters:
+		return against("the cluster has %d voters", plan.MaxVoters)
+	}
+	to := from.Clone()
+	to.Tickets = slices.DeleteFunc(to.Tickets, func(old raft.Ticket) bool { return dateMs >= old.UntilMs })
+	if to.Tickets = append(to.Tickets, t); len(to.Tickets) > raft.MaxTickets {
+		to.Tickets = to.Tickets[1:]
+	}
+	return ruling{to: to}
+}
+
+func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) ruling {
+	to, owner := from.Clone(), KeyOwner(from, c.Server.Key)
+	t := ticketIn(to, c.Ticket.Hash)
+	switch {
+	case t == nil:
+		return against("the token is unknown")
+	case slices.Contains(t.UsedBy, c.Server.Key) && owner != 0 && !from.Votes(owner):
+		return ruling{}
+	case slices.Contains(t.UsedBy, c.Server.Key):
+		return against("this machine has used the token before")
+	case !unused(*t):
+		return against("the token is used up, or a removal has cancelled it")
+	case dateMs >= t.UntilMs:
+		return against("the token expired %d ms ago", dateMs-t.UntilMs)
+	case owner != 0:
+		return against("the machine is a member already, as %v", owner)
+	case c.Level < level:
+		return against("the newcomer knows feature level %d, and level %d is in force", c.Level, level)
+	}
+	t.UsedBy = append(t.UsedBy, c.Server.Key)
+	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
+	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) { // a learner makes way at once, and hands on what it came for
+		if newcomer.InsteadOf = old.InsteadOf; old.ID != 0 {
+			removed(to, old.ID)
+		}
+	}
+	for _, s := range to.Servers {
+		if s.ID != newcomer.InsteadOf && sameAddress(s.Address, newcomer.Address) {
+			return against("%v has the address %s", s.ID, s.Address)
+		}
+	}
+	if len(to.Servers) >= raft.MaxServers {
+		return against("the cluster has %d servers", raft.MaxServers)
+	}
+	to.Servers, to.Next = append(to.Servers, newcomer), to.Next+1
+	return ruling{to: to}
+}
+
+func sameAddress(a, b string) bool {
+	a, portA, _ := strings.Cut(a, ":")
+	b, portB, _ := strings.Cut(b, ":")
+	return portA == portB && strings.EqualFold(strings.TrimSuffix(a, "."), strings.TrimSuffix(b, "."))
+}
+
+// removed takes servers out of a configuration, and cancels all unused tokens.
+func removed(c *raft.Members, ids ...raft.ID) *raft.Members {
+	c.Voters = (GroupOf(c.Voters...) &^ GroupOf(ids...)).IDs()
+	c.Servers = slices.DeleteFunc(c.Servers, func(s raft.Server) bool { return slices.Contains(ids, s.ID) })
+	for i := range c.Tickets {
+		c.Tickets[i].Uses = uint8(len(c.Tickets[i].UsedBy))
+	}
+	return c
+}
+
+func unused(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
+
+func ticketIn(m *raft.Members, hash [32]byte) *raft.Ticket {
+	if i := slices.IndexFunc(m.Tickets, func(t raft.Ticket) bool { return t.Hash == hash }); i >= 0 {
+		return &m.Tickets[i]
+	}
+	return nil
+}
+
+// KeyOwner is the member that has a key; 0: none has.
+func KeyOwner(c *raft.Members, key raft.Key) raft.ID {
+	if i := slices.IndexFunc(c.Servers, func(s raft.Server) bool { return s.Key == key }); i >= 0 {
+		return c.Servers[i].ID
+	}
+	return 0
+}
+
+// WouldAdmit gives the join that an input brings to a leader, if the rules admit a new server for it; nil otherwise.
+func WouldAdmit(s *view.Server, in replica.Input) *replica.Change {
+	c, dateMs, _ := changeRequested(s, in)
+	if c == nil || c.Kind != replica.Join || rule(s.InForce(), c, dateMs, s.Status.Level).to == nil {
+		return nil
+	}
+	return c
+}
+
+// changeRequested gives the change that an input brings, and from which server; nil: it brings none.
+func changeRequested(s *view.Server, in replica.Input) (c *replica.Change, dateMs int64, from raft.ID) {
+	switch in := in.(type) {
+	case replica.Peer:
+		if r := in.Message.Change; r != nil {
+			return &r.Change, r.DateMs, in.Message.From
+		}
+	case replica.Calls:
+		if c, ok := in.List[0].Query.(replica.Change); ok {
+			return new(c), in.List[0].Date, s.ID
+		}
+	}
+	return nil, 0, 0
+}
+
+// explained demands a cause for a configuration that a leader has appended in a step.
+func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Members) {
+	c, dateMs, sender := changeRequested(s, in)
+	level, want, cause := k.levels.at(s.Status.Applied), from.Clone(), ""
+	var leavers []raft.ID
+	if f := &k.facts[s.ID]; f.full || f.condemned || f.leading.transfer != 0 && f.leading.transfer == s.Status.Raft.Transfer {
+		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while it must hand over\nits disk is full: %t; its rows are condemned: %t; its successor: %v",
+			s.ID, to.Index, f.full, f.condemned, f.leading.transfer)
+	}
+	switch own := from.Server(s.ID); {
+	case from.Joint():
+		want.Servers = slices.DeleteFunc(want.Servers, func(o raft.Server) bool { return from.Votes(o.ID) && !slices.Contains(from.Voters, o.ID) })
+		want.Old, cause = nil, "end the joint state"
+	case to.Server(s.ID).Address != own.Address || to.Server(s.ID).Key != own.Key:
+		want, cause = withAddress(want, s.ID, s.Self), "note its own address"
+	case c == nil || c.Kind == replica.Lead:
+		if want, cause = k.promoted(s, from, to), "promote a learner"; want == nil {
+			return
+		}
+	case c.Kind == replica.Announce && to.Server(sender) != from.Server(sender):
+		want, cause = withAddress(want, sender, c.Server), fmt.Sprintf("note the address of %v", sender)
+	case c.Kind == replica.Announce || !slices.Equal(from.Voters, to.Voters) && c.Kind != replica.Remove:
+		if want, cause = k.promoted(s, from, to), "promote a learner"; want == nil {
+			return
+		}
+	default:
+		r := rule(from, c, dateMs, max(level, k.levelInLog(s)))
+		if want, cause, leavers = r.to, describe.Change(c), leaversOf(c); r.to == nil {
+			k.fail(ofConfiguration, "n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
+				s.ID, to.Index, cause, from, r.against)
+			return
+		}
+	}
+	if !from.Joint() {
+		want.Level = max(chat.Members, level)
+		if older := k.tooOldToChange(s, from, leavers); older != 0 {
+			k.fail(ofLevels, "n%d appends a configuration as entry %d, and %v have not told it that they can read one", s.ID, to.Index, older.IDs())
+		}
+		want = viaJoint(from, want)
+	}
+	if want.Index = to.Index; !bytes.Equal(want.Encode(), to.Encode()) {
+		k.fail(ofConfiguration, "n%d appends another configuration as entry %d than the rules give\nit is to %s\nbefore: %s\nwanted: %s\nappended: %s",
+			s.ID, to.Index, cause, inFull(from), inFull(want), inFull(to))
+	}
+	if to.Joint() {
+		k.majorityRemains(s, to)
+	}
+}
+
+func withAddress(c *raft.Members, id raft.ID, to raft.Server) *raft.Members {
+	if at := c.Place(id); at >= 0 {
+		c.Servers[at].Address, c.Servers[at].Key = to.Address, to.Key
+	}
+	return c
+}
+
+// viaJoint is the first configuration on the way from one to another. Voters that go stay members in it.
+func viaJoint(from, to *raft.Members) *raft.Members {
+	if slices.Equal(from.Voters, to.Voters) {
+		return to
+	}
+	to.Old = from.Voters
+	for _, id := range (GroupOf(from.Voters...) &^ GroupOf(to.Voters...)).IDs() {
+		to.Servers = append(to.Servers, from.Server(id))
+	}
+	slices.SortFunc(to.Servers, func(a, b raft.Server) int { return int(a.ID) - int(b.ID) })
+	return to
+}
+
+// promoted is what a configuration becomes when the learners get a vote that have one in the next; nil after a failure.
+func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members {
+	gained, want := (GroupOf(to.Voters...) &^ GroupOf(from.Voters...)).IDs(), from.Clone()
+	want.Voters = (GroupOf(from.Voters...) | GroupOf(gained...)).IDs()
+	replacing := slices.ContainsFunc(gained, func(id raft.ID) bool { return from.Votes(from.Server(id).InsteadOf) })
+	switch {
+	case len(gained) == 0:
+		k.fail(ofConfiguration, "n%d appends a configuration as entry %d that nobody has asked for\nbefore: %s\nappended: %s", s.ID, to.Index, inFull(from), inFull(to))
+	case replacing && len(gained) > 1:
+		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d; a replacement must come alone, and take the old server's vote", s.ID, gained, to.Index)
+	case replacing:
+		removed(want, from.Server(gained[0]).InsteadOf)
+	case len(want.Voters)%2 == 0:
+		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d, which makes the number of voters even", s.ID, gained, to.Index)
+	}
+	for _, id := range gained {
+		if ready := k.facts[s.ID].leading.ready[id]; ready == 0 || k.w.LocalTime(s) >= ready+readyFor {
+			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, which has not said within %v that it is ready", s.ID, id, to.Index, readyFor)
+		} else if why := k.unanswering(s, id); why != "" {
+			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, and commits may have to wait for it: %s", s.ID, id, to.Index, why)
+		}
+	}
+	if k.found.Failed() {
+		return nil
+	}
+	return want
+}
+
+// readyFor is how long a learner's word counts that it is ready.
+const readyFor = time.Second
+
+// majorityRemains demands that a majority of the new voters has just answered. If they were down, nothing could be committed any more.
+func (k *Checks) majorityRemains(s *view.Server, to *raft.Members) {
+	var answering Group
+	reasons := ""
+	for _, id := range to.Voters {
+		if why := k.unanswering(s, id); why != "" {
+			reasons += fmt.Sprintf("\n%v: %s", id, why)
+		} else {
+			answering |= GroupOf(id)
+		}
+	}
+	if 2*answering.Size() <= len(to.Voters) {
+		k.fail(ofConfiguration, "n%d changes the voters to %v with entry %d, and no majority of them answers%s", s.ID, to.Voters, to.Index, reasons)
+	}
+}
+
+// leaversOf are the members that a change is to take out.
+func leaversOf(c *replica.Change) []raft.ID {
+	if c.Kind == replica.Invite {
+		return []raft.ID{c.Ticket.InsteadOf}
+	}
+	return c.IDs
+}
+
+// tooOldToChange are the members that keep a leader from appending a configuration. Those who are to leave do not, if the others
+// can commit it without them.
+func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []raft.ID) Group {
+	if k.levels.at(s.Status.Applied) >= chat.Members {
+		return 0
+	}
+	older := k.facts[s.ID].levels.behind(from, chat.Members)
+	if (GroupOf(from.IDs()...) &^ older).Decides(from) {
+		return older &^ GroupOf(leavers...)
+	}
+	return older
+}
+
+// holdChange is how long a replica waits for the leader's answer to a change, by the slowest clock.
+const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+
+// changesStepped looks at what a step does with a change that it has not carried out, and at the members that it gives its shell.
+func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
+	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index || given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
+		k.fail(ofConfiguration, "n%d has its shell link by the configuration of entry %d, which is not the newest that it knows to be committed", s.ID, given.Index)
+	}
+	for _, call := range k.Calls[s.ID] {
+		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > holdChange {
+			k.fail(ofConfiguration, "n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown", s.ID, holdChange)
+		}
+	}
+	c, dateMs, _ := changeRequested(s, in)
+	for i := range s.Out.Replies {
+		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == calledWith(in) { // with a time, the caller has too many calls open
+			k.putsOff(s, c, dateMs, replica.Code(r.Code), r.Why)
+		}
+	}
+	for i := range s.Out.Sends {
+		switch p := &s.Out.Sends[i]; {
+		case p.Changed != nil && c != nil && c.Kind != replica.Announce:
+			k.putsOff(s, c, dateMs, p.Changed.Code, p.Changed.Why)
+		case p.Change == nil:
+		case p.Change.Change.Kind == replica.Announce:
+			if said := p.Change.Change.Server; said.Address != s.Self.Address || said.Key != s.Self.Key {
+				k.fail(ofConfiguration, "n%d announces the address %q, and it is at %q", s.ID, said.Address, s.Self.Address)
+			}
+		case c == nil || p.Change.DateMs != dateMs || p.Change.Change.Level != c.Level:
+			k.fail(ofConfiguration, "n%d passes a change on with another date or feature level than the operator has given", s.ID)
+		}
+	}
+}
+
+// calledWith is the id of the first call of an input; 0: it has none.
+func calledWith(in replica.Input) uint64 {
+	if calls, ok := in.(replica.Calls); ok {
+		return calls.List[0].ID
+	}
+	return 0
+}
+
+// putsOff demands a reason of a leader that tells an operator to ask again.
+func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
+	f, from, applied := &k.facts[s.ID], s.InForce(), s.Status.Applied
+	if s.Leads() == 0 || from != f.members || from.Joint() || from.Index > applied || applied < f.leading.first || f.resigning || f.condemned {
+		return
+	}
+	level := k.levels.at(applied)
+	switch r := rule(from, c, dateMs, level); {
+	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
+		k.fail(ofLevels, "n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s", s.ID, describe.Change(c))
+	case code != replica.Busy:
+	case r.against != "":
+		k.fail(ofConfiguration, "n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s", s.ID, describe.Change(c), r.against)
+	case c.Kind != replica.Lead && why == "" && s.Status.Raft.Transfer == 0 && k.levelInLog(s) <= level:
+		k.fail(ofConfiguration, "n%d tells an operator to ask again, and nothing is in the way\nit was asked to %s", s.ID, describe.Change(c))
+	}
+}
+
+// answersChange says that a reply is for an operator's change.
+func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
+	return slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool {
+		_, change := c.Query.(replica.Change)
+		return change && c.Conn == r.Conn && c.ID == r.ID
+	})
+}
+
+// ruledSo demands that the rules give an answer for some configuration that was committed during the call.
+func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
+	before, level := k.MembersAt(call.committed), k.levels.at(raft.Index(len(k.Log)))
+	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
+		if is := rule(m, c, call.Date, level); is.to == nil && (is.against != "") == (r.Class == session.Rejected) && (!m.Joint() || c.Kind == replica.Lead) {
+			k.markOn(c.Kind == replica.Join && is.against != "", coverage.JoinRefused, s.Name)
+			return
+		}
+	}
+	if r.Class == session.Rejected {
+		k.fail(ofConfiguration, "n%d rejects a change that the rules allow\nasked to %s, it says: %s\ncommitted: %s", s.ID, describe.Change(c), r.Why, inFull(before))
+		return
+	}
+	k.fail(ofConfiguration, "n%d says that a change is in force, and it is not, or must be refused\nit was asked to %s: %s\ncommitted: %s",
+		s.ID, describe.Change(c), rule(k.Members(), c, call.Date, level).against, inFull(k.Members()))
+}
+
+// inFull shows all of a configuration but its keys.
+func inFull(c *raft.Members) string {
+	text := fmt.Sprintf("%v, level %d, next %v", c, c.Level, c.Next)
+	for _, s := range c.Servers {
+		if text += fmt.Sprintf("; %v at %q", s.ID, s.Address); s.InsteadOf != 0 {
+			text += fmt.Sprintf(" instead of %v", s.InsteadOf)
+		}
+	}
+	for _, t := range c.Tickets {
+		text += fmt.Sprintf("; token %x used %d of %d times, until %d ms", t.Hash[:3], len(t.UsedBy), t.Uses, t.UntilMs-timing.WallClockStart)
+	}
+	return text
+}

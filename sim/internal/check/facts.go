@@ -1,0 +1,247 @@
+package check
+
+import (
+	"cmp"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+)
+
+// Checkers excuse a replica that is in quarantine, mends its log, resigns or lacks space. A replica that claimed such a state
+// without cause would switch them off. So the checkers keep these facts themselves, from the disk that a life began with and from
+// the inputs that it took. A Status that disagrees fails under the checker that it would have misled.
+
+// facts is what is known of one life of a server without asking its replica.
+type facts struct {
+	condemned   bool // its rows are of no use, or it has none yet
+	holes       bool // it began with damaged entries, and has not saved them again
+	resigning   bool
+	short, full bool // of space
+	copy        bool // its rows came in a snapshot, and no comparison has proven them
+	split       bool // it has heard that replicas differ, and nobody is known to be right
+	keepsAside  bool // it has repaired itself, and has not let go of what its store set aside
+
+	saving        *replica.Save            // that it waits for …
+	busySince     time.Duration            // … as it has for some save since then, by its own clock
+	scrubbing     bool                     // it waits for the scrubber …
+	scrubStale    bool                     // … which may have read rows that were replaced since
+	rotten        raft.Index               // the scrubber has found entries up to here damaged
+	asideUpTo     raft.Index               // what was set aside may hold entries up to here
+	snapshotTerms map[raft.Index]raft.Term // the lowest in which the snapshot of an index was sent to it while it had holes
+	began         remains                  // what its disk held
+
+	reads    readFacts
+	leading  leaderFacts
+	compared comparedFacts
+	levels   levelFacts
+
+	in replica.Input // of the step that is being checked
+
+	// After its last step:
+	members *raft.Members
+	applied raft.Index
+	last    raft.Index
+}
+
+// Born is called when a life of a server has begun, before its first step.
+func (k *Checks) Born(s *view.Server) {
+	d := s.Disk
+	spoilt := d.RowDamage() != ""
+	k.facts[s.ID] = facts{condemned: spoilt || s.Joined != nil && d.Applied == 0, holes: d.Hole() != 0, copy: d.Copied && !spoilt,
+		keepsAside: d.Aside != nil, began: remainsOf(d), applied: d.Applied}
+	if d.Aside != nil {
+		k.facts[s.ID].asideUpTo = d.Last()
+	}
+	k.facts[s.ID].levels.knows = chat.NewestLevel - k.w.Config(s).Older
+	k.comparisons.forget(s.ID, true)
+	k.opensLevel(s)
+}
+
+// RowsAreCopy says that the rows of a server came in a snapshot, and that no comparison has proven them.
+func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].copy }
+
+// WritesStopped says that a server has heard that replicas differ, and that nobody is known to be right.
+func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].split }
+
+// KeepsAside says that a server has repaired itself, and has not let go of what its store set aside.
+func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsAside }
+
+// LogWasLonger says that somebody once saved an entry behind the last one that is committed.
+func (k *Checks) LogWasLonger() bool { return len(k.book.pages) > len(k.Log) }
+
+// statusAgrees follows a step of a server, and compares its Status with the facts. It comes before the checkers that use them.
+func (k *Checks) statusAgrees(step view.Step) {
+	s, in := step.Server, step.In
+	f, st := &k.facts[s.ID], &s.Status
+	rowless, mending := f.condemned, f.holes && (st.Mending != "" || f.saving != nil && f.members == nil)
+	f.in = in
+	k.took(s, in, mending)
+	if f.holes = f.holes && st.Mending != ""; st.Mending != "" {
+		k.mends(s)
+		return
+	}
+	if k.hears(step); !mending {
+		k.compares(s, in)
+	}
+	k.Looked(ofQuarantine)
+	switch quarantined := st.Quarantine != ""; {
+	case f.condemned && !quarantined:
+		k.fail(ofQuarantine, "n%d knows that its rows are wrong or missing, and is not in quarantine", s.ID)
+	case quarantined && !f.condemned:
+		k.fail(ofQuarantine, "n%d is in quarantine, but neither its store nor a comparison has found anything: %s", s.ID, st.Quarantine)
+	case st.Copy && !f.copy:
+		k.fail(ofQuarantine, "n%d calls its rows a copy, which has no voice in comparisons, but it has made them itself or proven them", s.ID)
+	case f.copy && !st.Copy:
+		k.fail(ofQuarantine, "n%d counts its rows as its own, but they came in a snapshot and no comparison has proven them", s.ID)
+	case st.Resigning != f.resigning:
+		k.fail(ofLiveness, "n%d says that it resigns: %t; it was asked to: %t", s.ID, st.Resigning, f.resigning)
+	case st.Short != f.short || st.Full != f.full:
+		k.fail(ofLatency, "n%d says that it is short of space: %t, full: %t; by what its shell has told it, %t and %t", s.ID, st.Short, st.Full, f.short, f.full)
+	case s.Machine.Raft().Starved() && !f.full && !f.condemned:
+		k.fail(ofLatency, "n%d says that it has no room for the leader's entries, and its disk is not full", s.ID)
+	case st.Crowded && st.Applied <= st.Durable+mostBatches:
+		k.fail(ofLatency, "n%d says that too many rows wait for its disk, and only those of %d entries do", s.ID, st.Applied-st.Durable)
+	case st.Raft.Patience > timing.LongestTimeout:
+		k.fail(ofLiveness, "n%d waits %v for who is silent; the limit is %v", s.ID, st.Raft.Patience, timing.LongestTimeout)
+	case st.Durable > s.Disk.Applied:
+		k.fail(ofDurableAck, "n%d says that the rows of %d entries are saved; its disk has those of %d", s.ID, st.Durable, s.Disk.Applied)
+	case f.rotten != 0 && f.saving == nil && !f.condemned && st.Durable > f.rotten && st.Raft.Compact.Index < f.rotten:
+		k.fail(ofRepair, "n%d keeps entry %d in its log, which it has found damaged and has applied", s.ID, f.rotten)
+	case f.condemned && st.Feeds > 0:
+		k.fail(ofQuarantine, "n%d keeps %d feeds open in quarantine, where they get no events", s.ID, st.Feeds)
+	case rowless && f.condemned:
+		k.staysOut(s)
+	}
+}
+
+// mostBatches of rows may wait for the disk before entries wait for them. Each is of one entry at least.
+const mostBatches = 8
+
+// took draws the facts that follow from an input.
+func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
+	f := &k.facts[s.ID]
+	switch in := in.(type) {
+	case replica.Knows:
+		f.levels.hear(in)
+	case replica.Resign:
+		f.resigning = true
+	case replica.Disk:
+		if !mending {
+			f.short = in.Free < k.w.Config(s).SoftSpace
+			f.full = in.Free < k.w.Config(s).HardSpace || f.full && f.short
+		}
+	case replica.Scrubbed:
+		if in.Verdict == replica.StateDamaged && !f.scrubStale {
+			k.condemn(s)
+		}
+		if in.Verdict == replica.EntryDamaged && !f.scrubStale {
+			f.rotten = max(f.rotten, in.Entry)
+		}
+		f.scrubbing, f.scrubStale = false, false
+	case replica.Peer:
+		if c := in.Message.Chunk; c != nil && mending {
+			if f.snapshotTerms == nil {
+				f.snapshotTerms = map[raft.Index]raft.Term{}
+			}
+			f.snapshotTerms[c.Mark.Index] = min(c.Term, cmp.Or(f.snapshotTerms[c.Mark.Index], c.Term))
+		}
+	case replica.Stored:
+		if mending {
+			k.mended(s, f.saving)
+		}
+		if f.saving.Install != nil {
+			if f.condemned && s.Disk.Aside != nil {
+				f.keepsAside, f.asideUpTo = true, max(f.asideUpTo, f.saving.Install.Mark.Index)
+			}
+			f.condemned, f.copy, f.scrubStale = false, true, f.scrubbing
+			k.comparisons.forget(s.ID, false)
+			f.compared.told, f.compared.splitAt, f.compared.unsaved = nil, nil, false
+		}
+		if f.saving = nil; s.Out.Save == nil {
+			f.busySince = 0
+		}
+	}
+	f.scrubbing = f.scrubbing || s.Out.Scrub > 0
+	if save := s.Out.Save; save != nil {
+		if f.saving = save; f.busySince == 0 {
+			f.busySince = k.w.LocalTime(s)
+		}
+	}
+}
+
+// condemn notes that a replica has learnt that its rows are wrong.
+func (k *Checks) condemn(s *view.Server) {
+	f := &k.facts[s.ID]
+	f.condemned, f.compared.told, f.compared.splitAt = true, nil, nil
+	k.comparisons.forget(s.ID, false)
+}
+
+// staysOut demands that nobody gets anything from condemned rows.
+func (k *Checks) staysOut(s *view.Server) {
+	if s.Status.Applied != k.facts[s.ID].applied {
+		k.fail(ofQuarantine, "n%d applies entry %d to rows that it has condemned", s.ID, s.Status.Applied)
+	}
+	if len(s.Out.Pushes)+len(s.Out.Attached)+len(s.Out.Fetches) > 0 {
+		k.fail(ofQuarantine, "n%d serves a feed or a read from rows that it has condemned", s.ID)
+	}
+	for i := range s.Out.Replies {
+		if r := &s.Out.Replies[i]; conclusive(r.Class) && !k.answersChange(s, r) {
+			k.fail(ofQuarantine, "n%d answers a call from rows that it has condemned", s.ID)
+		}
+	}
+	for i := range s.Out.Sends {
+		switch p := &s.Out.Sends[i]; {
+		case p.Entries != nil && p.Entries.Gone:
+			k.fail(ofRepair, "n%d tells n%d that it has rows instead of entry %d, and it has condemned them", s.ID, p.To, p.Entries.From)
+		case p.Change != nil && p.Change.Change.Ready:
+			k.fail(ofConfiguration, "n%d says that it is ready to vote, and it has no good rows", s.ID)
+		}
+	}
+}
+
+// mends demands that a replica with holes in its log promises nothing.
+func (k *Checks) mends(s *view.Server) {
+	k.Looked(ofRepair)
+	if !k.facts[s.ID].holes {
+		k.fail(ofRepair, "n%d waits for entries, and none of its log is damaged: %s", s.ID, s.Status.Mending)
+	}
+	for i := range s.Out.Sends {
+		if m := s.Out.Sends[i].Raft; m != nil {
+			k.fail(ofRepair, "n%d sends n%d a %v while its log has holes", s.ID, m.To, m.Kind)
+		}
+	}
+}
+
+// mended demands that a repaired log has all that its server may have acknowledged (core/replica/mend.go).
+func (k *Checks) mended(s *view.Server, save *replica.Save) {
+	k.Looked(ofRepair)
+	was, is := k.facts[s.ID].began, remainsOf(s.Disk)
+	k.facts[s.ID].asideUpTo = is.end.Index
+	if k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name); save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
+		k.fail(ofRepair, "n%d has mended its log with a snapshot of a later term, and stays in term %d, whose leader may lack some of that", s.ID, is.hard.Term)
+	}
+	if is.end == was.end || save.Install != nil && is.compact.Index >= was.end.Index {
+		return
+	}
+	k.found.Mark(coverage.MendedAnotherLog, s.Name)
+	switch {
+	case is.end.Term <= was.end.Term || is.end.Index < was.hard.Commit:
+		k.fail(ofRepair, "n%d takes its log for whole again, and may lack entries that it has acknowledged\n"+
+			"the log ended at entry %d of term %d, and now ends at entry %d of term %d", s.ID, was.end.Index, was.end.Term, is.end.Index, is.end.Term)
+	case is.end.Term < was.hard.Term && is.hard.Term == was.hard.Term:
+		k.fail(ofRepair, "n%d stays in term %d with another log than it had, and the leader of that term may count on the old one", s.ID, is.hard.Term)
+	}
+}
+
+// lookedOver ends a step, when all checkers have seen it.
+func (k *Checks) lookedOver(s *view.Server) {
+	f := &k.facts[s.ID]
+	if f.applied = s.Status.Applied; s.Status.Mending == "" {
+		f.members, f.last = s.InForce(), s.Status.Raft.Last.Index
+	}
+}

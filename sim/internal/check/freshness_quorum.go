@@ -1,0 +1,158 @@
+package check
+
+import (
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "freshness" also counts the quorum behind each read (Raft dissertation §6.4). A leader may answer a read only when a
+// majority of each half of its configuration was still in its term after the read was asked. The evidence is the time at which each
+// answer left its follower: the rounds that leaders number are under test. A read with too small a quorum fails here at once, even
+// if no other leader has written anything yet. The answers to an operator's changes are reads, too.
+
+// readFacts is what the packets that one server has got prove.
+type readFacts struct {
+	followed [plan.MaxMachines + 1]inTerm // by peer: the newest answer that has arrived here
+	covered  time.Duration                // a quorum is behind all reads that were asked until then
+}
+
+// inTerm says that a server was in a term at a time.
+type inTerm struct {
+	term raft.Term
+	at   time.Duration
+}
+
+// question is a request of a follower to its leader: for a read index, or for a change of members.
+type question struct {
+	from   raft.ID
+	number uint64
+	change bool
+}
+
+// asking is the moment at which a question left.
+type asking struct {
+	at        time.Duration
+	committed raft.Index
+}
+
+// Arriving is called when a message of raft reaches a server, with the time at which it was sent.
+func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
+	was := &k.facts[s.ID].reads.followed[m.From]
+	if m.Kind == raft.AppendReply && (m.Term > was.term || m.Term == was.term && sent > was.at) {
+		*was = inTerm{m.Term, sent}
+	}
+}
+
+// followersSince are the server and those that have answered it in its term since a time.
+func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
+	g := GroupOf(s.ID)
+	for id, f := range &k.facts[s.ID].reads.followed {
+		if f.term == s.Status.Raft.Role.Term && f.at >= since {
+			g |= 1 << id
+		}
+	}
+	return g
+}
+
+// coverReads moves a leader's time on as far as a quorum of a configuration allows.
+func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
+	r := &k.facts[s.ID].reads
+	if GroupOf(s.ID).Decides(c) {
+		r.covered = k.w.Now()
+		return
+	}
+	for _, o := range c.Servers {
+		if f := r.followed[o.ID]; f.term == s.Leads() && f.at > r.covered && k.followersSince(s, f.at).Decides(c) {
+			r.covered = f.at
+		}
+	}
+}
+
+// readsStepped looks at the questions and the grants of a step.
+func (k *Checks) readsStepped(step view.Step) {
+	s := step.Server
+	f, m := &k.facts[s.ID], raftMessage(step)
+	if m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
+		f.reads.covered = max(f.reads.covered, k.questions[question{s.ID, m.ReadID, false}].at)
+	}
+	if s.Leads() != 0 {
+		c := s.InForce()
+		if m != nil && m.Kind == raft.AppendReply || c != f.members || len(c.Voters) == 1 {
+			k.coverReads(s, c)
+		}
+		if c != f.members && f.members != nil { // the step may have granted reads before it appended a configuration
+			k.coverReads(s, f.members)
+		}
+	}
+	for i := range s.Out.Sends {
+		now := asking{k.w.Now(), raft.Index(len(k.Log))}
+		switch p := &s.Out.Sends[i]; {
+		case p.Change != nil && p.Change.Change.Kind != replica.Announce:
+			k.questions[question{s.ID, p.Change.Nonce, true}] = now
+		case p.Changed != nil && conclusive(p.Changed.Class):
+			k.quorumBehind(s, "the change that "+p.To.String()+" has passed on", k.questions[question{p.To, p.Changed.Nonce, true}].at)
+		case p.Raft == nil:
+		case p.Raft.Kind == raft.ReadIndex:
+			k.questions[question{s.ID, p.Raft.ReadID, false}] = now
+		case p.Raft.Kind == raft.ReadIndexReply && !p.Raft.Reject:
+			asked := k.questions[question{p.To, p.Raft.ReadID, false}]
+			k.quorumBehind(s, "a follower's read", asked.at)
+			if p.Raft.Commit < asked.committed {
+				k.fail(ofFreshness, "n%d gives n%d the read index %d, but %d entries were committed when it asked", s.ID, p.To, p.Raft.Commit, asked.committed)
+			}
+		}
+	}
+}
+
+func conclusive(c session.Class) bool { return c == session.Applied || c == session.Rejected }
+
+// readAnswered looks at an answer, if it is one that rests on a read.
+func (k *Checks) readAnswered(a Answer) {
+	s, c, r := a.Server, a.Call, a.Reply
+	refused := r.Code == string(session.NoSession) || r.Code == string(replica.BadPassword)
+	switch c.Query.(type) {
+	case nil: // a command is refused by a read, or by its entry
+		if !refused || s.Status.Applied != k.facts[s.ID].applied {
+			return
+		}
+	case replica.Operate:
+		return
+	case replica.Change:
+		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil {
+			if asked := k.questions[question{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.came {
+				k.fail(ofFreshness, "n%d gives an operator the leader's answer to another change", s.ID)
+			}
+		} else if conclusive(r.Class) {
+			k.quorumBehind(s, "an operator's change", c.came)
+		}
+		return
+	default:
+		if c.Stale || !refused && !conclusive(r.Class) {
+			return
+		}
+	}
+	k.quorumBehind(s, "a read", c.came)
+	if r.Pos.Index < c.committed {
+		k.fail(ofFreshness, "n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s", s.ID, r.Pos.Index, c.committed, c)
+	}
+}
+
+// quorumBehind demands that a server may answer what was asked at a time.
+func (k *Checks) quorumBehind(s *view.Server, what string, asked time.Duration) {
+	k.Looked(ofFreshness)
+	switch {
+	case k.facts[s.ID].reads.covered >= asked:
+		k.markOn(s.Leads() != 0 && s.InForce().Joint(), coverage.ReadWhileJoint, s.Name)
+	case s.Leads() == 0:
+		k.fail(ofFreshness, "n%d answers %s, but no leader has confirmed a question that left after it came\nit came at %v", s.ID, what, asked)
+	default:
+		k.fail(ofFreshness, "n%d answers %s, but no quorum has followed it since that was asked\nsince %v it has heard from %v, itself included; it counts by %v",
+			s.ID, what, asked, k.followersSince(s, asked).IDs(), s.InForce())
+	}
+}

@@ -1,0 +1,152 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// Writes wait while a leader hands over, and each transfer is an election. So the checker "liveness" demands a cause for every
+// transfer, in all phases, and a successor that fits the cause. The checker "raft" sees to it that only who was told to stand
+// skips the pre-vote, and that learners never stand.
+
+// leaderFacts is what a server has heard that matters when it leads. Times are on its own clock.
+type leaderFacts struct {
+	term     raft.Term // that it leads, or led last
+	first    raft.Index
+	wonAt    time.Duration
+	answers  [plan.MaxMachines + 1]lastAnswer    // by peer, in that term
+	ready    [plan.MaxMachines + 1]time.Duration // by learner: when it said so, if that was its last word
+	transfer raft.ID                             // under way after the last step
+	tried    raft.ID                             // the last successor that an operator has asked for …
+	triedAt  time.Duration                       // … and when that transfer began
+
+	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
+	raftAt   time.Duration
+	patience time.Duration // then
+
+	toldFor raft.Term // a leader has told it to stand for this term
+	leader  raft.ID   // that it heard last …
+	heardAt time.Duration
+}
+
+type lastAnswer struct {
+	at    time.Duration
+	saved raft.Index
+	full  bool
+}
+
+// In election timeouts: how long an operator's transfer is not tried again, and how long a leader counts as having just failed.
+const (
+	transferEvery = 6
+	justFailed    = 16
+)
+
+// hears notes what an input tells a server about leaders, followers and learners.
+func (k *Checks) hears(step view.Step) {
+	s, in := step.Server, step.In
+	l, st := &k.facts[s.ID].leading, &s.Status.Raft
+	if t := s.Leads(); t != 0 && t != l.term {
+		l.term, l.first, l.wonAt, l.tried = t, k.facts[s.ID].last+1, k.w.LocalTime(s), 0
+		clear(l.answers[:])
+		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
+			l.leader = 0 // it has not just failed, or is back
+		}
+	}
+	p, ok := in.(replica.Peer)
+	if _, tick := in.(replica.Tick); tick || ok && p.Message.Raft != nil {
+		l.raftAt, l.patience = k.w.LocalTime(s), st.Patience
+	}
+	if !ok {
+		return
+	}
+	switch m, now := p.Message.Raft, k.w.LocalTime(s); {
+	case p.Message.Change != nil && p.Message.Change.Change.Kind == replica.Announce:
+		if c := &p.Message.Change.Change; c.Ready {
+			l.ready[p.Message.From] = now
+		}
+	case m == nil:
+	case m.Kind == raft.TimeoutNow && m.Term == step.Was.Role.Term && m.Term+1 == st.Role.Term:
+		l.toldFor = st.Role.Term
+	case m.Term != st.Role.Term:
+	case m.Kind == raft.Append && m.From == st.Role.Leader:
+		l.leader, l.heardAt = m.From, now
+	case m.Kind == raft.AppendReply && s.Leads() != 0:
+		a := &l.answers[m.From]
+		if a.at, a.full = now, m.Full; !m.Reject {
+			a.saved = max(a.saved, m.Index)
+		}
+	}
+}
+
+// unanswering says why a leader cannot count on a member just now, or nothing.
+func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
+	l := &k.facts[s.ID].leading
+	switch a := l.answers[id]; {
+	case id == s.ID:
+	case a.saved < l.first:
+		return "it has acknowledged no entry of this term"
+	case l.raftAt-a.at >= max(l.patience, s.Status.Raft.Patience):
+		return fmt.Sprintf("it has not answered for %v", k.w.LocalTime(s)-a.at)
+	case a.full:
+		return "its disk is full"
+	}
+	return ""
+}
+
+// transfers looks at a transfer that a step has begun.
+func (k *Checks) transfers(s *view.Server, in replica.Input) {
+	f, to := &k.facts[s.ID], s.Status.Raft.Transfer
+	l := &f.leading
+	asked, _, _ := changeRequested(s, in)
+	if asked != nil && asked.Kind == replica.Lead && asked.IDs[0] != l.tried {
+		l.tried = 0 // only the last wish is remembered
+	}
+	begun := to != 0 && to != l.transfer
+	if l.transfer = to; !begun {
+		return
+	}
+	k.Looked(ofLiveness)
+	c, now := s.InForce(), k.w.LocalTime(s)
+	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
+	why := ""
+	switch {
+	case !c.Votes(to):
+		why = "that is no voter"
+	case f.resigning, f.short, f.condemned, f.busySince != 0 && now-f.busySince >= timing.ElectionBase:
+	case leaves && slices.Contains(c.Voters, to):
+	case asked != nil && asked.Kind == replica.Lead && asked.IDs[0] == to:
+		if why = k.unanswering(s, to); l.tried == to && now < l.triedAt+transferEvery*timing.ElectionBase {
+			why = fmt.Sprintf("it tried that only %v ago", now-l.triedAt)
+		}
+		l.tried, l.triedAt = to, now
+	case k.w.Plan().Prefer && to < s.ID && now < l.wonAt+2*timing.ElectionBase && l.toldFor != l.term:
+		why = k.unanswering(s, to)
+		if to == l.leader {
+			why = "that one has just failed as leader"
+		}
+	case leaves:
+		why = "that one is to be removed as well"
+	default:
+		why = "nobody has asked for that, it has not just won an election, and nothing is wrong with it"
+	}
+	if why != "" {
+		k.fail(ofLiveness, "needless transfer: n%d stops taking writes to hand over to n%d: %s", s.ID, to, why)
+	}
+}
+
+// mayStand looks at a server that asks for a vote or a pre-vote.
+func (k *Checks) mayStand(s *view.Server, m *raft.Message) {
+	switch {
+	case m.Transfer && k.facts[s.ID].leading.toldFor != m.Term:
+		k.fail(ofRaft, "n%d stands for term %d without a pre-vote, and no leader has told it to", s.ID, m.Term)
+	case m.Kind == raft.PreVote && !s.InForce().Votes(s.ID):
+		k.fail(ofRaft, "n%d asks who would vote for it, and it is no voter among %v", s.ID, s.InForce())
+	}
+}

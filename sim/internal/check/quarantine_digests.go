@@ -1,0 +1,322 @@
+package check
+
+import (
+	"slices"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "quarantine" also follows the comparisons of rows (core/replica/digests.go). It knows which digests each replica has
+// heard, and counts their voices itself. A replica forgets old comparisons, so the rules have two strengths:
+//
+//   - Whatever it concludes needs evidence among all that it has heard in this life.
+//   - From the newest comparison it must draw every conclusion at once.
+
+// comparison is what was said of the rows at one index.
+type comparison struct {
+	index   raft.Index
+	said    []replica.VoterDigest
+	differ  bool
+	unclear bool                        // somebody has said two things, and who has heard which is not kept
+	heard   [plan.MaxMachines + 1]Group // by listener: whose digests …
+	lives   [plan.MaxMachines + 1]int   // … in which of its lives
+	own     [plan.MaxMachines + 1]int   // … and of which of its rows it has told its own
+}
+
+type comparisons struct {
+	at          map[raft.Index]*comparison
+	differing   []*comparison
+	lives, rows [plan.MaxMachines + 1]int // by server: how many it has had
+}
+
+// comparedFacts is one replica's part in them.
+type comparedFacts struct {
+	newest  *comparison
+	told    []*comparison // at which it has told the digest of the rows that it has, while they are a copy or it keeps one aside
+	shared  bool          // a majority is known to hold all that it keeps aside
+	splitAt *comparison   // the last at which it has found nobody to be right …
+	since   []*comparison // … and those from there on
+	unsaved bool          // they are proven, and its store does not know yet
+}
+
+// forget begins other rows of a server, or a new life.
+func (all *comparisons) forget(id raft.ID, life bool) {
+	all.rows[id]++
+	all.lives[id] += int(bit(life))
+}
+
+// note adds a digest to what a server knows of an index.
+func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
+	if c.lives[id] != all.lives[id] {
+		c.lives[id], c.heard[id] = all.lives[id], 0
+	}
+	if v.Voter == id {
+		c.own[id] = all.rows[id]
+	} else {
+		c.heard[id] |= GroupOf(v.Voter)
+	}
+	if slices.Contains(c.said, v) {
+		return
+	}
+	c.unclear = c.unclear || slices.ContainsFunc(c.said, func(o replica.VoterDigest) bool { return o.Voter == v.Voter })
+	if c.said = append(c.said, v); !c.differ && v.Digest != c.said[0].Digest {
+		c.differ, all.differing = true, append(all.differing, c)
+	}
+}
+
+func (all *comparisons) of(index raft.Index) *comparison {
+	c := all.at[index]
+	if c == nil {
+		c = &comparison{index: index}
+		all.at[index] = c
+	}
+	return c
+}
+
+// knownTo are those whose digests a server has at a comparison.
+func (all *comparisons) knownTo(id raft.ID, c *comparison) (g Group) {
+	if c.lives[id] == all.lives[id] {
+		g = c.heard[id]
+	}
+	if c.own[id] == all.rows[id] {
+		g |= GroupOf(id)
+	}
+	return g
+}
+
+// verdict is what a replica can conclude of its own rows.
+type verdict uint8
+
+const (
+	nothingKnown verdict = iota
+	nobodyRight          // most voters have told, and no digest has most of the voices
+	outvoted
+	proven // most voices agree with it
+)
+
+// verdictOf counts the voices that a server has heard. Each voter that has made its own rows has one, also if it has not told. Copies
+// have one together, if no such voter holds their digest.
+func (k *Checks) verdictOf(s *view.Server, c *comparison) verdict {
+	members := k.MembersAt(c.index)
+	voters, known := GroupOf(members.Voters...)|GroupOf(members.Old...), k.comparisons.knownTo(s.ID, c)
+	var own row.Digest
+	digests, originals := make([]row.Digest, 0, plan.MaxMachines), [plan.MaxMachines]int{}
+	for _, v := range c.said {
+		if v.Voter == s.ID {
+			own = v.Digest
+		}
+		if known&voters&GroupOf(v.Voter) == 0 {
+			continue
+		}
+		if !slices.Contains(digests, v.Digest) {
+			digests = append(digests, v.Digest)
+		}
+		originals[slices.Index(digests, v.Digest)] += int(bit(!v.Copy))
+	}
+	silent := (voters &^ known).Size()
+	all := silent
+	for i := range digests {
+		all += max(1, originals[i])
+	}
+	for i, d := range digests {
+		switch {
+		case 2*max(1, originals[i]) <= all:
+		case d == own:
+			return proven
+		default:
+			return outvoted
+		}
+	}
+	if len(digests) > 1 && 2*silent < voters.Size() {
+		return nobodyRight
+	}
+	return nothingKnown
+}
+
+// compares follows the digests of a step, and what the replica has concluded.
+func (k *Checks) compares(s *view.Server, in replica.Input) {
+	f, st, all := &k.facts[s.ID], &s.Status, &k.comparisons
+	news, wasSplit := k.hearsDigests(s, in), f.split
+	if st.Quarantine != "" && !f.condemned && slices.ContainsFunc(all.differing, func(c *comparison) bool { return k.mayFind(s, c, outvoted) }) {
+		k.condemn(s)
+	}
+	alone := len(s.InForce().Servers) == 1 // it tells nobody what it compares
+	if f.copy && !st.Copy && (alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
+		f.copy, f.compared.unsaved = false, true
+	}
+	if f.split = st.Diverged; f.split && !wasSplit && !slices.ContainsFunc(all.differing, func(c *comparison) bool { return all.knownTo(s.ID, c).Size() > 1 }) {
+		k.fail(ofQuarantine, "n%d stops writes because replicas differ, and it has heard of no two that do", s.ID)
+	}
+	if c := f.compared.splitAt; wasSplit && !f.split && c != nil {
+		if f.compared.splitAt = nil; !k.w.MembersMayChange() && !s.Older && !k.settled(s, f.compared.since) {
+			k.fail(ofQuarantine, "n%d lets writes go on, but it has not heard again from all who differed at entry %d, and none is known to be right", s.ID, c.index)
+		}
+	}
+	if f.keepsAside {
+		k.releases(s, alone)
+	}
+	if c := f.compared.newest; news && !f.condemned && !c.unclear && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
+		k.concludes(s, c)
+	}
+	if save := s.Out.Save; save != nil && save.Install == nil {
+		if save.Proven && f.copy || !save.Proven && f.compared.unsaved {
+			k.fail(ofQuarantine, "n%d tells its store that its rows are proven: %t; by the digests that it has heard they are: %t", s.ID, save.Proven, !f.copy)
+		}
+		f.compared.unsaved = false
+	}
+	if wasSplit && f.split {
+		k.writesStop(s, in)
+	}
+}
+
+// mayFind says that a server has the evidence for a verdict on its rows.
+func (k *Checks) mayFind(s *view.Server, c *comparison, v verdict) bool {
+	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.unclear || k.verdictOf(s, c) == v)
+}
+
+// digestAt is what a server has heard of another's rows at a comparison.
+func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.VoterDigest, bool) {
+	i := slices.IndexFunc(c.said, func(v replica.VoterDigest) bool { return v.Voter == of })
+	if i < 0 || k.comparisons.knownTo(s.ID, c)&GroupOf(of) == 0 {
+		return replica.VoterDigest{}, false
+	}
+	return c.said[i], true
+}
+
+// settled says that a split is over, by the comparisons from there on. A later split takes the place of the one before.
+func (k *Checks) settled(s *view.Server, since []*comparison) bool {
+	return slices.ContainsFunc(since, func(split *comparison) bool {
+		return (split == since[0] || split.differ) &&
+			slices.ContainsFunc(since, func(c *comparison) bool { return c.index >= split.index && k.settles(s, split, c) })
+	})
+}
+
+// settles says that a comparison may end a split. Most voices agree there, or all who have told do, and the rows of each who took
+// part in the split are among them: its own, or the same ones of another that is no copy.
+func (k *Checks) settles(s *view.Server, split, c *comparison) bool {
+	if split.unclear || c.unclear || k.verdictOf(s, c) >= outvoted {
+		return true
+	}
+	heard := k.comparisons.knownTo(s.ID, c).IDs()
+	for _, id := range k.comparisons.knownTo(s.ID, split).IDs() {
+		then, _ := k.digestAt(s, split, id)
+		if !slices.ContainsFunc(heard, func(o raft.ID) bool {
+			now, _ := k.digestAt(s, c, o)
+			before, told := k.digestAt(s, split, o)
+			return o == id || !now.Copy && told && before.Digest == then.Digest
+		}) {
+			return false
+		}
+	}
+	return c != split
+}
+
+// releases demands that a replica lets go of what it has set aside only when it has heard that most voters hold its rows, as of
+// the end of that log or later.
+func (k *Checks) releases(s *view.Server, alone bool) {
+	f := &k.facts[s.ID]
+	f.compared.shared = f.compared.shared || alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool {
+		if c.index < f.asideUpTo || !k.mayFind(s, c, proven) {
+			return false
+		}
+		own, _ := k.digestAt(s, c, s.ID)
+		members := k.MembersAt(c.index)
+		voters := GroupOf(members.Voters...) | GroupOf(members.Old...)
+		same := k.those(func(o *view.Server) bool { v, told := k.digestAt(s, c, o.ID); return told && v.Digest == own.Digest })
+		return c.unclear || 2*(same&voters).Size() > voters.Size()
+	})
+	if save := s.Out.Save; save != nil && save.Release {
+		if !f.compared.shared {
+			k.fail(ofRepair, "n%d removes the copy from before its repair, and has not heard that most voters hold its rows at entry %d or later", s.ID, f.asideUpTo)
+		}
+		f.keepsAside, f.asideUpTo, f.compared.shared = false, 0, false
+	}
+}
+
+// hearsDigests notes those that a step has taken and told, and says whether the newest comparison has grown.
+func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
+	f, all := &k.facts[s.ID], &k.comparisons
+	note := func(c *comparison, v replica.VoterDigest) {
+		before := all.knownTo(s.ID, c)
+		if all.note(s.ID, c, v); f.compared.newest == nil || c.index > f.compared.newest.index {
+			f.compared.newest = c
+		}
+		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.since, c) {
+			f.compared.since = append(f.compared.since, c)
+		}
+		news = news || c == f.compared.newest && before != all.knownTo(s.ID, c)
+	}
+	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil {
+		c, members := all.of(p.Message.Digests.Index), s.Machine.Raft().MembersAt(p.Message.Digests.Index)
+		for _, v := range p.Message.Digests.Of {
+			if v.Voter != s.ID && members.Has(v.Voter) {
+				note(c, v)
+			}
+		}
+	}
+	for i := range s.Out.Sends {
+		d := s.Out.Sends[i].Digests
+		if d == nil {
+			continue
+		}
+		c, at := all.of(d.Index), slices.IndexFunc(d.Of, func(v replica.VoterDigest) bool { return v.Voter == s.ID })
+		if at < 0 || all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
+			continue
+		}
+		if stored, ok := in.(replica.Stored); ok && d.Index == s.Status.Durable {
+			k.tellsOwn(s, d.Of[at], stored.Saved.Digest)
+		}
+		if note(c, d.Of[at]); f.copy || f.keepsAside {
+			f.compared.told = append(f.compared.told, c)
+		}
+	}
+	return news
+}
+
+func (k *Checks) tellsOwn(s *view.Server, v replica.VoterDigest, saved row.Digest) {
+	switch f := &k.facts[s.ID]; {
+	case f.condemned:
+		k.fail(ofQuarantine, "n%d takes part in a comparison with rows that it has condemned", s.ID)
+	case v.Digest != saved:
+		k.fail(ofQuarantine, "n%d tells the others the digest %v, and its store has %v", s.ID, v.Digest, saved)
+	case v.Copy != f.copy:
+		k.fail(ofQuarantine, "n%d tells the others that its rows are a copy: %t; they came in a snapshot and are not proven: %t", s.ID, v.Copy, f.copy)
+	}
+}
+
+// concludes demands of a replica what follows from its newest comparison.
+func (k *Checks) concludes(s *view.Server, c *comparison) {
+	f, heard := &k.facts[s.ID], k.comparisons.knownTo(s.ID, c)
+	switch v := k.verdictOf(s, c); {
+	case v == outvoted:
+		k.fail(ofQuarantine, "n%d has other rows than most voices at entry %d, and does not take itself out\nit has the digests of %v", s.ID, c.index, heard.IDs())
+	case v == nobodyRight && !f.split:
+		k.fail(ofQuarantine, "n%d does not stop writes, though replicas differ at entry %d and none is known to be right\nit has the digests of %v", s.ID, c.index, heard.IDs())
+	case v == nobodyRight:
+		f.compared.splitAt, f.compared.since = c, []*comparison{c}
+	case v == proven && f.split:
+		k.fail(ofQuarantine, "n%d keeps writes stopped, though most voices agree with it at entry %d\nit has the digests of %v", s.ID, c.index, heard.IDs())
+	case v == proven && f.copy:
+		k.fail(ofQuarantine, "n%d still calls its rows a copy, though the comparison at entry %d has proven them\nit has the digests of %v", s.ID, c.index, heard.IDs())
+	}
+}
+
+// writesStop demands that a leader takes no new command while nobody is known to be right. What it had taken before may go on.
+func (k *Checks) writesStop(s *view.Server, in replica.Input) {
+	calls, _ := in.(replica.Calls)
+	for i := k.facts[s.ID].last + 1; s.Leads() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
+		list, _ := s.Machine.Raft().Entries(i, 0)
+		req, err := replica.DecodeRequest(list[0].Data)
+		if list[0].Kind != raft.Command || err != nil || req.DSeq == 0 {
+			continue
+		}
+		if !slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Device == req.Device && c.DSeq == req.DSeq && c.came < k.w.Now() }) &&
+			slices.ContainsFunc(calls.List, func(c replica.Call) bool { return c.Device == req.Device && c.DSeq == req.DSeq }) {
+			k.fail(ofQuarantine, "n%d makes a new command entry %d, while replicas differ and none is known to be right", s.ID, i)
+		}
+	}
+}
