@@ -35,6 +35,7 @@ func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
 	t.Parallel()
 	p := Generate(1340645488, Std)
 	p.Knobs.CutWithRows, p.Knobs.KeepAway = false, 0 // they would make it another world
+	p, _ = p.Without(string(plan.Downgrade), string(plan.FoundedWithRooms), string(plan.RotLog), string(plan.ReadCondemned))
 	if r := Run(p); r.Failure != nil {
 		t.Error(r.Failure)
 	}

@@ -84,6 +84,13 @@ func (a atlas) excuses(s *Server) bool {
 	return a.broken(s) || a.w.Plan.Beyond && slices.ContainsFunc(a.w.Servers, a.broken)
 }
 
+// repairable says that only rows and entries of a disk are damaged, and that its server has always had others to fetch them from.
+func (a atlas) repairable(s *Server) bool {
+	d := s.Disk
+	alone := len(a.w.operators.removing) > 0 || slices.ContainsFunc(a.w.Checks.Configs, func(c *raft.Members) bool { return check.SoleVoter(c, s.ID) })
+	return !a.w.Plan.Beyond && !alone && !d.Wiped && d.Foreign == 0 && !s.RolledBack && d.HeadIntact() == nil
+}
+
 // holds says whether the disk of s durably holds entry i, or did until it was damaged. It may be
 // compacted away there.
 func (a atlas) holds(s *Server, i raft.Index, chain raft.Chain) bool {
@@ -108,7 +115,7 @@ func (a atlas) wouldTell(s *Server, boot uint64) bool {
 // majority is left that has not halted, with one among them that could serve; or nobody can know whose rows are
 // right. Where members change, a plan that goes beyond is held to safety alone.
 func (a atlas) excused() bool {
-	differ := func(s *Server) bool { return s.Up && s.Status.Diverged }
+	differ := func(s *Server) bool { return s.Up && a.w.Checks.WritesStopped(s.ID) }
 	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() ||
 		a.w.Plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.Servers, a.couldServe) || slices.ContainsFunc(a.w.Servers, differ))
 }
@@ -117,9 +124,9 @@ func (a atlas) excused() bool {
 // have not are a majority. Who is outside the core may say anything, or nothing.
 func (a atlas) even(r row.Row) bool {
 	core := a.w.voting(a.w.core())
-	with, without := voices(core, r)
+	with, without := a.voices(core, r)
 	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by one that differed, and has left the core since
-		return s.Up && s.Status.Diverged && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
+		return s.Up && a.w.Checks.WritesStopped(s.ID) && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
 			return o.Disk.Holds(r) != s.Disk.Holds(r) || a.w.exiles.holds(o.ID) && a.w.lastHeardDiffered(s, o, r)
 		})
 	})
@@ -134,8 +141,8 @@ func (a atlas) stoppedByDamage() bool {
 	}
 	core, originals, stopped := a.w.voting(a.w.core()), 0, false
 	for _, s := range core {
-		stopped = stopped || s.Up && s.Status.Diverged
-		if !s.Status.Copy {
+		stopped = stopped || s.Up && a.w.Checks.WritesStopped(s.ID)
+		if !a.w.Checks.RowsAreCopy(s.ID) {
 			originals++
 		}
 	}
@@ -144,11 +151,11 @@ func (a atlas) stoppedByDamage() bool {
 
 // voices counts those that speak for a row and against it. A replica that has its rows from another has no voice of its
 // own, and those that agree with nobody else have one together (core/replica/digests.go).
-func voices(of []*Server, r row.Row) (with, without int) {
+func (a atlas) voices(of []*Server, r row.Row) (with, without int) {
 	var own, copies [2]int // without the row, and with it
 	for _, s := range of {
 		side := bit(s.Disk.Holds(r))
-		if s.Status.Copy {
+		if a.w.Checks.RowsAreCopy(s.ID) {
 			copies[side] = 1
 		} else {
 			own[side]++

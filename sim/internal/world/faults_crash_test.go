@@ -64,8 +64,8 @@ func TestWallClocksDecideNothing(t *testing.T) {
 		}
 		return text.String()
 	}
-	without := map[plan.FaultKind]bool{plan.ClockJump: true, plan.ClockFreeze: true}
-	for _, f := range DiskFaults().Faults { // damage strikes bytes, and a date is some
+	without := map[plan.FaultKind]bool{plan.ClockJump: true, plan.ClockFreeze: true, plan.RotLog: true, plan.LateJoin: true} // tokens end by the date
+	for _, f := range DiskFaults().Faults {                                                                                  // damage strikes bytes, and a date is some
 		without[f.Spec.Kind] = true
 	}
 	for seed := range uint64(12) {

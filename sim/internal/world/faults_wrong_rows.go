@@ -81,7 +81,7 @@ func (w *World) lastHeardDiffered(s, o *Server, r row.Row) bool {
 // heads: a wrong row may have been handed on to most, and then the few who have the right ones refill them.
 func (a atlas) astray(s *Server) bool {
 	return slices.ContainsFunc(a.w.astray, func(r row.Row) bool {
-		same, other := voices(a.w.voting(a.w.Servers), r)
+		same, other := a.voices(a.w.voting(a.w.Servers), r)
 		if !s.Disk.Holds(r) {
 			same, other = other, same
 		}

@@ -1,7 +1,7 @@
 package world
 
 import (
-	"encoding/binary"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
@@ -23,67 +24,94 @@ func MemberChanges() Feature {
 			if someServer(r, p, f); r.UpTo(4) == 0 {
 				f.On = plan.TheLeader
 			}
+			if len(p.Older) > 0 && r.UpTo(2) == 0 { // before it is upgraded
+				f.On, f.At = plan.Target(fmt.Sprintf("n%d", p.Older[r.UpTo(len(p.Older))])), f.At/8
+			}
 			f.At, f.Arg = f.At/plan.Span(1+r.UpTo(3)), args[r.UpTo(len(args))]
 		}
-	}
-	between := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
-		f.On, f.At, f.Nth = plan.ThatOne, 0, r.LogUpTo(3)
-		f.When = []plan.Mark{coverage.ConfigAppended, coverage.JointAppended, coverage.JointAppended, coverage.FinalAppended}[r.UpTo(4)]
 	}
 	return Feature{Name: "member changes", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.AddServer, Changes: true, Chance: 600_000,
 			Aim: func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.At, f.Arg = f.At/2, uint64(r.UpTo(3)) }}, func(w *World, f plan.Fault) { w.invite(f, 0, 2-int(f.Arg%2)) }},
 		{plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)}, (*World).replaceServer},
-		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1)}, (*World).removeServer},
+		{plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)}, (*World).removeServer},
 		{plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: someServer}, (*World).moveServer},
 		{plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: aServer}, func(w *World, f plan.Fault) {
 			w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.serverOf(f).ID}}, nil)
 		}},
-		{plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: between}, (*World).strikeCrash},
-		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: between}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
+		{plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: betweenSteps}, (*World).strikeCrash},
+		{plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: betweenSteps}, func(w *World, f plan.Fault) { w.isolate(w.serverOf(f), f) }},
 	}}
+}
+
+// betweenSteps aims at a leader that has just appended a configuration.
+func betweenSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+	f.On, f.At, f.Nth = plan.ThatOne, 0, r.LogUpTo(3)
+	f.When = []plan.Mark{coverage.ConfigAppended, coverage.JointAppended, coverage.JointAppended, coverage.FinalAppended}[r.UpTo(4)]
 }
 
 // operators is what they have begun.
 type operators struct {
 	active    bool // the members of this cluster may change
+	timed     bool // nothing goes wrong, and they ask only members that follow a leader
 	open      []*changeRequest
-	count     uint64    // of all requests
-	spares    int       // that were given a token
-	removing  []raft.ID // all whose removal was asked for …
-	replacing []raft.ID // … or whose replacement
+	joins     []replica.Change // all that were asked for
+	tokens    uint64           // that were made
+	machines  int              // that have asked to join
+	count     uint64           // of all requests
+	spares    int              // that were given a token
+	removing  []raft.ID        // all whose removal was asked for …
+	replacing []raft.ID        // … or whose replacement
 }
 
 // changeRequest is a command that an operator repeats.
 type changeRequest struct {
-	change replica.Change
-	then   func(*raft.Members) // it is in force; may be nil
-	calls  []uint64
-	last   replica.Reply // that named an obstacle
+	change  replica.Change
+	then    func(*raft.Members) // it is in force; may be nil
+	refused func()              // it is rejected; may be nil
+	dateMs  int64               // what the clock of the server shows when it is asked; 0: as it is
+	calls   []uint64
+	last    replica.Reply // that named an obstacle
 }
 
 const askChangeEvery = 100 * time.Millisecond
 
-func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)) {
+func (w *World) request(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
 	o, q := &w.operators, &changeRequest{change: c, then: then}
 	o.open, o.count = append(o.open, q), o.count+1
 	r, until := w.dice.Roll(lifePurpose, plan.HashText("change")^f.ID<<16^o.count), w.now+time.Duration(f.For)
 	var again func()
 	again = func() {
-		if c.Kind == replica.Lead && (w.healed || w.now > until) {
+		expired := c.Kind == replica.Invite && timing.WallClockStart+w.now.Milliseconds() >= c.Ticket.UntilMs
+		if expired || c.Kind == replica.Lead && (w.healed && !o.timed || w.now > until) {
 			o.end(q)
 		}
 		if !slices.Contains(o.open, q) {
 			return
 		}
 		w.After(askChangeEvery, "change", f.ID, again)
-		running := w.those(func(s *Server) bool { return s.Up && !s.Older && !s.Paused })
+		running := w.those(func(s *Server) bool {
+			return s.Up && !s.Older && !s.Paused && (!o.timed || s.member() && s.Status.Raft.Role.Leader != 0)
+		})
 		if running != 0 && w.living == nil {
 			q.calls = append(q.calls, w.calls+1)
-			w.server(running.IDs()[r.UpTo(running.Size())]).ask(replica.Call{Query: c})
+			s := w.server(running.IDs()[r.UpTo(running.Size())])
+			if f.Kind == plan.WrongChange && len(q.calls) == 1 && running&check.GroupOf(w.serverOf(f).ID) != 0 {
+				s = w.serverOf(f) // the fault may be aimed at a moment in its life
+			}
+			s.askAt(q.dateMs, c)
 		}
 	}
 	w.After(0, "change", f.ID, again)
+	return q
+}
+
+// askAt gives a server a change while its wall clock is set to a date, unless that is 0.
+func (s *Server) askAt(dateMs int64, c replica.Change) {
+	by := time.Duration(cmp.Or(dateMs, s.date())-s.date()) * time.Millisecond
+	s.wall.ahead += by
+	s.ask(replica.Call{Query: c})
+	s.wall.ahead -= by
 }
 
 // askDeposed asks each leader that does not know of its successor yet to go on leading. It must not say that it does.
@@ -115,6 +143,9 @@ func (w *World) answerOperators(s *Server) {
 			if r.Class == session.Applied && q.then != nil && w.failure == nil {
 				q.then(w.Checks.MembersAt(r.Pos.Index))
 			}
+			if r.Class == session.Rejected && q.refused != nil {
+				q.refused()
+			}
 		case r.Why != "":
 			q.last = *r
 			w.MarkIf(r.Code == string(replica.OlderServer), coverage.ChangeWaitsForUpgrade, s.Name)
@@ -124,31 +155,23 @@ func (w *World) answerOperators(s *Server) {
 
 // invite makes a token, and has so many spares join with it.
 func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
-	n = min(n, w.Plan.Spares-w.operators.spares)
+	if !w.operators.timed {
+		n = min(n, w.Plan.Spares-w.operators.spares)
+	}
 	if n == 0 {
 		return
 	}
-	first := w.operators.spares
 	w.operators.spares += n
-	ticket := raft.Ticket{Hash: [32]byte{byte(first + 1)}, UntilMs: timing.WallClockStart + (w.now + time.Hour).Milliseconds(), InsteadOf: insteadOf, Uses: uint8(n)}
-	w.request(f, replica.Change{Kind: replica.Invite, Ticket: ticket}, func(*raft.Members) {
-		for spare := range n {
-			join := replica.Change{Kind: replica.Join, Ticket: raft.Ticket{Hash: ticket.Hash}, Level: chat.NewestLevel,
-				Server: machineNumber(w.Plan.Voters + first + spare + 1)}
-			w.request(f, join, func(c *raft.Members) {
-				s := w.server(replica.WithKey(c, join.Server.Key))
-				s.Self, s.view, s.Halted, s.Joined = join.Server, c, "", &join
-				w.After(0, "birth", uint64(s.ID), s.start)
-			})
+	token := w.token(time.Hour, insteadOf, n)
+	w.request(f, token, func(*raft.Members) {
+		for range n {
+			join := w.newMachine(token)
+			if insteadOf != 0 && w.atlas.broken(w.server(insteadOf)) { // on the same machine
+				join.Server.Address = w.server(insteadOf).Self.Address
+			}
+			w.join(f, join)
 		}
 	})
-}
-
-// machineNumber gives the first address and the key of a machine. Which id a spare gets is up to the cluster.
-func machineNumber(n int) raft.Server {
-	s := raft.Server{Address: fmt.Sprintf("host%d", n)}
-	binary.BigEndian.PutUint64(s.Key[:], uint64(n))
-	return s
 }
 
 func (w *World) replaceServer(f plan.Fault) {
@@ -169,6 +192,25 @@ func (w *World) removeServer(f plan.Fault) {
 	if next := members[(slices.Index(members, ids[0])+1)%len(members)]; f.Arg == 1 && next != ids[0] {
 		ids = append(ids, next)
 	}
+	if f.Arg < 2 {
+		w.remove(f, ids...)
+		return
+	}
+	voters := w.voting(w.shuffled(f))
+	minority := (len(voters) - 1) / 2
+	others := slices.DeleteFunc(voters, func(s *Server) bool { return s.ID == ids[0] || s == w.leader() })
+	f.For += plan.Span(3 * timing.ElectionBase)
+	for _, s := range others[:min(minority, len(others))] {
+		if f.Arg == 2 {
+			w.isolate(s, f)
+		} else {
+			w.fill(plan.Fault{ID: f.ID, On: s.Name, For: f.For, Arg: hardSpace - 1})
+		}
+	}
+	w.beforeHealing(2*timing.ElectionBase, f, func() { w.remove(f, ids...) })
+}
+
+func (w *World) remove(f plan.Fault, ids ...raft.ID) {
 	if w.atlas.allowsRemoval(ids) {
 		w.operators.removing = append(w.operators.removing, ids...)
 		w.request(f, replica.Change{Kind: replica.Remove, IDs: ids}, nil)
@@ -178,7 +220,7 @@ func (w *World) removeServer(f plan.Fault) {
 func (w *World) moveServer(f plan.Fault) {
 	if s := w.serverOf(f); s.Halted == "" && !s.Older {
 		w.kill(s, time.Duration(f.For))
-		s.Self.Address, s.Moved = fmt.Sprintf("host%d-%d", s.ID, f.ID), true
+		s.Self.Address, s.Moved = fmt.Sprintf("host%d-%d:2056", s.ID, f.ID), true
 	}
 }
 
@@ -212,6 +254,9 @@ func (w *World) unfinishedChange() string {
 		return fmt.Sprintf("the joint state stays: %v", c)
 	}
 	for _, s := range w.Servers {
+		if s.Halted == notJoined && s.ID < c.Next {
+			return fmt.Sprintf("n%d is admitted, and has not started", s.ID)
+		}
 		if s.Up && !s.member() && w.exiles == (exiles{}) && slices.ContainsFunc(working, s.finds) {
 			return fmt.Sprintf("n%d was removed, and runs on", s.ID)
 		}
@@ -233,13 +278,17 @@ func (w *World) unfinishedChange() string {
 	return ""
 }
 
-// rejoinPromoted has each server that got its vote with one of these configurations ask to join again, as if it had lost its
-// directory and still had token and key. The first configuration is the one before.
-func (w *World) rejoinPromoted(configs []*raft.Members) {
+// followConfigs sees to the machines that these configurations concern. The first is the one before. A newcomer that gets its vote,
+// or is removed, asks to join again, as if it had lost its directory and still had token and key.
+func (w *World) followConfigs(configs []*raft.Members) {
 	for i, to := range configs[1:] {
+		from := configs[i]
+		if to.Next > from.Next {
+			w.admit(to, from.Next)
+		}
 		for _, s := range w.Servers {
-			if from := configs[i]; from.Has(s.ID) && s.Halted != notJoined && !from.Votes(s.ID) && to.Votes(s.ID) {
-				w.request(plan.Fault{}, *s.Joined, nil)
+			if s.Joined != nil && from.Has(s.ID) && (!from.Votes(s.ID) && to.Votes(s.ID) || !to.Has(s.ID)) {
+				w.join(plan.Fault{}, *s.Joined)
 			}
 		}
 	}

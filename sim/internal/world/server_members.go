@@ -87,7 +87,10 @@ func (s *Server) takes(p *packet) bool {
 	m, w := p.msg, s.w
 	if r := m.Change; r != nil && r.Change.Kind != replica.Announce {
 		// A late copy would begin a change while the second phase counts elections. Streams, which production has, carry none.
-		return !w.healed || w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
+		return !w.healed || w.operators.timed || w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
+	}
+	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.knowsLevel() {
+		return false // a server with that level in force refuses the link
 	}
 	if !w.operators.active || !s.Older {
 		return true

@@ -69,6 +69,9 @@ func (s *Server) meets(from *Server, life int, o opening) bool {
 	}
 	k.life = life
 	why := from.kept.Forgot(s.ID, &k.Seen, from.Disk.LifeAt(k.Boot))
+	if why == "" && from.had != nil && !s.RolledBack {
+		s.w.fail("order", "n%d runs on with a disk from the past, though n%d tells it of a life that it has forgotten", from.ID, s.ID)
+	}
 	if why == "" && k.Admits(o.boot, o.life) {
 		k.Boot, k.Life = o.boot, o.life
 		s.hearsLevel(from, life)

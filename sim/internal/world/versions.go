@@ -7,6 +7,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
 )
 
 // A rolling upgrade. Some replicas begin as the version before, which knows one feature level less and says nothing of
@@ -15,12 +18,73 @@ import (
 // version does not know.
 
 // upgrades says that versions are mixed in this world.
-func (w *World) upgrades() bool { return len(w.Plan.Older) > 0 }
+func (w *World) upgrades() bool { return len(w.Plan.Older) > 0 || w.mixed }
+
+// Downgrades is the feature of older versions that say which levels they know.
+func Downgrades() Feature {
+	return Feature{Name: "downgrades", Mix: retireOlder, Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: nobody}, func(*World, plan.Fault) {}},
+		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: someServer}, func(w *World, f plan.Fault) {
+			if s := w.serverOf(f); s.Up && !s.Older {
+				w.kill(s, time.Duration(f.For))
+				w.installOlder(s, 1)
+			}
+		}},
+	}}
+}
+
+// retireOlder has some plans replace or remove their only older server, which needs no upgrade first.
+func retireOlder(p *plan.Plan, r *plan.Roll) {
+	if len(p.Older) == 0 || p.Spares > 0 || p.Voters < 3 || r.UpTo(5) > 0 {
+		return
+	}
+	p.Spares, p.Older = 1, p.Older[:1]
+	p.Faults = append(p.Faults, plan.Fault{ID: uint64(len(p.Faults) + 1), At: plan.Span(500 * time.Millisecond),
+		Kind: []plan.FaultKind{plan.ReplaceServer, plan.ReplaceServer, plan.RemoveServer}[r.UpTo(3)], On: plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
+}
+
+// foundedLevel is replica.Config.Level.
+func (s *Server) foundedLevel() uint8 {
+	p := &s.w.Plan
+	if len(p.Older) > 0 && !s.Older && slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.FoundedWithRooms }) {
+		return chat.Rooms
+	}
+	return 0
+}
+
+// downgrade is how many levels the program of a server is behind, from the life after this one on.
+type downgrade struct {
+	levels uint8
+	after  int
+}
+
+// installOlder has the next life of a server be of an older version, and operators ask for the newest level from then on.
+func (w *World) installOlder(s *Server, levels uint8) {
+	s.downgrade = downgrade{levels, s.Life}
+	w.Mark(coverage.OlderInstalled, s.Name)
+	if !w.upgrades() {
+		w.mixed = true
+		w.demand(0)
+	}
+}
+
+// upgradeIfTooOld restarts a server with the newest version, if it has stopped and a leader has proposed more than it knows.
+func (s *Server) upgradeIfTooOld() bool {
+	w := s.w
+	if s.downgrade.levels == 0 || max(w.Checks.LevelProposed, w.Checks.Level()) <= s.knowsLevel() {
+		return false
+	}
+	w.Mark(coverage.OlderStopped, s.Name)
+	s.crash()
+	s.downgrade = downgrade{}
+	w.After(timing.Heartbeat, "restart", uint64(s.ID), s.start)
+	return true
+}
 
 // installs decides which version a life is.
 func (s *Server) installs() {
-	if s.Older && (s.w.healed || s.Life > 0 && s.w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0) {
-		s.Older = false
+	if s.w.healed || s.Life > s.downgrade.after && s.w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0 {
+		s.Older, s.downgrade = false, downgrade{}
 	}
 }
 
@@ -31,7 +95,7 @@ func (s *Server) levelsBehind() uint8 {
 	if s.Older {
 		return 1
 	}
-	return 0
+	return s.downgrade.levels
 }
 
 func (s *Server) knowsLevel() uint8 { return chat.NewestLevel - s.levelsBehind() }

@@ -1,0 +1,161 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// TimedChanges is the feature that ends a world with a few changes of members, on a plain network and while somebody writes.
+// Nothing else goes wrong, so the checker "liveness" can demand what each may cost:
+//
+//   - one election if the leader goes or is to hand over, and none otherwise;
+//   - no write waits for a timer, and neither does the joint state;
+//   - it ends within changeTime.
+func TimedChanges() Feature {
+	return Feature{
+		Name:     "timed changes",
+		Faults:   []FaultType{{plan.FaultSpec{Kind: plan.TimedChanges, Changes: true, Once: true, Aim: nobody}, func(*World, plan.Fault) {}}},
+		Epilogue: &Epilogue{Due: func(w *World) bool { return w.stats.Faults[plan.TimedChanges] > 0 }, Run: (*World).timeChanges},
+	}
+}
+
+// On the plain network a packet and a save take a millisecond at most, and a save may have to wait for one before it.
+const (
+	plainSave   = 2 * (time.Millisecond + timing.SaveReplyDelay)
+	plainCommit = 2*time.Millisecond + plainSave
+	lookEvery   = 2 * time.Millisecond
+
+	// A write may find the leader probing a voter, and a configuration ahead of it.
+	changePause = 3*plainCommit + lookEvery
+	// The successor is brought level and told to stand. It saves its vote, gets the others', probes, and commits an entry.
+	handOverPause = plainCommit + time.Millisecond + plainSave + 3*plainCommit + lookEvery
+
+	// An operator's command may find another change under way, and is asked once more to see that it is in force. A change has up to
+	// four commands. A newcomer hears a heartbeat, may have to ask twice for its snapshot, and announces twice that it is ready.
+	// A removed server dials within a second, and hears that it is out.
+	changeTime = 4*4*askChangeEvery + timing.Heartbeat + time.Second + 2*announceEvery + time.Second
+
+	announceEvery = 250 * time.Millisecond
+	writeEvery    = 20 * time.Millisecond
+)
+
+// timeChanges draws three changes that the cluster allows, one after the other.
+func (w *World) timeChanges() {
+	if !w.operators.active || slices.ContainsFunc(w.Servers, w.atlas.damaged) {
+		return
+	}
+	before := w.Plan
+	defer func() { w.Plan, w.operators.timed = before, false }()
+	w.Plan.Network, w.Plan.Knobs = plan.PlainNetwork(), plainReplicas(&before.Knobs)
+	w.Plan.Network.Streams, w.operators.timed = true, true
+	w.restartAll() // nobody remembers who was slow
+	r := w.dice.Roll(lifePurpose, plan.HashText("timed changes"))
+	for i := 0; i < 3 && w.calm(); i++ {
+		if w.run(max(w.now, w.leader().won+timing.PreferWithin+timing.ElectionBase)); w.calm() {
+			w.timeSomeChange(r, plan.Fault{ID: 1<<20 + uint64(i), For: plan.Span(changeTime)})
+		}
+	}
+}
+
+func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
+	c, lead, voters := w.Checks.Members(), w.leader(), w.voting(w.members())
+	s := voters[r.UpTo(len(voters))]
+	if r.UpTo(3) == 0 {
+		s = lead
+	}
+	room := min(raft.MaxServers-len(c.Servers), len(w.Servers)+1-int(c.Next))
+	spared, elections := s != lead && len(voters) >= 3, int(bit(s == lead))
+	switch kind := r.UpTo(7); {
+	case kind == 0 && room >= 2 && len(voters) < plan.MaxVoters:
+		w.timeChange("two servers join", 0, func() { w.invite(f, 0, 2) })
+	case kind == 1 && room >= 1 && spared:
+		s.Halted = "its machine is dead"
+		s.crash()
+		w.run(w.now + timing.ElectionBase)
+		w.timeChange(fmt.Sprintf("the dead n%d is replaced", s.ID), 0, func() { w.invite(f, s.ID, 1) })
+	case kind <= 3 && room >= 1:
+		w.timeChange(fmt.Sprintf("n%d is replaced", s.ID), elections, func() { w.invite(f, s.ID, 1) })
+	case kind == 4 && spared:
+		f.On, f.For = s.Name, plan.Span(2*timing.ElectionBase)
+		w.timeChange(fmt.Sprintf("n%d moves", s.ID), 0, func() { w.moveServer(f) })
+	case kind == 5 && s != lead:
+		w.timeChange(fmt.Sprintf("n%d is to lead", s.ID), 1, func() { w.request(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}, nil) })
+	case len(voters) > 1:
+		gone := check.GroupOf(s.ID)
+		if len(voters) > 2 {
+			gone |= check.GroupOf(voters[r.UpTo(len(voters))].ID)
+		}
+		w.timeChange(fmt.Sprintf("%v are removed", gone.IDs()), (gone & check.GroupOf(lead.ID)).Size(), func() {
+			w.request(f, replica.Change{Kind: replica.Remove, IDs: gone.IDs()}, nil)
+		})
+	}
+}
+
+// timeChange lets a change happen that may take so many elections.
+func (w *World) timeChange(what string, elections int, begin func()) {
+	k, lead, began := w.Checks, w.leader(), w.now
+	term, configs, pause := lead.Leads(), len(k.Configs), changePause+time.Duration(elections)*handOverPause
+	w.announce("a change is timed while n%d leads: %s", lead.ID, what)
+	w.Mark(coverage.ChangeTimed, lead.Name)
+	k.Looked("liveness")
+	begin()
+	for over := false; !over && w.failure == nil; w.run(w.now + writeEvery) {
+		took := w.timeWrite(pause)
+		why := w.unfinishedChange()
+		newest := term
+		for _, s := range w.members() {
+			newest = max(newest, s.Disk.Hard.Term)
+		}
+		switch over = why == ""; {
+		case int(newest-term) > elections:
+			w.fail("liveness", "elections in a change of members: %d, where %d are needed\n%s, and n%d led term %d", newest-term, elections, what, lead.ID, term)
+		case took > pause:
+			w.fail("liveness", "pause in a change of members: a write waits for more than %v, on a network where a commit takes %v\n%s, and n%d led",
+				pause, plainCommit, what, lead.ID)
+		case w.now-began > changeTime:
+			w.fail("liveness", "slow change of members: it takes more than %v, and nothing is wrong\n%s: %s", changeTime, what, why)
+		}
+		w.stats.ChangeHeat = max(w.stats.ChangeHeat, int(100*took/pause), int(100*(w.now-began)/changeTime))
+	}
+	for i := configs; i+1 < len(k.Configs); i++ {
+		if joint := k.CommittedAt[k.Configs[i+1].Index-1] - k.CommittedAt[k.Configs[i].Index-1]; k.Configs[i].Joint() && joint > pause {
+			w.fail("liveness", "long joint state: it lasts %v after its commit, and a hand-over and a commit take %v at most\n%s, and n%d led", joint, pause, what, lead.ID)
+		}
+	}
+}
+
+// timeWrite gives the leader a command, again whenever it is refused, and says how long it took until one was committed. It gives
+// up after a limit.
+func (w *World) timeWrite(limit time.Duration) time.Duration {
+	k, began, before := w.Checks, w.now, len(w.Checks.Log)
+	open := k.Ledger.Open(0)
+	var asked *Server
+	for len(open) > 0 && w.failure == nil && w.now-began <= limit {
+		if i := slices.IndexFunc(k.Log[before:], isVoid); i >= 0 {
+			return k.CommittedAt[before+i] - began
+		}
+		if lead := w.leader(); lead != nil && (asked != lead || !slices.ContainsFunc(k.Calls[lead.ID], func(c *check.OpenCall) bool { return c.Command != nil })) {
+			asked = lead
+			lead.void(open[w.calls%uint64(len(open))], farAhead+w.calls)
+		}
+		w.run(w.now + lookEvery)
+	}
+	return w.now - began
+}
+
+func isVoid(e raft.Entry) bool {
+	if e.Kind != raft.Command {
+		return false
+	}
+	req, err := replica.DecodeRequest(e.Data)
+	return err == nil && req.Command == chat.Void{}
+}

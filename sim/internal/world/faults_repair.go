@@ -1,0 +1,100 @@
+package world
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// Repairs is the feature of damage that makes a repair hard.
+func Repairs() Feature {
+	aLog := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+		if f.Arg = uint64(r.UpTo(8)); f.Arg&1 == 0 {
+			someServer(r, p, f)
+		} else {
+			at(coverage.CommandProposed, 20)(r, p, f)
+		}
+	}
+	inQuarantine := func(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+		f.On, f.When, f.Nth, f.At = plan.ThatOne, coverage.QuarantineBegins, 1, 0
+	}
+	return Feature{Name: "repairs", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.RotLog, Chance: 250_000, Aim: aLog}, (*World).rotLog},
+		{plan.FaultSpec{Kind: plan.ReadCondemned, Chance: 800_000, Once: true, Aim: inQuarantine}, func(w *World, f plan.Fault) {
+			for _, stale := range []bool{true, false} {
+				if s := w.serverOf(f); s.Up {
+					s.ask(replica.Call{Query: replica.Barrier{}, Stale: stale})
+				}
+			}
+		}},
+	}}
+}
+
+func (w *World) rotLog(f plan.Fault) {
+	s, r, wait := w.serverOf(f), w.dice.Roll(diskPurpose, 1<<63|f.ID), time.Duration(0)
+	if f.Arg&1 != 0 {
+		w.isolate(s, f)
+		wait = timing.Heartbeat
+	}
+	w.beforeHealing(wait, f, func() {
+		if !s.Up || !w.mayDamage(s) {
+			return
+		}
+		w.kill(s, time.Duration(f.For))
+		loseBehind := func(i raft.Index) {
+			if last := s.Disk.Last(); last > i {
+				disk.LoseEntry(s.Disk, last-raft.Index(r.UpTo(int(last-i))))
+			}
+		}
+		if loseBehind(s.Disk.Applied); f.Arg&2 != 0 {
+			disk.LoseRow(s.Disk, r)
+		}
+		if f.Arg&4 != 0 {
+			loseBehind(s.Disk.Compact.Index)
+		}
+	})
+}
+
+// repairLimit is how long a repair may take to its end. A replica asks for a comparison every 30 s. The first may come before its
+// rows have reached the end of the log that it has set aside.
+const repairLimit = 75 * time.Second
+
+// finishRepairs waits for that end.
+func (w *World) finishRepairs() {
+	if w.failure != nil || w.Plan.Beyond || w.unrepaired() == "" {
+		return
+	}
+	w.Checks.Looked("repair")
+	for until := w.now + repairLimit; w.failure == nil && w.unrepaired() != ""; w.run(w.now + timing.Heartbeat) {
+		if w.now > until {
+			w.fail("repair", "a repair does not end in %v without faults: %s", repairLimit, w.unrepaired())
+		}
+	}
+	if !w.runUntil(time.Minute, func() bool { return w.converged() == "" }) {
+		w.fail("liveness", "after the last repair: %s", w.converged())
+	}
+}
+
+// unrepaired says what is left to do. A copy may stay aside while a member has halted, or the log is shorter than it once was.
+func (w *World) unrepaired() string {
+	k, standing := w.Checks, w.standing()
+	comparable := len(standing) == len(w.members()) && len(standing) > 1 && !k.LogWasLonger()
+	for _, s := range standing {
+		switch d := s.Disk; {
+		case w.atlas.excused():
+		case d.RowDamage() != "":
+			return fmt.Sprintf("n%d keeps damaged rows: %s", s.ID, d.RowDamage())
+		case d.Hole() != 0 && d.Hole() < d.Applied:
+			return fmt.Sprintf("n%d keeps the damaged entry %d, which it has applied", s.ID, d.Hole())
+		case k.KeepsAside(s.ID) && comparable:
+			return fmt.Sprintf("n%d keeps the copy from before its repair, and all members hold the same rows", s.ID)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,54 @@
+package world
+
+import (
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// SplitsInChanges is the feature of reads at a leader that is cut off while the members change.
+func SplitsInChanges() Feature {
+	aim := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+		betweenSteps(r, p, f)
+		f.Arg = uint64(r.UpTo(2))
+	}
+	return Feature{Name: "splits in changes", Faults: []FaultType{
+		{plan.FaultSpec{Kind: plan.SplitInChange, Changes: true, Chance: 700_000, Shortest: timing.ElectionBase, Aim: aim}, (*World).splitAndRead},
+	}}
+}
+
+func (w *World) splitAndRead(f plan.Fault) {
+	s := w.serverOf(f)
+	if !s.Up || s.Leads() == 0 {
+		return
+	}
+	c, side := s.InForce(), check.GroupOf(s.ID)
+	first := ^check.GroupOf(c.Voters...)
+	if f.Arg == 1 && c.Joint() {
+		first = ^check.GroupOf(c.Old...)
+	}
+	for _, among := range []check.Group{first, ^first} {
+		for _, o := range w.shuffled(f) {
+			if more := side | among&check.GroupOf(o.ID); !more.Decides(c) {
+				side = more
+			}
+		}
+	}
+	w.sever(f, func(a, b raft.ID) bool { return (side & check.GroupOf(a, b)).Size() == 1 })
+	for i := range 4 { // until the leader steps down, and just after
+		w.beforeHealing(time.Duration(i)*timing.ElectionBase/2, f, func() {
+			for _, id := range side.IDs() {
+				if o := w.server(id); o.Up {
+					o.ask(replica.Call{Query: replica.Barrier{}})
+				}
+			}
+			if s.Up && !s.Older {
+				s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}})
+			}
+		})
+	}
+}
