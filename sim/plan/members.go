@@ -46,7 +46,8 @@ const (
 // ChangesMembers says that the members may change.
 func (p *Plan) ChangesMembers() bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool {
-		return slices.Contains([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer, LateJoin, WrongChange, OlderJoin, TimedChanges}, f.Kind)
+		return slices.Contains([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer,
+			LateJoin, WrongChange, OlderJoin, LostNewcomer, TimedChanges}, f.Kind)
 	})
 }
 
