@@ -77,6 +77,19 @@ func (m *Machine) mayOpen(rec *Recovered) error {
 	return nil
 }
 
+// levelInLog is the highest level among the entries that are not applied yet; 0: there are none.
+func (m *Machine) levelInLog() (level uint8) {
+	for i := m.applied + 1; ; i++ {
+		list, _ := m.raft.Entries(i, 0)
+		if len(list) == 0 {
+			return level
+		}
+		if e := &list[0]; e.Kind != raft.Noop && len(e.Data) > 0 {
+			level = max(level, e.Data[0])
+		}
+	}
+}
+
 // learn takes note of what a member knows. The newest word counts: a server may have gone back to an older version.
 func (m *Machine) learn(in Knows) {
 	l := &m.levels

@@ -277,6 +277,8 @@ func (m *Machine) decideChange(c *Change, dateMs int64, out *Output) ChangeAnswe
 		return ChangeAnswer{Class: session.Applied, Index: from.Index}
 	case c.Kind == Join && c.Level < m.chat.Level():
 		return rejected((&OlderProgram{Level: m.chat.Level(), Knows: c.Level}).Error())
+	case c.Kind == Join && c.Level < m.levelInLog(): // it would use up its token, and stop at that entry
+		return notYet("")
 	}
 	return m.proposeMembers(to, c.leavers(), out)
 }

@@ -122,3 +122,22 @@ func TestRemovalEndsASplit(t *testing.T) {
 		t.Errorf("%v; diverged: %t", m.Members(), m.Status().Diverged)
 	}
 }
+
+// A newcomer that does not know a level would stop at the entry that raises it. It keeps its token, also while that entry is not committed.
+func TestAnOlderNewcomerWaitsForALevelInTheLog(t *testing.T) {
+	c := upgradedTrio(t)
+	ticket := raft.Ticket{Hash: [32]byte{1}, UntilMs: 1000, Uses: 1}
+	c.change(0, replica.Change{Kind: replica.Invite, Ticket: ticket})
+	c.wait(time.Second)
+	c.loses = func(*replica.PeerMessage) bool { return true }
+	c.require(0)
+	join := replica.Change{Kind: replica.Join, Ticket: ticket, Level: chat.NewestLevel - 1, Server: raft.Server{Address: "new:2056", Key: raft.Key{4}}}
+	if r := c.change(0, join); r.Class != session.NotApplied || c.machines[0].Raft().Members().Has(4) {
+		t.Fatalf("while the level is in the log: %+v, with %v", r, c.machines[0].Raft().Members())
+	}
+	c.loses = func(*replica.PeerMessage) bool { return false }
+	c.wait(time.Second)
+	if r := c.change(0, join); r.Class != session.Rejected || !strings.Contains(r.Why, "upgrade it") {
+		t.Errorf("once it is in force: %+v", r)
+	}
+}

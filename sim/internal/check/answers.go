@@ -37,8 +37,9 @@ type OpenCall struct {
 	replica.Call
 	command   commandID
 	password  string
-	committed raft.Index    // when it came
-	told      raft.Index    // the latest entry of which anybody had heard by then
+	committed raft.Index // when it came
+	told      raft.Index // the latest entry of which anybody had heard by then
+	came      time.Duration
 	since     time.Duration // nothing has excused the server since: see latency.go
 }
 
@@ -88,7 +89,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 		k.Calls[s.ID] = slices.DeleteFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == in.Conn && c.Command == nil })
 	case replica.Calls:
 		for i := range in.List {
-			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, since: k.w.Now()}
+			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, came: k.w.Now(), since: k.w.Now()}
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
 			if q, ok := c.Query.(replica.Operate); ok {
 				k.operatorGave(q.Command, 1)

@@ -23,32 +23,36 @@ type Checks struct {
 	names  []string // of the checkers, as in Counts.Looks
 	on     subscribers
 
-	Log         []raft.Entry                      // the committed log, written once …
-	since       []raft.Term                       // … and in which term each was first known to be committed …
-	CommittedAt []time.Duration                   // … and when
-	book        book                              // all that anybody ever began to save
-	LeasesEnded map[raft.Index][]chat.DeviceID    // leases that an entry ended
-	Configs     []*raft.Members                   // the founders, and all that were committed since
-	Calls       [plan.MaxMachines + 1][]*OpenCall // by server, oldest first
-	Owners      map[session.DeviceID]chat.UID     // as devices were told
-	Ledger      Ledger
-	Rooms       Rooms
-	attempts    map[commandID]attempts
-	operated    []OperatorCommand
+	Log           []raft.Entry                      // the committed log, written once …
+	since         []raft.Term                       // … and in which term each was first known to be committed …
+	CommittedAt   []time.Duration                   // … and when
+	book          book                              // all that anybody ever began to save
+	LeasesEnded   map[raft.Index][]chat.DeviceID    // leases that an entry ended
+	Configs       []*raft.Members                   // the founders, and all that were committed since
+	Calls         [plan.MaxMachines + 1][]*OpenCall // by server, oldest first
+	Owners        map[session.DeviceID]chat.UID     // as devices were told
+	Ledger        Ledger
+	Rooms         Rooms
+	attempts      map[commandID]attempts
+	LevelProposed uint8 // the highest that a leader has proposed
+	operated      []OperatorCommand
 
 	// The state of the checkers that look at each other's. Others keep theirs to themselves: see Checker.Begin.
-	order   orderCheck
-	raft    raftCheck
-	digest  digestCheck
-	once    onceCheck
-	feed    feedCheck
-	fresh   freshCheck
-	levels  levelCheck
-	repair  repairCheck
-	chatter chatterCheck
-	contact [plan.MaxMachines + 1]contact
-	hung    [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
-	timed   time.Duration                       // when the checker "latency" looked last
+	facts       [plan.MaxMachines + 1]facts // by server: of its last life
+	questions   map[question]asking
+	comparisons comparisons
+	order       orderCheck
+	raft        raftCheck
+	digest      digestCheck
+	once        onceCheck
+	feed        feedCheck
+	fresh       freshCheck
+	levels      levelCheck
+	repair      repairCheck
+	chatter     chatterCheck
+	contact     [plan.MaxMachines + 1]contact
+	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
+	timed       time.Duration                       // when the checker "latency" looked last
 }
 
 // Counts are what checkers add to the statistics of a run.
@@ -71,6 +75,7 @@ func (k *Checks) reset() {
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
 		Ledger: newLedger(p.Settings()), Rooms: newRoomLedger(p), attempts: map[commandID]attempts{},
+		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(), feed: newFeedCheck()}
 	for _, checker := range checkers {
 		if begin := checker().Begin; begin != nil {
@@ -81,6 +86,9 @@ func (k *Checks) reset() {
 
 // Output is called right after every step of a replica.
 func (k *Checks) Output(step view.Step) {
+	if step.Server.Out.Fatal == "" {
+		k.statusAgrees(step)
+	}
 	for _, look := range k.on.output {
 		look(step)
 	}
@@ -123,6 +131,7 @@ func (k *Checks) Replying(step view.Step) {
 	for _, look := range k.on.replying {
 		look(step)
 	}
+	k.lookedOver(step.Server)
 }
 
 // Saved is called when a disk has finished a save.

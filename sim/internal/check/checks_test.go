@@ -56,12 +56,25 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s := k.w.Leader()
 			k.Configs = append(k.Configs, &raft.Members{Index: 1})
 			k.order.seen[s.ID-1].members = nil
-			k.configured(s, &s.Status.Raft)
+			k.configured(s, replica.Tick{}, &s.Status.Raft)
 		}},
 		{"a follower takes itself for the only voter", "configuration", "could both decide", func(k *Checks) {
 			s := aFollower(k)
 			s.InForce().Voters, k.w = []raft.ID{s.ID}, changing{k.w}
 			k.intersect()
+		}},
+		{"a leader reads without its followers", "freshness", "no quorum has followed it", func(k *Checks) {
+			k.quorumBehind(k.w.Leader(), "a read", k.w.Now())
+		}},
+		{"a follower reads without its leader", "freshness", "no leader has confirmed", func(k *Checks) {
+			k.quorumBehind(aFollower(k), "a read", k.w.Now())
+		}},
+		{"a replica calls a copy its own rows", "quarantine", "counts its rows as its own", func(k *Checks) { k.facts[1].copy = true }},
+		{"a replica serves rows that it knows to be wrong", "quarantine", "is not in quarantine", func(k *Checks) { k.facts[1].condemned = true }},
+		{"a leader hands over for nothing", "liveness", "nobody has asked for that", func(k *Checks) {
+			s := k.w.Leader()
+			s.Status.Raft.Transfer = aFollower(k).ID
+			k.transfers(s, replica.Tick{})
 		}},
 		{"a follower obeys an old leader", "raft", "obeys n2, whose entries are of term", func(k *Checks) {
 			s := aFollower(k)
@@ -104,9 +117,9 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.asked(s, &raft.Message{Kind: raft.Vote, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term})
 		}},
 		{"another entry was committed here", "raft", "commits another entry", func(k *Checks) {
-			next := raft.Index(len(k.Log) + 1)
-			k.Log = append(k.Log, raft.Entry{Index: next, Chain: raft.Chain{'x'}})
-			k.since = append(k.since, 1)
+			s := k.w.Leader()
+			k.Log[s.Status.Raft.Commit-1].Chain[0]++
+			k.order.seen[s.ID-1].looked--
 		}},
 		{"a leader lacks what was committed", "completeness", "without the committed entry", func(k *Checks) {
 			k.Log[0].Chain[0]++

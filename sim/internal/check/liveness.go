@@ -15,7 +15,7 @@ func livenessChecker() Checker {
 		Name:   ofLiveness,
 		Demand: "after all has healed, everything that was promised comes true in time",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.askedToVote}
+			return Hooks{Output: k.askedToVote, Stepped: func(step view.Step) { k.transfers(step.Server, step.In) }}
 		},
 	}
 }

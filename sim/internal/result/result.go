@@ -71,6 +71,7 @@ type Stats struct {
 	LatencyHeat int        // like Heat, for the checker "latency" …
 	HungHeat    int        // … and "hung-disk"
 	Failovers   []Failover // if the plan asks for them
+	ChangeHeat  int        // like Heat, for timed changes of members
 }
 
 // EachHeat says of every time limit how near the run has come to it, in percent.
@@ -78,6 +79,7 @@ func (s *Stats) EachHeat(do func(name string, percent int)) {
 	s.Heat.Each(do)
 	do("latency", s.LatencyHeat)
 	do("hung-disk", s.HungHeat)
+	do("change", s.ChangeHeat)
 }
 
 // FaultCounts counts by kind.

@@ -40,7 +40,6 @@ type World interface {
 	Config(*Server) replica.Config              // what its replica runs with
 	FirstDisk() *disk.Disk                      // a new copy of what the founders began with in this epoch
 	LocalTime(*Server) time.Duration            // on its monotonic clock
-	KnownLevel(s *Server, of raft.ID) uint8     // the feature level that s has heard of a peer
 	Password(s *Server, c *replica.Call) string // that came with a call
 }
 

@@ -36,6 +36,11 @@ func Features() []world.Feature {
 		administrationFeature(),
 		settingsFeature(),
 		searchFeature(),
+		world.WrongJoins(),
+		world.SplitsInChanges(),
+		world.TimedChanges(),
+		world.Downgrades(),
+		world.Repairs(),
 	}
 }
 

@@ -55,7 +55,7 @@ func (w *World) heal() {
 		s.mendDisk()
 	}
 	for _, s := range w.Servers {
-		if s.Older {
+		if s.levelsBehind() > 0 {
 			s.crash()
 		}
 		switch {

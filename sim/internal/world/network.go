@@ -160,6 +160,7 @@ func (w *World) arrive(l *link, p *packet) {
 	}
 	if p.msg.Raft != nil {
 		s.knows(l.from).Hear(p.msg.Raft)
+		w.Checks.Arriving(&s.Server, p.msg.Raft, p.sent)
 	}
 	w.arrived(s, l, p)
 	w.noteLateTransfer(p)

@@ -118,6 +118,7 @@ func (w *World) recover() {
 		return
 	}
 	w.findAll(w.lost)
+	w.finishRepairs()
 	w.Checks.Settled()
 	w.settledOwn()
 }

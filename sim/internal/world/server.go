@@ -42,9 +42,10 @@ type Server struct {
 	held      []func()    // what waits for the end of a stall
 	dangers   dangers
 	restarts  replica.Restarts
-	looking   bool          // its shell watches the room on the disk …
-	looks     uint64        // … and has looked so often
-	had       *disk.Image   // what its disk held before it was rolled back
+	looking   bool        // its shell watches the room on the disk …
+	looks     uint64      // … and has looked so often
+	had       *disk.Image // what its disk held before it was rolled back
+	downgrade downgrade
 	known     known         // what it has seen of its peers; it survives its own lives
 	kept      replica.Kept  // what they may have seen
 	leaving   bool          // asked to resign …
@@ -87,6 +88,9 @@ func (s *Server) start() {
 	cfg := w.config(s)
 	cfg.StaleFor, cfg.CutOff = s.staleFor(), s.recallContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
+	if err != nil && s.upgradeIfTooOld() {
+		return
+	}
 	if err != nil {
 		w.Mark(coverage.RefusedDamaged, s.Name)
 		s.halt("recover: " + err.Error())
@@ -101,6 +105,7 @@ func (s *Server) start() {
 	s.born, s.untold, s.midway = w.now, false, nil
 	s.Status, s.FirstCommit = replica.Status{}, 0
 	s.tickAt = noTick
+	w.Checks.Born(&s.Server)
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
 	w.returned(s)
 	s.recallLevels()
@@ -130,7 +135,7 @@ func (w *World) config(s *Server) replica.Config {
 		Chunk: w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
-		KeepAway: time.Duration(w.Plan.Knobs.KeepAway),
+		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(),
 	}
 }
 
@@ -178,6 +183,9 @@ func (s *Server) take(in replica.Input) {
 		return
 	}
 	w := s.w
+	if w.noMachineFor(s, in) {
+		return
+	}
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied
@@ -201,7 +209,7 @@ func (s *Server) take(in replica.Input) {
 	if s.Status.Raft.Role != s.was.Role {
 		s.trouble(0)
 	}
-	if w.operators.active {
+	if w.operators.active && w.failure == nil {
 		s.learn(s.Machine.Members())
 		w.answerOperators(s)
 	}
@@ -230,7 +238,7 @@ func (s *Server) observe(step view.Step) {
 	w, known := s.w, len(s.w.Checks.Configs)
 	w.Checks.Stepped(step)
 	w.history.operated(w.Checks.TakeOperatorCommands())
-	w.rejoinPromoted(w.Checks.Configs[known-1:])
+	w.followConfigs(w.Checks.Configs[known-1:])
 	w.lively(s, step.In)
 	w.steppedOwn(s, step.In)
 	w.watchDigests(s, step.In)
@@ -327,7 +335,9 @@ func (s *Server) later(d time.Duration, name string, do func()) {
 func (s *Server) perform() {
 	w, out := s.w, &s.Out
 	for i := range out.Sends {
-		w.send(&out.Sends[i])
+		if int(out.Sends[i].To) <= len(w.Servers) { // else a checker has just failed for that member
+			w.send(&out.Sends[i])
+		}
 	}
 	if out.Save != nil {
 		s.save(out.Save)

@@ -278,6 +278,9 @@ func (s *Server) pause(err error, took time.Duration) time.Duration {
 // unless it is the head that is damaged.
 func (s *Server) stopFor(why string) {
 	w := s.w
+	if s.upgradeIfTooOld() {
+		return
+	}
 	if s.Disk.RowDamage() == "" && len(s.Disk.Readable()) == len(s.Disk.Log) {
 		s.halt(why)
 		return
@@ -294,6 +297,9 @@ func (s *Server) halt(why string) {
 	w := s.w
 	if !w.Checks.Halting(&s.Server, why) {
 		return
+	}
+	if w.atlas.repairable(s) {
+		w.fail("repair", "n%d stops for good, and the others could repair all that is damaged: %s", s.ID, why)
 	}
 	w.say(tape.Node(s.ID), "halts: %s", why)
 	w.Mark(coverage.HaltedForDamage, s.Name)

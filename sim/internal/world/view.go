@@ -76,8 +76,6 @@ func (o observed) FirstDisk() *disk.Disk {
 	return disk.New(o.w.chain, replica.Genesis(o.w.Plan.Settings()))
 }
 
-func (o observed) KnownLevel(s *view.Server, of raft.ID) uint8 { return o.server(s).knows(of).Level }
-
 func (o observed) Password(s *view.Server, c *replica.Call) string {
 	return o.server(s).passwords[call{c.Conn, c.ID}].old
 }

@@ -78,6 +78,7 @@ type World struct {
 	own   []watching // checks of the caller's
 	lossy []lossy    // faults of the caller's that lose packets
 
+	mixed       bool          // an older version was installed during the run
 	wentBack    bool          // all servers were put back to a copy
 	epoch       uint64        // of the cluster: a restore raises it
 	backup      *replica.Held // the last one; nil: none
