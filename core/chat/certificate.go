@@ -1,0 +1,404 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/row"
+)
+
+// Each name has a certificate of its own, so a name that fails holds up no other. A server orders the one for its own name, and any
+// server the one for the shared name. An order has three steps, and each is an entry of the log:
+//
+//  1. BeginOrder is taken only when an order is due. So of several servers that try at once, one orders.
+//  2. UpdateOrder with a token lets every server answer the CA's challenge. Only then does the server ask the CA to validate.
+//  3. UpdateOrder brings the certificate, or says why there is none.
+//
+// Pauses are in cluster time, so they outlast restarts and changes of leader, and no server's clock can shorten them.
+
+// Certificate is what the cluster has for one name.
+type Certificate struct {
+	Name string
+
+	Chain, Key              string // PEM; empty: there is none yet
+	NotBeforeMs, NotAfterMs int64  // Unix time
+	Directory               string // of the CA that has issued it
+	Proven                  string // the Addresses of the last order that the CA has validated
+	Wanted                  bool   // an operator has asked for a new one
+
+	// The rest is about the last order.
+
+	Order, Server, Up uint64 // Up: how many servers were up when it began
+	Addresses         string // as in BeginOrder
+	Open              bool
+	Token             string // of its challenge, while it is open
+	Time              int64  // cluster time at which it began, or ended
+	Error             string
+	Away              bool   // it failed before the CA had answered
+	Failures          uint64 // in a row, and with the same Away
+	HoldNs            int64  // the CA has asked for this pause
+
+	id          uint64 // the key of its row
+	validations validations
+}
+
+// validations are the cluster times at which the CA last validated or refused a name, the newest first; 0: never. Let's Encrypt
+// allows five failures an hour.
+type validations [5]int64
+
+func (v *validations) add(time int64) {
+	copy(v[1:], v[:])
+	v[0] = max(time, 1)
+}
+
+// Certificate gives the item for a name; the zero value if it was never ordered.
+func (d *Domain) Certificate(name string) Certificate {
+	if i := d.find(name); i >= 0 {
+		return d.Certificates[i]
+	}
+	return Certificate{}
+}
+
+func (d *Domain) find(name string) int {
+	return slices.IndexFunc(d.Certificates, func(c Certificate) bool { return c.Name == name })
+}
+
+// RenewAtMs is when two thirds of the certificate's life have passed.
+func (c Certificate) RenewAtMs() int64 { return c.NotBeforeMs + (c.NotAfterMs-c.NotBeforeMs)/3*2 }
+
+// The refusals of orders.
+const (
+	OrderNotDue Code = "E_ORDER_NOT_DUE"
+	OrderEnded  Code = "E_ORDER_ENDED"
+)
+
+// BeginOrder lets a server order the certificate for a name, if Domain.Wait allows it.
+type BeginOrder struct {
+	Name      string
+	Server    uint64
+	Order     uint64   // drawn by the server, so that it can repeat the command
+	DateMs    int64    // its wall clock
+	Addresses string   // that the name has as seen from there; empty: none, or not known
+	Up        []uint64 // the servers that it has a link to, and itself
+
+	BadRecords bool // it sees DNS records that are missing or wrong, so the order is likely to fail
+}
+
+func (c BeginOrder) info() Info {
+	return Info{Kind: 45, Name: "beginorder", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true}
+}
+
+func (c BeginOrder) appendTo(b []byte) []byte {
+	b = appendNumber(appendNumber(appendText(b, c.Name), c.Server), c.Order)
+	b = appendNumber(appendText(appendNumber(b, zigzag(c.DateMs)), c.Addresses), uint64(len(c.Up)))
+	for _, server := range c.Up {
+		b = appendNumber(b, server)
+	}
+	return appendFlag(b, c.BadRecords)
+}
+
+func (BeginOrder) decode(r *reader) Command {
+	return BeginOrder{Name: r.text(), Server: r.number(), Order: r.number(), DateMs: unzigzag(r.number()), Addresses: r.text(),
+		Up: readList(r, 1, r.number), BadRecords: r.flag()}
+}
+
+func (c BeginOrder) audit(*Outcome) string {
+	return fmt.Sprintf("began to order a certificate for %s, on n%d", c.Name, c.Server)
+}
+
+func (c BeginOrder) apply(s *State, x execution) {
+	if s.domain == nil {
+		x.out.Result.Code = NoDomain
+		return
+	}
+	cert := s.domain.Certificate(c.Name)
+	switch {
+	case cert.Open && cert.Order == c.Order: // a repeat
+	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order, s.domain.Wait(c, x.at.Time) > 0:
+		x.out.Result.Code = OrderNotDue
+	default:
+		cert.Name, cert.Order, cert.Server, cert.Up, cert.Addresses = c.Name, c.Order, c.Server, uint64(len(c.Up)), c.Addresses
+		cert.Open, cert.Token, cert.Time = true, "", x.at.Time
+		s.putDomain(s.domain.with(cert).withoutEnded(x.at.Time, c.DateMs))
+	}
+}
+
+// with gives the domain with a changed or a new item.
+func (d *Domain) with(cert Certificate) *Domain {
+	next := d.clone()
+	if i := d.find(cert.Name); i >= 0 {
+		next.Certificates[i] = cert
+		return next
+	}
+	if n := len(d.Certificates); n > 0 {
+		cert.id = d.Certificates[n-1].id + 1
+	}
+	next.Certificates = append(next.Certificates, cert)
+	return next
+}
+
+// withoutEnded drops what nobody renews: the certificates of removed servers and of earlier domains, once they have ended. One
+// server's date alone is not believed, so the certificate's life must also have passed in cluster time.
+func (d *Domain) withoutEnded(now, dateMs int64) *Domain {
+	d.Certificates = slices.DeleteFunc(d.Certificates, func(c Certificate) bool {
+		return c.NotAfterMs < dateMs && time.Duration(now-c.Time) > max(c.life(), 24*time.Hour)
+	})
+	return d
+}
+
+// OrderWithin is how long a server may work on an order. A little later another one may take over.
+const OrderWithin = 90 * time.Second
+
+// retryPauses follow the first, second and further failures in a row.
+var retryPauses = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour, 2 * time.Hour, 4 * time.Hour}
+
+// Wait says how long after the cluster time now an order is due. It is 0 or less if one is due.
+func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
+	cert := d.Certificate(c.Name)
+	if cert.Name == "" {
+		return 0
+	}
+	since, current := time.Duration(now-cert.Time), cert.Chain != "" && cert.Directory == d.Directory
+	wait := cert.retryWait(c, now)
+	if current { // a CA whose certificates last only hours expects more orders, and a long pause would outlast them
+		wait = min(wait, max(cert.life()/20, milliseconds(c.DateMs-cert.NotAfterMs)/2)-since)
+	}
+	if current && !cert.Wanted {
+		wait = max(wait, milliseconds(cert.RenewAtMs()-c.DateMs))
+		if cert.Error == "" && !cert.Open { // or a server whose clock is far ahead would renew without end
+			wait = max(wait, min(cert.life()/3, time.Hour)-since)
+		}
+	}
+	switch {
+	case cert.Open && slices.Contains(c.Up, cert.Server):
+		return max(wait, OrderWithin+30*time.Second-since)
+	case cert.Open:
+		return max(wait, 10*time.Second-since)
+	}
+	return max(wait, time.Duration(cert.HoldNs)-since)
+}
+
+// retryWait is the part of Wait that depends on failures. Of five validations in an hour, the last is kept for when something has
+// changed: the name's addresses, the servers that are up, or an operator's word. Two are kept while the records look bad.
+func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
+	again := next.Server == c.Server // another server's resolver may have other answers
+	changed := again && (next.Addresses != "" && next.Addresses != c.Addresses || uint64(len(next.Up)) > c.Up)
+	pause, anHour := time.Duration(0), len(c.validations)
+	switch {
+	case c.Failures == 0:
+	case c.Away:
+		if pause = min(5*time.Second<<min(c.Failures-1, 6), 5*time.Minute); again {
+			pause += 2 * time.Second // another server may have a route to the CA
+		}
+	case changed:
+		pause = 2 * time.Second
+	default:
+		pause, anHour = retryPauses[min(c.Failures, uint64(len(retryPauses)))-1], len(c.validations)-1
+	}
+	if next.BadRecords && c.Failures > 0 {
+		anHour = len(c.validations) - 2
+	}
+	wait := pause - time.Duration(now-c.Time)
+	if counted := c.validations[anHour-1]; counted != 0 {
+		wait = max(wait, time.Hour-time.Duration(now-counted))
+	}
+	return wait
+}
+
+func (c Certificate) life() time.Duration { return milliseconds(c.NotAfterMs - c.NotBeforeMs) }
+
+// milliseconds stops at about 30 years, so that sums do not overflow.
+func milliseconds(ms int64) time.Duration {
+	return time.Duration(min(max(ms, -1e12), 1e12)) * time.Millisecond
+}
+
+// UpdateOrder is the next step of an open order. With a Chain or an Error it ends the order. Otherwise it publishes Token.
+type UpdateOrder struct {
+	Name  string
+	Order uint64
+
+	Token string
+
+	Chain, Key              string
+	NotBeforeMs, NotAfterMs int64
+
+	Error  string
+	Away   bool  // the CA has not answered
+	HoldNs int64 // the pause that it asks for
+}
+
+func (c UpdateOrder) info() Info {
+	return Info{Kind: 46, Name: "updateorder", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true, Background: true,
+		Bytes: len(c.Chain) + len(c.Key) + len(c.Error)}
+}
+
+func (c UpdateOrder) appendTo(b []byte) []byte {
+	b = appendText(appendText(appendText(appendNumber(appendText(b, c.Name), c.Order), c.Token), c.Chain), c.Key)
+	b = appendNumber(appendNumber(b, zigzag(c.NotBeforeMs)), zigzag(c.NotAfterMs))
+	return appendNumber(appendFlag(appendText(b, c.Error), c.Away), zigzag(c.HoldNs))
+}
+
+func (UpdateOrder) decode(r *reader) Command {
+	return UpdateOrder{Name: r.text(), Order: r.number(), Token: r.text(), Chain: r.text(), Key: r.text(),
+		NotBeforeMs: unzigzag(r.number()), NotAfterMs: unzigzag(r.number()), Error: r.text(), Away: r.flag(), HoldNs: unzigzag(r.number())}
+}
+
+func (c UpdateOrder) audit(*Outcome) string {
+	switch {
+	case c.Chain != "":
+		return "got a certificate for " + c.Name
+	case c.Error != "":
+		return "got no certificate for " + c.Name + ": " + c.Error
+	}
+	return ""
+}
+
+// maxHold bounds a pause that a CA asks for. The longest of Let's Encrypt is a week.
+const maxHold = 7 * dayNs
+
+func (c UpdateOrder) apply(s *State, x execution) {
+	if s.domain == nil {
+		x.out.Result.Code = NoDomain
+		return
+	}
+	cert := s.domain.Certificate(c.Name)
+	switch {
+	case !cert.Open || cert.Order != c.Order:
+		x.out.Result.Code = OrderEnded
+		return
+	case c.Chain != "":
+		cert.Chain, cert.Key, cert.NotBeforeMs, cert.NotAfterMs = c.Chain, c.Key, c.NotBeforeMs, c.NotAfterMs
+		cert.Directory, cert.Wanted, cert.Failures = s.domain.Directory, false, 0
+		if cert.Token != "" { // else the CA has relied on an earlier validation
+			cert.Proven = cert.Addresses
+		}
+		cert.end(x.at.Time, UpdateOrder{})
+	case c.Error != "":
+		if cert.Token == "" && !c.Away {
+			cert.validations.add(x.at.Time)
+		}
+		if c.Away != cert.Away {
+			cert.Failures = 0
+		}
+		cert.Failures++
+		cert.end(x.at.Time, c)
+	case c.Token != cert.Token: // it counts from now on, because the server may die before it tells how it went
+		cert.Token = c.Token
+		cert.validations.add(x.at.Time)
+	}
+	s.putDomain(s.domain.with(cert))
+}
+
+func (c *Certificate) end(now int64, how UpdateOrder) {
+	c.Open, c.Token, c.Time = false, "", now
+	c.Error, c.Away, c.HoldNs = how.Error, how.Away, min(max(how.HoldNs, 0), maxHold)
+}
+
+// RenewCertificates has the servers order new certificates now, as far as the limits of the CA allow.
+type RenewCertificates struct{}
+
+func (RenewCertificates) info() Info {
+	return Info{Kind: 47, Name: "renewcertificates", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+func (RenewCertificates) appendTo(b []byte) []byte { return b }
+func (RenewCertificates) decode(*reader) Command   { return RenewCertificates{} }
+func (RenewCertificates) audit(*Outcome) string    { return "asked for new certificates" }
+
+func (RenewCertificates) apply(s *State, x execution) {
+	if s.domain == nil {
+		x.out.Result.Code = NoDomain
+		return
+	}
+	next := s.domain.clone()
+	for i := range next.Certificates {
+		next.Certificates[i].Wanted, next.Certificates[i].Failures = true, 0
+	}
+	s.putDomain(next)
+}
+
+var certificateTable = &row.Table{
+	Name: "certificate", Key: 1, Hot: true, Later: true,
+	Columns: slices.Concat(
+		numberColumns("id", "last_order", "server", "up", "failures"),
+		numberColumns("not_before", "not_after", "time", "hold", "validation1", "validation2", "validation3", "validation4", "validation5"),
+		numberColumns("wanted", "open", "away"),
+		blobColumns("name", "chain", "private_key", "directory", "proven", "addresses", "token", "error")),
+}
+
+// columns points at the fields, in the order of the table.
+func (c *Certificate) columns() []any {
+	v := &c.validations
+	return []any{
+		&c.id, &c.Order, &c.Server, &c.Up, &c.Failures,
+		&c.NotBeforeMs, &c.NotAfterMs, &c.Time, &c.HoldNs, &v[0], &v[1], &v[2], &v[3], &v[4],
+		&c.Wanted, &c.Open, &c.Away,
+		&c.Name, &c.Chain, &c.Key, &c.Directory, &c.Proven, &c.Addresses, &c.Token, &c.Error,
+	}
+}
+
+func (c Certificate) row() row.Row {
+	values := make([]row.Value, len(certificateTable.Columns))
+	for i, field := range c.columns() {
+		switch field := field.(type) {
+		case *uint64:
+			values[i].Int = int64(*field)
+		case *int64:
+			values[i].Int = *field
+		case *bool:
+			if *field {
+				values[i].Int = 1
+			}
+		case *string:
+			values[i].Str = *field
+		}
+	}
+	return row.Row{Table: certificateTable, Values: values}
+}
+
+func (s *State) loadCertificate(values []row.Value) error {
+	var c Certificate
+	for i, field := range c.columns() {
+		switch field := field.(type) {
+		case *uint64:
+			*field = uint64(values[i].Int)
+		case *int64:
+			*field = values[i].Int
+		case *bool:
+			*field = values[i].Int != 0
+		case *string:
+			*field = values[i].Str
+		}
+	}
+	d := s.domain
+	if d == nil || c.Name == "" || values[0].Int < 0 || slices.ContainsFunc(d.Certificates, func(o Certificate) bool { return o.Name == c.Name || o.id >= c.id }) {
+		return fmt.Errorf("certificate %d has no domain, no name of its own, or is out of order", c.id)
+	}
+	d.Certificates = append(d.Certificates, c) // nobody else has the domain yet
+	return nil
+}
+
+var certificateState = &table{
+	Table: certificateTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadCertificate,
+	rows: func(s *State, each func(row.Row)) {
+		for _, c := range s.certificates() {
+			each(c.row())
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		for _, c := range s.certificates() {
+			if c.id == key[0] {
+				return c.row(), true
+			}
+		}
+		return row.Row{}, false
+	},
+}
+
+func (s *State) certificates() []Certificate {
+	if s.domain == nil {
+		return nil
+	}
+	return s.domain.Certificates
+}

@@ -1,0 +1,178 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// Domain is the name under which a cluster serves its page, with the certificates that it gets by ACME (RFC 8555). It has private
+// keys, so no query gives it to a client. It never changes: a command makes a new one, and so other goroutines may read it.
+type Domain struct {
+	Name       string // that all servers share. Each also has one below it: see ServerName
+	Directory  string // the URL of the CA's directory
+	Root       string // PEM: what the CA's own TLS certificate may be signed by, besides the system's roots
+	AccountKey string
+
+	// Certificates has an item for each name that was ordered. Those of an earlier Name stay until they end.
+	Certificates []Certificate
+}
+
+// Domain is nil if the cluster has none.
+func (s *State) Domain() *Domain { return s.domain }
+
+// ServerName is the name of one server.
+func (d *Domain) ServerName(server uint64) string { return fmt.Sprintf("n%d.%s", server, d.Name) }
+
+// LetsEncrypt is the directory of a domain for which no other was named.
+const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+
+// The refusals of the commands for domains and certificates.
+const (
+	BadDomain Code = "E_BAD_DOMAIN"
+	NoDomain  Code = "E_NO_DOMAIN"
+)
+
+// SetDomain gives the cluster a domain, changes it, or with an empty Name forgets it and all its keys. An empty Directory keeps the
+// present CA. AccountKey is taken only if the CA is new.
+type SetDomain struct{ Name, Directory, Root, AccountKey string }
+
+func (c SetDomain) info() Info {
+	return Info{Kind: 44, Name: "setdomain", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true,
+		Bytes: len(c.Directory) + len(c.Root) + len(c.AccountKey)}
+}
+
+func (c SetDomain) appendTo(b []byte) []byte {
+	return appendText(appendText(appendText(appendText(b, c.Name), c.Directory), c.Root), c.AccountKey)
+}
+
+func (SetDomain) decode(r *reader) Command {
+	return SetDomain{Name: r.text(), Directory: r.text(), Root: r.text(), AccountKey: r.text()}
+}
+
+func (c SetDomain) audit(*Outcome) string {
+	if c.Name == "" {
+		return "turned the domain off"
+	}
+	return "set the domain to " + c.Name
+}
+
+const (
+	maxDomainName = 240      // of DNS's 253, the rest is for a server's label
+	maxPEM        = 64 << 10 // of a chain, a key or roots
+)
+
+// Check says why the cluster would refuse the command.
+func (c SetDomain) Check() error {
+	labels := strings.Split(c.Name, ".")
+	switch {
+	case c.Name == "":
+		return nil
+	case len(c.Name) > maxDomainName || len(labels) < 2 || slices.ContainsFunc(labels, badLabel) || strings.Trim(labels[len(labels)-1], "0123456789") == "":
+		return fmt.Errorf("the domain is %.80q, want a DNS name such as chat.example.com, without a port, a path or a wildcard", c.Name)
+	case len(c.Directory) > maxPEM || len(c.Root) > maxPEM || len(c.AccountKey) > maxPEM:
+		return fmt.Errorf("the CA's address and its root may have %d bytes each", maxPEM)
+	}
+	return nil
+}
+
+func badLabel(label string) bool {
+	return label == "" || len(label) > 63 || strings.Trim(label, "-") != label || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != ""
+}
+
+func (c SetDomain) apply(s *State, x execution) {
+	switch {
+	case c.Check() != nil || c.Name != "" && c.AccountKey == "":
+		x.out.Result.Code = BadDomain
+	case c.Name == "":
+		s.putDomain(nil)
+	case s.domain == nil && c.Directory == "":
+		s.putDomain(&Domain{Name: c.Name, Directory: LetsEncrypt, AccountKey: c.AccountKey})
+	case s.domain == nil:
+		s.putDomain(&Domain{Name: c.Name, Directory: c.Directory, Root: c.Root, AccountKey: c.AccountKey})
+	default:
+		s.putDomain(s.domain.changedBy(c))
+	}
+}
+
+// changedBy keeps all certificates, so the page goes on while the new name or the new CA does not work.
+func (d *Domain) changedBy(c SetDomain) *Domain {
+	next := d.clone()
+	next.Name = c.Name
+	if c.Directory == "" || c.Directory == d.Directory && c.Root == d.Root {
+		return next
+	}
+	next.Directory, next.Root = c.Directory, c.Root
+	if c.Directory != d.Directory {
+		next.AccountKey = c.AccountKey
+	}
+	for i := range next.Certificates {
+		cert := &next.Certificates[i]
+		if cert.Failures = 0; c.Directory != d.Directory { // what the old CA has said and counted does not matter
+			cert.Open, cert.Token, cert.Error, cert.HoldNs, cert.validations = false, "", "", 0, validations{}
+		}
+	}
+	return next
+}
+
+func (d *Domain) clone() *Domain {
+	next := *d
+	next.Certificates = slices.Clone(d.Certificates)
+	return &next
+}
+
+// putDomain replaces the domain. Its rows are few and change seldom, so all are written again.
+func (s *State) putDomain(next *Domain) {
+	for _, d := range []*Domain{s.domain, next} {
+		if d == nil {
+			continue
+		}
+		s.touchRow(domainTable, rowKey{})
+		for i := range d.Certificates {
+			s.touchRow(certificateTable, rowKey{d.Certificates[i].id})
+		}
+	}
+	s.domain = next
+}
+
+// domainTable has one row, or none.
+var domainTable = &row.Table{
+	Name: "domain", Key: 1, Hot: true, Later: true,
+	Columns: slices.Concat(numberColumns("id"), blobColumns("name", "directory", "root", "account_key")),
+}
+
+func blobColumns(names ...string) (list []row.Column) {
+	for _, name := range names {
+		list = append(list, row.Column{Name: name, Kind: row.Blob})
+	}
+	return list
+}
+
+var domainState = &table{
+	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is set or loaded
+	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, salvage: salvagedAtTeams((*State).loadDomain),
+	rows: func(s *State, each func(row.Row)) {
+		if r, ok := s.domainRow(rowKey{}); ok {
+			each(r)
+		}
+	},
+}
+
+func (s *State) domainRow(rowKey) (row.Row, bool) {
+	d := s.domain
+	if d == nil {
+		return row.Row{}, false
+	}
+	return row.Row{Table: domainTable, Values: []row.Value{row.I(0), row.S(d.Name), row.S(d.Directory), row.S(d.Root), row.S(d.AccountKey)}}, true
+}
+
+func (s *State) loadDomain(v []row.Value) error {
+	d := &Domain{Name: v[1].Str, Directory: v[2].Str, Root: v[3].Str, AccountKey: v[4].Str}
+	if v[0].Int != 0 || d.Name == "" || d.Directory == "" || d.AccountKey == "" || (SetDomain{Name: d.Name}).Check() != nil {
+		return fmt.Errorf("row %d is no domain with a CA and a key", v[0].Int)
+	}
+	s.domain = d
+	return nil
+}
