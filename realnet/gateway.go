@@ -18,7 +18,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	grpcpeer "google.golang.org/grpc/peer"
 
+	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/internal/certs"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/pages"
@@ -82,6 +85,9 @@ func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) 
 
 // Pages is what the members have told each other about their pages.
 func (g *Gateway) Pages() *pages.Directory { return g.server.pages }
+
+// Certificates is the cluster's domain, with the means to get its certificates.
+func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }
 
 // Secret derives a key that only this server has, and that outlasts restarts.
 func (g *Gateway) Secret(purpose string) []byte {
@@ -294,4 +300,42 @@ func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
 		}
 	}
 	return origin
+}
+
+// newCerts connects package certs to a server.
+func newCerts(s *Server) *certs.Cluster {
+	c := &certs.Cluster{Self: uint64(s.home.ID), Dir: s.cfg.Dir, Log: s.log, Warn: s.warn, Look: s.situation}
+	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
+	c.Decide = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
+		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
+		return chat.Code(r.Code), err
+	}
+	c.Publish(nil)
+	return c
+}
+
+// noteDomain lets the page see the domain in force. While the rows are fetched again, the last known certificates stay.
+func (s *Server) noteDomain() {
+	if s.machine.Settings() != (chat.Settings{}) {
+		s.certs.Publish(s.machine.Chat().Domain())
+	}
+}
+
+func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
+	clusterTime := make(chan int64, 1)
+	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})
+	select {
+	case now.Time = <-clusterTime:
+	case <-s.over:
+		return now, false
+	case <-ctx.Done():
+		return now, false
+	}
+	now.Level = uint8(s.level.Load())
+	for _, m := range s.roster.now().Servers {
+		p, note := s.roster.peer(m.ID), s.pages.View().Notes[uint64(m.ID)]
+		up := m.ID == s.home.ID || p != nil && p.linked.Load() > 0
+		now.Members = append(now.Members, certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
+	}
+	return now, true
 }

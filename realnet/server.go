@@ -23,6 +23,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/buildinfo"
+	"parley/realnet/internal/certs"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/heap"
 	"parley/realnet/internal/logfilter"
@@ -143,6 +144,7 @@ type Server struct {
 	page      atomic.Value // string: see Gateway.Announce
 	pageTaken atomic.Value // string: see Gateway.PortTaken
 	pages     *pages.Directory
+	certs     *certs.Cluster
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -207,7 +209,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		over: make(chan struct{}), ending: make(chan struct{}), hung: make(chan struct{}),
 	}
 	s.aborted, s.abort = context.WithCancel(context.Background())
-	s.pages = openPages(s)
+	s.pages, s.certs = openPages(s), newCerts(s)
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)
 	s.lineage = newLineage(s)
@@ -262,6 +264,7 @@ func (s *Server) recover() error {
 	s.settings.Store(&s.home.Settings)
 	s.helpContact.Store(new(""))
 	s.noteSettings()
+	s.noteDomain()
 	s.logIgnored()
 	s.index = s.newIndex(&rec)
 	return nil
@@ -307,6 +310,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	helpers.Go(func() { s.savePages(dialing) })
+	helpers.Go(func() { s.certs.TakeRequest(dialing) })
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}

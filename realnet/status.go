@@ -48,6 +48,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.Page, _ = l.page.Load().(string)
 	reply.PageTaken, _ = l.pageTaken.Load().(string)
 	reply.PageAddress = l.pages.View().Own().GetAddress()
+	l.certs.Describe(reply)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

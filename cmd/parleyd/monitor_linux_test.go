@@ -1,19 +1,25 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
+	"parley/realnet/monitor"
 	"parley/realnet/realnettest"
+	"parley/realnet/wire"
 )
 
 var prometheus = flag.String("prometheus", "", "the `program` for TestAlerts")
@@ -96,7 +102,18 @@ func TestAlerts(t *testing.T) {
 	start(0, "--backups", backups, "--backup-every", "2s")
 	start(1)
 	start(2)
-	await := startPrometheus(t, metrics)
+	// A real server with a domain would ask a resolver, so a fourth target has only a status.
+	var certificate atomic.Pointer[wire.CertificateStatus]
+	certify := func(daysLeft int, failure string) {
+		end := time.Now().AddDate(0, 0, daysLeft)
+		certificate.Store(&wire.CertificateStatus{Name: "chat.test", NotBeforeMs: end.AddDate(0, 0, -90).UnixMilli(), NotAfterMs: end.UnixMilli(), Error: failure})
+	}
+	certify(20, "")
+	fourth := httptest.NewServer(monitor.Handler(func(context.Context) (*wire.StatusReply, error) {
+		return &wire.StatusReply{Leader: 1, Free: 1 << 40, Certificates: []*wire.CertificateStatus{certificate.Load()}}, nil
+	}, false))
+	defer fourth.Close()
+	await := startPrometheus(t, append(metrics, fourth.Listener.Addr().String()))
 	fires := func(alert string) {
 		t.Helper()
 		await(`ALERTS{alertstate="firing",alertname="Parley` + alert + `"}`)
@@ -113,7 +130,11 @@ func TestAlerts(t *testing.T) {
 		await(panel.Targets[0].Expr)
 	}
 	t.Log(len(dashboard.Panels), "panels have data")
-	await(`sum(parley_ready) == 3 and absent(ALERTS)`)
+	await(`sum(parley_ready) == 4 and absent(ALERTS)`)
+
+	certify(13, "the CA refuses")
+	fires("CertificateNotRenewed")
+	fires("CertificateEnds")
 
 	realnettest.Until(t, "a file in the way", func() bool { return os.RemoveAll(backups) == nil && os.WriteFile(backups, nil, 0o600) == nil })
 	fires("BackupMissing")

@@ -42,6 +42,9 @@ type view struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
+	Domain       *domainView       `json:"domain,omitempty"`
+	Certificates []certificateView `json:"certificates,omitempty"`
+
 	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
 	topics    map[string]string // of the members' problems, by text
 	leading   time.Duration
@@ -126,6 +129,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
 	v.findLinks(replies)
 	v.findRollbacks(replies)
 	v.findPages(replies)
+	v.findDomain(replies)
 	v.compare()
 	v.weigh()
 	return v
@@ -387,6 +391,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	v.printKeys(w)
 	v.printRollbacks(w)
 	v.printPages(w)
+	v.printDomain(w, false)
 	if slices.ContainsFunc(v.Members, func(m memberView) bool { return m.DetailsHidden }) {
 		fmt.Fprintln(w, detailsHint)
 	}

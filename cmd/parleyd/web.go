@@ -15,12 +15,15 @@ import (
 
 	"parley/realnet"
 	"parley/realnet/web"
+	"parley/realnet/wire"
 )
 
 // webFlags are the flags of serve for the page.
 type webFlags struct {
 	cfg   web.Config
 	serve func(context.Context, *realnet.Gateway) // set by check; nil: no page
+
+	domain domainFlags
 }
 
 func (f *webFlags) add(fl *pflag.FlagSet) {
@@ -30,9 +33,14 @@ func (f *webFlags) add(fl *pflag.FlagSet) {
 	fl.StringSliceVar(&f.cfg.Proxies, "web-proxy", nil, "`addresses` or networks of proxies in front of the page, whose X-Forwarded-For is believed")
 	fl.StringVar(&f.cfg.URL, "web-url", "", "the `https://NAME` under which people open the page, for invites (default: from the certificate)")
 	fl.StringVar(&f.cfg.Name, "web-name", "", "this server's own `NAME[:PORT]` under that of --web-url, such as n1.chat.example.com; pages turn to it when their server fails")
+	f.domain.add(fl)
+	fl.StringVar(&f.cfg.DomainListen, "domain-listen", "", "`host:port` at which this server serves the cluster's domain (default :443)")
 }
 
 func (f *webFlags) check() error {
+	if err := f.domain.check(); err != nil {
+		return err
+	}
 	if f.cfg.Listen == "off" {
 		return nil
 	}
@@ -59,18 +67,26 @@ func dnsAdvice(data string, servers []string) (lines string) {
 
 // anyPage is the URL of a page that begins with scheme, from the first server that names one. It is empty if none does in time.
 func anyPage(ctx context.Context, keys realnet.ClusterKeys, servers []string, scheme string, within time.Duration) string {
+	return firstAnswer(ctx, keys, servers, within, func(status *wire.StatusReply) (string, bool) {
+		return status.GetPage(), strings.HasPrefix(status.GetPage(), scheme)
+	})
+}
+
+// firstAnswer asks all servers for their status, and gives the first text that pick finds in one. The status of a server that does
+// not answer in time is nil.
+func firstAnswer(ctx context.Context, keys realnet.ClusterKeys, servers []string, within time.Duration, pick func(*wire.StatusReply) (string, bool)) string {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	pages := make(chan string, len(servers))
+	answers := make(chan *wire.StatusReply, len(servers))
 	for _, address := range servers {
 		go func() { // ends with ctx
 			status, _ := keys.AskStatus(ctx, address)
-			pages <- status.GetPage()
+			answers <- status
 		}()
 	}
 	for range servers {
-		if page := <-pages; strings.HasPrefix(page, scheme) {
-			return page
+		if text, ok := pick(<-answers); ok {
+			return text
 		}
 	}
 	return ""

@@ -30,3 +30,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A backup has failed, is lost or is overdue, or no server makes backups. Run parleyd status."
+      - alert: ParleyCertificateNotRenewed
+        expr: max by (name) (parley_certificate_order_failed) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The orders for the certificate of {{ $labels.name }} fail. Run parleyd status."
+      - alert: ParleyCertificateEnds
+        expr: parley_certificate_expiry_timestamp_seconds - time() < clamp_max(parley_certificate_lifetime_seconds / 4, 14 * 86400)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of {{ $labels.name }} on {{ $labels.instance }} ends soon, has ended, or is missing. Run parleyd status."

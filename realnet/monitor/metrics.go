@@ -52,6 +52,13 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
 		}
 	}
+	for _, c := range r.GetCertificates() {
+		name := prometheus.Labels{"name": c.GetName()}
+		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds", "When a certificate of the page ends; 0 if there is none yet.",
+			float64(c.GetNotAfterMs())/1e3, name)
+		put(prometheus.GaugeValue, "certificate_lifetime_seconds", "Its whole life.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
+		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last order for it has failed.", one(c.GetError() != ""), name)
+	}
 	for _, m := range r.GetMembers() {
 		if m.GetId() != r.GetId() {
 			put(prometheus.GaugeValue, "peer_linked", "1 if a member has a link to this server.", one(m.GetLinked()),

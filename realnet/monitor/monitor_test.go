@@ -24,6 +24,8 @@ func TestEndpoints(t *testing.T) {
 		{&wire.StatusReply{Leader: 1, Quarantine: replica.Joining}, nil, 200, 503, "parley_damaged 0"},
 		{&wire.StatusReply{Leader: 1, Full: true, ShortOfSpace: true}, nil, 200, 503, "parley_disk_short 1"},
 		{&wire.StatusReply{Leader: 1, Resigning: true, ClusterName: "a\"\n"}, nil, 200, 503, `cluster="a\"\n"`},
+		{&wire.StatusReply{Leader: 1, Certificates: []*wire.CertificateStatus{{Name: "a"}, {Name: "b", NotAfterMs: 7000}}}, nil, 200, 200,
+			`parley_certificate_expiry_timestamp_seconds{name="b"} 7`},
 		{nil, ErrNotOpen, 200, 503, "parley_running 0"},
 		{nil, context.DeadlineExceeded, 503, 503, "parley_running 0"},
 	} {

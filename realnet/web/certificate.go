@@ -11,6 +11,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"parley/realnet"
+	"parley/realnet/wire"
 )
 
 // certificate is a key pair in two files that somebody else renews.
@@ -51,15 +54,21 @@ func (c *certificate) config() *tls.Config {
 	}}
 }
 
-// watch keeps the warnings up to date until ctx ends.
-func (c *certificate) watch(ctx context.Context, warn func(topic, text string)) {
+// watch keeps the server's status up to date until ctx ends.
+func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
 	for pause(ctx, time.Second) {
-		c.warn(warn, time.Now())
+		c.report(g)
 	}
 }
 
-// warn begins and ends the warnings about the certificate. Each has a topic of its own, so each is logged when it begins.
-func (c *certificate) warn(warn func(topic, text string), now time.Time) {
+func (c *certificate) report(g *realnet.Gateway) {
+	leaf := c.warn(g.Warn, time.Now())
+	name := cmp.Or(certifiedHost(leaf, nil), strings.Join(leaf.DNSNames, " "), c.certFile)
+	g.Certificates().ShowCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(), NotAfterMs: leaf.NotAfter.UnixMilli()})
+}
+
+// warn begins and ends the warnings about the certificate, and returns it. Each has a topic of its own, so each is logged when it begins.
+func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.Certificate {
 	var unusable, invalid, ending string
 	pair, err := c.load()
 	if err != nil {
@@ -89,6 +98,7 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) {
 	warn("certificate files", unusable)
 	warn("certificate invalid", invalid)
 	warn("certificate ending", ending)
+	return pair.Leaf
 }
 
 // endsSoon is how long before its end a certificate causes a warning. One that lasts only days does so in its last quarter,

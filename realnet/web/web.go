@@ -39,6 +39,9 @@ type Config struct {
 	// Name is this server's own name under that of URL, such as n1.chat.example.com. It may have a port; the default is that of
 	// URL. Pages turn to these names when their server fails. Empty: they do not turn to this server.
 	Name string
+
+	// DomainListen is the host:port at which the cluster's domain is served, while it has one. Empty: port 443 of all addresses.
+	DomainListen string
 }
 
 // Site is a checked Config.
@@ -121,17 +124,23 @@ func parseNetwork(text string) (netip.Prefix, error) {
 }
 
 func (s *Site) checkListen() error {
-	if s.cfg.Listen == "" {
-		return nil
-	}
-	_, port, _ := net.SplitHostPort(s.cfg.Listen)
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+	switch {
+	case s.cfg.DomainListen != "" && !hasPort(s.cfg.DomainListen):
+		return fmt.Errorf("--domain-listen is %q, want host:port", s.cfg.DomainListen)
+	case s.cfg.Listen == "":
+	case !hasPort(s.cfg.Listen):
 		return fmt.Errorf("--web is %q, want host:port or off", s.cfg.Listen)
-	}
-	if !isLoopback(s.cfg.Listen) && s.cert == nil && len(s.proxies) == 0 {
-		return fmt.Errorf("--web %s would take passwords from other machines in clear text: add --web-cert and --web-key, or --web-proxy", s.cfg.Listen)
+	case !isLoopback(s.cfg.Listen) && s.cert == nil && len(s.proxies) == 0:
+		return fmt.Errorf("--web %s would take passwords from other machines in clear text: add --web-cert and --web-key, or --web-proxy. "+
+			"A domain needs no --web: its address is --domain-listen", s.cfg.Listen)
 	}
 	return nil
+}
+
+func hasPort(address string) bool {
+	_, port, _ := net.SplitHostPort(address)
+	_, err := strconv.ParseUint(port, 10, 16)
+	return err == nil
 }
 
 const (
@@ -143,25 +152,35 @@ const (
 
 // Serve is for realnet.ServerConfig.Web. It returns when ctx has ended and all its requests have.
 func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	var page announcer
+	watching.Go(func() { s.followDomain(ctx, g, &page) })
 	l := s.listen(ctx, g)
 	if l == nil {
 		return
 	}
-	page := s.url(l.Addr(), g)
-	h := newHandler(s, g, page)
-	var watching sync.WaitGroup
-	defer watching.Wait()
+	h := newHandler(s, g, s.url(l.Addr(), g))
 	if s.cert != nil {
-		s.cert.warn(g.Warn, time.Now())
-		watching.Go(func() { s.cert.watch(ctx, g.Warn) })
+		s.cert.report(g)
+		watching.Go(func() { s.cert.watch(ctx, g) })
 	}
-	h.tellPeers()
+	page.set(&page.ofFlags, h)
 	watching.Go(func() { h.rotateTicketKeys(ctx) })
-	g.Announce(page)
-	g.Logger().Info("chat in a browser", "url", page, "listen", l.Addr().String())
+	g.Logger().Info("chat in a browser", "url", h.page, "listen", l.Addr().String())
 	if l = g.Limit(l, s.isProxy); s.cert != nil {
 		l = tls.NewListener(l, s.cert.config())
 	}
+	h.serve(ctx, l)
+}
+
+// serve returns when ctx has ended and all requests have.
+func (h *handler) serve(ctx context.Context, l net.Listener) {
+	serveHTTP(ctx, h.gateway, l, h)
+	h.serving.Lock() // for good
+}
+
+func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.Handler) {
 	server := &http.Server{
 		Handler: h, ReadTimeout: requestWithin, WriteTimeout: answerWithin, IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
 		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug), // anybody can cause these
@@ -172,7 +191,6 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 		g.Logger().Warn("the page takes no more connections", "err", err)
 	}
 	<-ctx.Done()
-	h.serving.Lock() // for good
 }
 
 // handler answers requests during one life of a server.
@@ -182,6 +200,7 @@ type handler struct {
 	routes  http.ServeMux
 	serving sync.RWMutex // read-locked by each request; http.Server does not wait for WebSockets
 
+	page      string // the URL that people open
 	address   string // at which browsers reach this server alone; empty: there is none
 	cookieKey []byte // seals the cookie of Site.ownName
 	tickets   ticketKeys
@@ -194,6 +213,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
+	h.page = page
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+readyPath, h.ready)
 	h.routes.HandleFunc("OPTIONS /api/", h.ownPageOnly(preflight))

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/realnet/realnettest"
+)
+
+// A server with a page would look the domain up, so these tests run none. .ci/domain has the rest.
+
+// A bad domain or CA is refused before anything is made.
+func TestBadDomainFlags(t *testing.T) {
+	t.Parallel()
+	dir, text := filepath.Join(t.TempDir(), "n1"), filepath.Join(t.TempDir(), "text")
+	if err := os.WriteFile(text, []byte("no certificate"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for flags, want := range map[string]string{
+		"--domain 10.0.0.1":                                                    "want a DNS name",
+		"--domain a.test:8443":                                                 "without a port",
+		"--acme-directory https://ca.test":                                     "name the domain",
+		"--domain a.test --acme-directory http://ca.test":                      "want a URL such as https://",
+		"--domain a.test --acme-root " + text:                                  "needs --acme-directory",
+		"--domain a.test --acme-directory https://ca.test --acme-root " + text: "neither a certificate nor a key",
+		"--domain a.test --domain-listen 443":                                  "want host:port",
+		"--domain a.test --web :443":                                           "its address is --domain-listen",
+	} {
+		says(t, exitUsage, want, append([]string{"init", "--data", dir}, strings.Fields(flags)...)...)
+	}
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("the directory was made")
+	}
+}
+
+// The domain of init reaches the cluster once: what an operator sets later outlasts a restart.
+func TestDomainOfInit(t *testing.T) {
+	t.Parallel()
+	s := found(t, 1, "--domain", "https://Chat.Example.Test/", "--acme-directory", "https://127.0.0.1:1/dir")
+	serve := func(want string, flags ...string) {
+		s.launch(0, parleyd(append([]string{"serve", "--data", s.dirs[0], "--web", "off"}, flags...)...))
+		s.leader()
+		realnettest.Until(t, want, func() bool {
+			_, out, problem := outcome(t, "domain", "--data", s.dirs[0])
+			_, waits := os.Stat(filepath.Join(s.dirs[0], "domain-request.json"))
+			return strings.Contains(out+problem, want) && waits != nil
+		})
+	}
+	serve("domain chat.example.test, with certificates from https://127.0.0.1:1/dir")
+	says(t, exitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.dirs[0])
+	s.kill(0)
+	serve("domain next.test, with certificates from https://127.0.0.1:1/dir")
+	s.kill(0)
+	serve("has no domain", "--domain", "off")
+	says(t, exitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.dirs[0])
+}

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// domainView is the cluster's domain. What is wrong with it is also among the servers' warnings.
+type domainView struct {
+	Name      string       `json:"name"`
+	Directory string       `json:"acme_directory"` // empty: the cluster has not taken the domain yet
+	Records   []recordView `json:"records"`
+}
+
+type recordView struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Value  string `json:"value"`
+	Server string `json:"server"` // empty: it leads to none
+	State  string `json:"state"`  // ok, missing, wrong, unknown
+}
+
+// certificateView is a certificate that some servers serve. Dates are Unix milliseconds, and 0 if there is none yet.
+type certificateView struct {
+	Name      string   `json:"name"`
+	Servers   []string `json:"servers"`
+	NotBefore int64    `json:"not_before_ms"`
+	NotAfter  int64    `json:"not_after_ms"`
+	RenewAt   int64    `json:"renew_at_ms"` // 0: it is from --web-cert, and somebody else renews it
+	Ordering  bool     `json:"ordering"`
+	Error     string   `json:"error,omitempty"` // of the last order
+	RetryInMs int64    `json:"retry_in_ms,omitempty"`
+}
+
+func (v *view) findDomain(replies map[uint64]*wire.StatusReply) {
+	for _, m := range v.Members {
+		id, _ := realnet.ParseNode(m.ID)
+		r := replies[uint64(id)]
+		for _, c := range r.GetCertificates() {
+			v.addCertificate(m.ID, c)
+		}
+		d := r.GetDomain()
+		if d != nil && v.Domain == nil {
+			v.Domain = &domainView{d.GetName(), d.GetDirectory(), []recordView{}}
+		}
+		for _, record := range d.GetRecords() {
+			server := either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
+			if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), server, record.GetState()}); !slices.Contains(v.Domain.Records, next) {
+				v.Domain.Records = append(v.Domain.Records, next)
+			}
+		}
+	}
+}
+
+func (v *view) addCertificate(server string, c *wire.CertificateStatus) {
+	i := slices.IndexFunc(v.Certificates, func(known certificateView) bool {
+		return known.Name == c.GetName() && known.NotAfter == c.GetNotAfterMs()
+	})
+	if i < 0 {
+		v.Certificates = append(v.Certificates, certificateView{c.GetName(), []string{server}, c.GetNotBeforeMs(), c.GetNotAfterMs(), c.GetRenewAtMs(),
+			c.GetOrdering(), c.GetError(), c.GetRetryInMs()})
+		return
+	}
+	known := &v.Certificates[i]
+	known.Servers, known.RetryInMs = append(known.Servers, server), min(known.RetryInMs, c.GetRetryInMs())
+}
+
+// printDomain leaves out the records that are right, unless all are asked for.
+func (v *view) printDomain(w io.Writer, all bool) {
+	if d := v.Domain; d != nil {
+		fmt.Fprintf(w, "domain %s, %s\n", d.Name, either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
+		for _, r := range d.Records {
+			if all || r.State != "ok" {
+				fmt.Fprintf(w, "DNS record %s %s %s, for %s: %s\n", r.Name, r.Type, r.Value, cmp.Or(r.Server, "no server"),
+					either(r.State == "unknown", "could not be checked from there", r.State))
+			}
+		}
+	}
+	for _, c := range v.Certificates {
+		fmt.Fprintf(w, "certificate of %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
+	}
+}
+
+func (c certificateView) describe(now time.Time) string {
+	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }
+	text := either(c.NotAfter == 0, "none yet", either(c.NotAfter < now.UnixMilli(), "ENDED on ", "ends on ")+date(c.NotAfter))
+	switch {
+	case c.Ordering:
+		text += ", an order is under way"
+	case c.Error != "" || c.RetryInMs > 0:
+		text += fmt.Sprintf(", next try in %v", (time.Duration(c.RetryInMs) * time.Millisecond).Round(time.Second))
+	case c.RenewAt != 0:
+		text += ", renewal from " + date(c.RenewAt)
+	}
+	return text
+}

@@ -1,0 +1,101 @@
+// Package certs gets and renews the certificates of a cluster's domain by ACME, answers the CA's challenges, and checks the DNS
+// records. Who orders, and when, is decided in core/chat/certificate.go. docs/domain.md is the manual.
+package certs
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet/wire"
+)
+
+// Cluster is what one server knows of its cluster's domain, and how it changes that. It is safe for concurrent use.
+type Cluster struct {
+	Self uint64
+	Dir  string // the server's
+	Log  *slog.Logger
+	Warn func(topic, text string) // an empty text ends the topic's warning
+
+	// Decide gives a command of an operator, and returns once this server has applied it.
+	Decide func(context.Context, chat.Command) (chat.Code, error)
+	// CatchUp waits until this server has applied all that was acknowledged before, or ctx ends.
+	CatchUp func(context.Context)
+	// Look fails only if the server is stopping.
+	Look func(context.Context) (Situation, bool)
+
+	domain    atomic.Pointer[version]
+	requested atomic.Pointer[chat.SetDomain] // see TakeRequest
+	report    atomic.Pointer[report]
+}
+
+// Situation is the cluster at one moment, as one server sees it.
+type Situation struct {
+	Time    int64 // cluster time
+	Level   uint8
+	Members []Member
+}
+
+// Member is a server of the cluster.
+type Member struct {
+	ID      uint64
+	Address string // host:port, for the other servers
+	Up      bool
+	Shared  string // the origin that it shares with others: see wire.PageNote
+}
+
+type version struct {
+	domain   *chat.Domain
+	outdated chan struct{}
+}
+
+type report struct {
+	certificates []*wire.CertificateStatus
+	records      []*wire.DNSRecord
+}
+
+// Publish takes the domain as it is applied. One goroutine calls it, first before any other method.
+func (c *Cluster) Publish(d *chat.Domain) {
+	if old := c.domain.Load(); old == nil {
+		c.domain.Store(&version{d, make(chan struct{})})
+	} else if old.domain != d {
+		close(c.domain.Swap(&version{d, make(chan struct{})}).outdated)
+	}
+}
+
+// Domain gives the present domain, or nil, and a channel that is closed when anything in it changes.
+func (c *Cluster) Domain() (*chat.Domain, <-chan struct{}) {
+	v := c.domain.Load()
+	return v.domain, v.outdated
+}
+
+// ShowCertificate puts a certificate that somebody else renews into the server's status.
+func (c *Cluster) ShowCertificate(cert *wire.CertificateStatus) {
+	c.report.Store(&report{certificates: []*wire.CertificateStatus{cert}})
+}
+
+// Describe fills in a status. It tells no key.
+func (c *Cluster) Describe(status *wire.StatusReply) {
+	if d, _ := c.Domain(); d != nil {
+		status.Domain = &wire.DomainStatus{Name: d.Name, Directory: d.Directory}
+	} else if asked := c.requested.Load(); asked != nil && asked.Name != "" {
+		status.Domain = &wire.DomainStatus{Name: asked.Name}
+	}
+	if r := c.report.Load(); r != nil {
+		if status.Certificates = r.certificates; status.Domain != nil {
+			status.Domain.Records = r.records
+		}
+	}
+}
+
+// pause waits so long, or until wake is closed; false: ctx has ended.
+func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-ctx.Done():
+	case <-wake:
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}

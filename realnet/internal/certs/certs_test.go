@@ -1,0 +1,118 @@
+package certs
+
+import (
+	"encoding/pem"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+)
+
+// Whole orders are tested with Pebble: see .ci/domain.
+
+// Whatever a CA answers becomes one short line with the next step. Only a CA that is away is asked again soon.
+func TestFailuresOfTheCA(t *testing.T) {
+	problem := func(kind, detail string) string {
+		return fmt.Sprintf(`{"type":"urn:ietf:params:acme:error:%s","detail":"%s"}`, kind, detail)
+	}
+	for _, c := range []struct {
+		status     int
+		body, want string
+		away       bool
+		hold       time.Duration
+	}{
+		{429, problem("rateLimited", "too many"), "a rate limit of the CA is reached (too many)", false, time.Hour},
+		{403, problem("externalAccountRequired", `a\u001b[2J\nb`+strings.Repeat("x", 9000)), "the CA refuses (a [2J bxx", false, 0},
+		{503, problem("serverInternal", "maintenance"), "(maintenance). Check that address", true, 0},
+		{404, "<html>", "(HTTP status 404). Check that address", true, 0},
+		{200, "<html>", "no CA answers at https://127.0.0.1", true, 0},
+		{0, "", "--acme-root FILE", true, 0},
+	} {
+		ca := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", "3600")
+			w.WriteHeader(c.status)
+			fmt.Fprint(w, c.body)
+		}))
+		ca.Config.ErrorLog = log.New(io.Discard, "", 0)
+		ca.StartTLS()
+		d := &chat.Domain{Directory: ca.URL, AccountKey: NewKey()}
+		if c.status != 0 {
+			d.Root = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}))
+		}
+		_, err := obtain(t.Context(), d, "chat.example.test", nil)
+		ca.Close()
+		got := explain(err, d.Directory, "chat.example.test")
+		if !strings.Contains(got.Error, c.want) || strings.Contains(got.Error, "%!") || len(got.Error) > 600 || got.Away != c.away || got.HoldNs != int64(c.hold) {
+			t.Errorf("%d: got %+v", c.status, got)
+		}
+	}
+}
+
+// Let's Encrypt is not asked for a name that nobody can own. The domain has no key here, so no order could leave the machine.
+func TestReservedNamesAreNotOrdered(t *testing.T) {
+	for name, reserved := range map[string]bool{"chat.example.com": true, "example.org": true, "n1.chat.internal": true, "myexample.com": false, "a.contest": false} {
+		if _, err := obtain(t.Context(), &chat.Domain{Directory: chat.LetsEncrypt}, name, nil); strings.Contains(err.Error(), "--acme-directory") != reserved {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// n1 is advertised as 10.0.0.1. Addresses that end in 1 lead to it, those that end in 7 may, and n2's name has 10.0.0.2.
+func TestRecordsAreJudged(t *testing.T) {
+	answerOf := func(text string) answer {
+		a := answer{known: text != "?"}
+		for _, ip := range strings.Fields(strings.Trim(text, "?")) {
+			a.ips = append(a.ips, netip.MustParseAddr(ip))
+		}
+		return a
+	}
+	for _, c := range [][3]string{
+		{"10.0.0.1 10.0.0.2", "10.0.0.1", "chat A 10.0.0.1 ok, n1 A 10.0.0.1 ok"},
+		{"", "", "chat A 10.0.0.1 missing, n1 A 10.0.0.1 missing"},
+		{"?", "?", "chat A 10.0.0.1 unknown, n1 A 10.0.0.1 unknown"},
+		{"10.0.0.2", "192.0.2.1", "chat A 192.0.2.1 missing, n1 A 192.0.2.1 ok"},
+		{"10.0.0.1 10.0.0.9", "10.0.0.2", "chat A 10.0.0.1 ok, chat A 10.0.0.9 wrong of nobody, n1 A 10.0.0.2 wrong, n1 A 10.0.0.1 missing"},
+		{"10.0.0.1", "10.0.0.1 2001:db8::9", "chat A 10.0.0.1 ok, n1 A 10.0.0.1 ok, n1 AAAA 2001:db8::9 wrong"},
+		{"192.0.2.7", "192.0.2.7", "chat A 192.0.2.7 unknown, n1 A 192.0.2.7 unknown"},
+	} {
+		e := evidence{self: Member{ID: 1, Address: "10.0.0.1:2056"}, shared: "chat", own: "n1", leads: map[netip.Addr]string{},
+			answers: map[string]answer{"chat": answerOf(c[0]), "n1": answerOf(c[1]), "n2": answerOf("10.0.0.2")}}
+		for _, ip := range answerOf(strings.Trim(c[0]+" "+c[1], "? ")).ips {
+			text := ip.String()
+			e.leads[ip] = map[byte]string{'1': right, '7': unknown, '2': wrong, '9': wrong}[text[len(text)-1]]
+		}
+		var got []string
+		for _, r := range e.judge() {
+			got = append(got, fmt.Sprintf("%s %s %s %s%s", r.Name, r.Type, r.Value, r.State, map[uint64]string{0: " of nobody"}[r.Server]))
+		}
+		if strings.Join(got, ", ") != c[2] {
+			t.Errorf("%q and %q: got %s", c[0], c[1], strings.Join(got, ", "))
+		}
+	}
+}
+
+// A certificate is a problem when an order has failed, or when its renewal is long overdue.
+func TestWarningsAboutACertificate(t *testing.T) {
+	for _, c := range []struct {
+		days          int64
+		failure, want string
+	}{
+		{70, "", ""},
+		{76, "", "is not renewed, and ends on 1970-04-01 00:00 UTC: a renewal needs"},
+		{61, "invalid", "invalid. The CA may have tried n2, which is down"},
+		{91, "invalid", "so browsers refuse that name"},
+	} {
+		cert := chat.Certificate{Name: "chat", Chain: "x", NotAfterMs: 90 * 86400e3, Error: c.failure}
+		got := trouble(cert, []Member{{ID: 1, Up: true}, {ID: 2}}, time.Unix(c.days*86400, 0))
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("day %d: got %q", c.days, got)
+		}
+	}
+}

@@ -1,0 +1,256 @@
+package certs
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/crypto/acme"
+
+	"parley/core/chat"
+	"parley/realnet/wire"
+)
+
+// Keeper looks after one server's certificates for as long as the domain keeps its name.
+type Keeper struct {
+	cluster     *Cluster
+	shared, own string // the two names that this server serves
+
+	listens atomic.Bool // it has the port
+	dns     atomic.Pointer[findings]
+	probes  sync.Map // of server names that this server is sending to itself: whether each has arrived
+	pairs   sync.Map // of names: the *pair that was parsed last
+
+	catchingUp chan struct{} // has one place, because anybody can pose as the CA
+}
+
+type pair struct {
+	chain string
+	cert  *tls.Certificate
+}
+
+// NewKeeper makes the keeper for the name that d has.
+func NewKeeper(c *Cluster, d *chat.Domain) *Keeper {
+	return &Keeper{cluster: c, shared: d.Name, own: d.ServerName(c.Self), catchingUp: make(chan struct{}, 1)}
+}
+
+// Listens says that the server has its port. It orders nothing before: the CA could not validate.
+func (k *Keeper) Listens() { k.listens.Store(true) }
+
+// Run orders, checks the DNS records, and keeps the status and the warnings up to date, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	var work sync.WaitGroup
+	work.Go(func() { k.watchDNS(ctx) })
+	work.Go(func() { k.each(ctx, func(d *chat.Domain, now Situation) { k.orderNext(ctx, d, now) }) })
+	k.each(ctx, k.report)
+	work.Wait()
+	k.cluster.report.Store(nil)
+	for _, name := range k.names() {
+		k.cluster.Warn("certificate of "+name, "")
+		k.cluster.Warn("records of "+name, "")
+	}
+}
+
+func (k *Keeper) names() []string { return []string{k.shared, k.own} }
+
+// each calls f every second, and when the domain has changed.
+func (k *Keeper) each(ctx context.Context, f func(*chat.Domain, Situation)) {
+	for {
+		d, changed := k.cluster.Domain()
+		if now, ok := k.look(ctx); ok && d != nil && d.Name == k.shared {
+			f(d, now)
+		}
+		if !pause(ctx, time.Second, changed) {
+			return
+		}
+	}
+}
+
+// look leaves out the members that do not serve the domain.
+func (k *Keeper) look(ctx context.Context) (Situation, bool) {
+	now, ok := k.cluster.Look(ctx)
+	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.Shared != "https://"+k.shared })
+	return now, ok
+}
+
+// beginning is the command with which this server would begin an order now.
+func (k *Keeper) beginning(name string, now Situation) chat.BeginOrder {
+	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
+	for _, m := range now.Members {
+		if m.Up {
+			begin.Up = append(begin.Up, m.ID)
+		}
+	}
+	if dns := k.dns.Load(); dns != nil {
+		begin.Addresses, begin.BadRecords = dns.addresses[name], len(dns.faults(name)) > 0
+	}
+	return begin
+}
+
+// orderNext carries out one order, if one is due.
+func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
+	if dns := k.dns.Load(); dns == nil || !dns.listened {
+		return
+	}
+	for _, name := range k.names() {
+		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self { // of an earlier life
+			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true, Error: "the order was interrupted. The servers try again"})
+			return
+		}
+		if begin := k.beginning(name, now); d.Wait(begin, now.Time) <= 0 {
+			if code, err := k.cluster.Decide(ctx, begin); err == nil && code == chat.OK {
+				k.order(ctx, begin)
+				return
+			}
+		}
+	}
+}
+
+func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
+	d, _ := k.cluster.Domain() // with the CA that was in force at the beginning, or else the order has ended
+	if d == nil || d.Certificate(begin.Name).Order != begin.Order || !d.Certificate(begin.Name).Open {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, chat.OrderWithin)
+	defer cancel()
+	end, err := obtain(limited, d, begin.Name, func(token string) error {
+		code, err := k.cluster.Decide(limited, chat.UpdateOrder{Name: begin.Name, Order: begin.Order, Token: token})
+		if err != nil || code != chat.OK {
+			return refusal("the challenge did not reach the other servers. Check that a majority runs")
+		}
+		return nil
+	})
+	if err != nil {
+		end = explain(err, d.Directory, begin.Name)
+	}
+	end.Name, end.Order = begin.Name, begin.Order
+	_, _ = k.cluster.Decide(ctx, end) // it waits for a majority. An order that stays open is ended by orderNext
+}
+
+// report writes the status and the warnings. Those about the shared name come from one server, so that each stands there once.
+func (k *Keeper) report(d *chat.Domain, now Situation) {
+	first := slices.IndexFunc(now.Members, func(m Member) bool { return m.Up })
+	speaksForAll := first < 0 || now.Members[first].ID == k.cluster.Self
+	dns, r := cmp.Or(k.dns.Load(), &findings{}), &report{}
+	for _, name := range k.names() {
+		cert := d.Certificate(name)
+		status := &wire.CertificateStatus{Name: name, NotBeforeMs: cert.NotBeforeMs, NotAfterMs: cert.NotAfterMs,
+			RenewAtMs: cert.RenewAtMs(), Ordering: cert.Open, Error: cert.Error}
+		if !cert.Open && (cert.Error != "" || cert.Wanted) {
+			status.RetryInMs = max(0, d.Wait(k.beginning(name, now), now.Time).Milliseconds())
+		}
+		r.certificates = append(r.certificates, status)
+
+		warning := ""
+		if name == k.own {
+			warning = trouble(cert, nil, time.Now())
+		} else if speaksForAll {
+			warning = trouble(cert, now.Members, time.Now())
+		}
+		k.cluster.Warn("certificate of "+name, warning)
+
+		var faults []string
+		for _, record := range dns.faults(name) {
+			if record.GetServer() != 0 || speaksForAll {
+				faults = append(faults, advise(record))
+			}
+		}
+		k.cluster.Warn("records of "+name, strings.Join(faults, "; "))
+	}
+	r.records = dns.records
+	k.cluster.report.Store(r)
+}
+
+// trouble is the warning about a certificate, or empty. The CA may reach any of the given servers under its name.
+func trouble(cert chat.Certificate, servers []Member, now time.Time) string {
+	end := time.UnixMilli(cert.NotAfterMs)
+	date := end.UTC().Format("2006-01-02 15:04 UTC")
+	overdue := cert.Chain != "" && now.UnixMilli() > (cert.RenewAtMs()+cert.NotAfterMs)/2
+	state := fmt.Sprintf("the certificate of %s is not renewed, and ends on %s", cert.Name, date)
+	switch {
+	case cert.Error == "" && !overdue:
+		return ""
+	case cert.Chain == "":
+		state = cert.Name + " has no certificate"
+	case now.After(end):
+		state = fmt.Sprintf("the certificate of %s ended on %s, so browsers refuse that name", cert.Name, date)
+	}
+	text := state + ": " + cmp.Or(cert.Error, "a renewal needs a majority and port 443. Check those, and this server's clock")
+	for _, m := range servers {
+		if !m.Up && cert.Error != "" && !cert.Away {
+			text += fmt.Sprintf(". The CA may have tried n%d, which is down: if it stays down, delete its record of %s", m.ID, cert.Name)
+		}
+	}
+	return text
+}
+
+// TLSConfig serves the certificates by name, and answers challenges. It offers HTTP/1.1 only, as the page always does.
+func (k *Keeper) TLSConfig() *tls.Config {
+	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: k.certificate,
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if k.probes.CompareAndSwap(hello.ServerName, false, true) {
+				return nil, errors.New("a probe of this server has arrived")
+			}
+			if slices.Equal(hello.SupportedProtos, []string{acme.ALPNProto}) {
+				return &tls.Config{NextProtos: []string{acme.ALPNProto}, GetCertificate: k.challenge}, nil
+			}
+			return nil, nil
+		}}
+}
+
+// certificate gives that of the shared name to whoever asks for a name that is not this server's.
+func (k *Keeper) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	d, _ := k.cluster.Domain()
+	if d == nil {
+		return nil, errors.New("the domain is off")
+	}
+	cert := d.Certificate(strings.ToLower(hello.ServerName))
+	if another := cert.Name != k.own && cert.Name == d.ServerName(cert.Server); cert.Chain == "" || another {
+		cert = d.Certificate(k.shared)
+	}
+	if cert.Chain == "" {
+		return nil, fmt.Errorf("%s has no certificate yet", k.shared)
+	}
+	if p, ok := k.pairs.Load(cert.Name); ok && p.(*pair).chain == cert.Chain {
+		return p.(*pair).cert, nil
+	}
+	parsed, err := tls.X509KeyPair([]byte(cert.Chain), []byte(cert.Key))
+	if err != nil {
+		return nil, err
+	}
+	k.pairs.Store(cert.Name, &pair{cert.Chain, &parsed})
+	return &parsed, nil
+}
+
+const catchUpWithin = 3 * time.Second
+
+// challenge answers the CA. Another server may have published the token a moment ago, so this one catches up first.
+func (k *Keeper) challenge(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	ctx, cancel := context.WithTimeout(hello.Context(), catchUpWithin)
+	defer cancel()
+	select {
+	case k.catchingUp <- struct{}{}:
+		k.cluster.CatchUp(ctx)
+		<-k.catchingUp
+	case <-ctx.Done():
+	}
+	d, _ := k.cluster.Domain()
+	name := strings.ToLower(hello.ServerName)
+	if d == nil || d.Certificate(name).Token == "" {
+		return nil, fmt.Errorf("no challenge is open for %q", name)
+	}
+	key, err := parseKey(d.AccountKey)
+	if err != nil {
+		return nil, err
+	}
+	cert, err := (&acme.Client{Key: key}).TLSALPN01ChallengeCert(d.Certificate(name).Token, name)
+	return &cert, err
+}

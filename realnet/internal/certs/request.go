@@ -1,0 +1,81 @@
+package certs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet/internal/datadir"
+)
+
+// A domain that is given to init or serve waits in a file until the cluster has taken it. That needs a majority and feature
+// level 7, and the server may be restarted before.
+
+func requestFile(dir string) string { return filepath.Join(dir, "domain-request.json") }
+
+// Request has the server in dir give a command when it next starts to serve.
+func Request(dir string, cmd chat.SetDomain) error {
+	text, _ := json.MarshalIndent(cmd, "", "  ") // plain data
+	return datadir.ReplaceFile(requestFile(dir), append(text, '\n'))
+}
+
+// Requested gives the command that waits in dir; nil: none does.
+func Requested(dir string) (*chat.SetDomain, error) {
+	text, err := os.ReadFile(requestFile(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	cmd := new(chat.SetDomain)
+	if err := json.Unmarshal(text, cmd); err != nil {
+		return nil, fmt.Errorf("read %s: %w", requestFile(dir), err)
+	}
+	if cmd.AccountKey == "" { // also a command that turns the domain off has one
+		return nil, fmt.Errorf("read %s: it is incomplete", requestFile(dir))
+	}
+	return cmd, cmd.Check()
+}
+
+// levelWithin is how long a new cluster may take to put its feature level in force without a warning.
+const levelWithin = 3 * time.Second
+
+// TakeRequest gives the command that waits in the server's directory, until the cluster has taken it or ctx ends.
+func (c *Cluster) TakeRequest(ctx context.Context) {
+	const topic = "domain request"
+	cmd, err := Requested(c.Dir)
+	if err != nil {
+		c.Warn(topic, fmt.Sprintf("the domain that was asked for is ignored: %v. Start the server once with --domain NAME, or --domain off", err))
+	}
+	if cmd == nil || err != nil {
+		return
+	}
+	c.requested.Store(cmd)
+	for begin := time.Now(); ; {
+		if c.CatchUp(ctx); ctx.Err() != nil {
+			return
+		}
+		now, _ := c.Look(ctx)
+		if now.Level >= chat.Teams {
+			if _, err := c.Decide(ctx, *cmd); err == nil {
+				break
+			}
+		} else if cmd.Name == "" && now.Level != 0 { // there is no domain below that level
+			break
+		} else if time.Since(begin) > levelWithin {
+			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version", cmd.Name))
+		}
+		pause(ctx, 250*time.Millisecond, nil)
+	}
+	c.requested.Store(nil)
+	c.Warn(topic, "")
+	if err := errors.Join(os.Remove(requestFile(c.Dir)), datadir.Sync(c.Dir)); err != nil {
+		c.Log.Warn("the next start will set the domain again", "err", err)
+	}
+}

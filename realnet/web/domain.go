@@ -1,0 +1,189 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/internal/certs"
+	"parley/realnet/wire"
+)
+
+// While the cluster has a domain, a server has a second site: on port 443, under the shared name and its own, with the cluster's
+// certificates. The site of its flags stays on loopback.
+
+// ParseDomain makes the command that gives a cluster a domain, or none if name is "off". directory is the URL of a CA, and rootFile
+// has what that CA's own TLS certificate is signed by. Both may be empty. Its errors name the flags of parleyd.
+func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
+	name = strings.TrimRight(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(name)), "https://"), "./")
+	cmd := chat.SetDomain{Name: name, Directory: directory, AccountKey: certs.NewKey()}
+	switch u, err := url.Parse(directory); {
+	case name == "off" && directory+rootFile == "":
+		cmd.Name = ""
+	case name == "" || name == "off":
+		return cmd, errors.New("name the domain, such as chat.example.com: --acme-directory and --acme-root need one, too")
+	case directory == "" && rootFile != "":
+		return cmd, errors.New("--acme-root needs --acme-directory URL: it is for a private CA")
+	case directory != "" && (err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.String() != directory):
+		return cmd, fmt.Errorf("--acme-directory is %q, want a URL such as https://ca.example.com/acme/directory", directory)
+	case rootFile != "":
+		if cmd.Root, err = readRoots(rootFile); err != nil {
+			return cmd, fmt.Errorf("read --acme-root: %w", err)
+		}
+	}
+	return cmd, cmd.Check()
+}
+
+// readRoots gives the certificates in a file as PEM, and nothing else that it may hold.
+func readRoots(path string) (roots string, err error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	file := parseKeyFile(path, data)
+	if len(file.certs) == 0 {
+		return "", cmp.Or(file.unread, fmt.Errorf("there is no certificate in %s, only a key", path))
+	}
+	for _, cert := range file.certs {
+		roots += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}))
+	}
+	return roots, nil
+}
+
+// RequestDomain has the server in dir give the command to its cluster when it next begins to serve.
+func RequestDomain(dir string, cmd chat.SetDomain) error { return certs.Request(dir, cmd) }
+
+// RequestedDomain is the name that RequestDomain was given, until the cluster has taken it. Otherwise it is empty.
+func RequestedDomain(dir string) string {
+	if cmd, err := certs.Requested(dir); cmd != nil && err == nil {
+		return cmd.Name
+	}
+	return ""
+}
+
+// DNSRecords lists the records that a server needs under a domain.
+func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
+	id := uint64(server.ID)
+	return []*wire.DNSRecord{certs.Record(domain, id, server.Address), certs.Record((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
+}
+
+// announcer tells the status and the other servers of one page: that of the domain if there is one, else that of the flags.
+type announcer struct {
+	mu                sync.Mutex
+	ofFlags, ofDomain *handler
+}
+
+func (a *announcer) set(which **handler, h *handler) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	*which = h
+	if h = cmp.Or(a.ofDomain, a.ofFlags); h != nil {
+		h.tellPeers()
+		h.gateway.Announce(h.page)
+	}
+}
+
+// followDomain serves whichever domain the cluster has, until ctx ends.
+func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *announcer) {
+	name, stop := "", func() {}
+	for {
+		d, changed := g.Certificates().Domain()
+		if next := cmp.Or(d, &chat.Domain{}).Name; next != name {
+			stop()
+			if name, stop = next, func() {}; d != nil {
+				stop = s.startDomain(ctx, g, d, page)
+			} else {
+				page.set(&page.ofDomain, nil)
+			}
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			stop()
+			return
+		}
+	}
+}
+
+func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *announcer) (stop func()) {
+	if s.cert != nil || len(s.proxies) > 0 {
+		g.Warn("domain", fmt.Sprintf("it does not serve the domain %s, because its page has --web-cert or --web-proxy: "+
+			"start it once with --web-cert off, and without --web-proxy. Or run parleyd domain off", d.Name))
+		return func() { g.Warn("domain", "") }
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	site := &Site{cfg: s.cfg, ownName: "https://" + d.ServerName(g.Hello().GetId())}
+	site.cfg.URL = "https://" + d.Name
+	h, keeper := newHandler(site, g, site.cfg.URL), certs.NewKeeper(g.Certificates(), d)
+	address := cmp.Or(s.cfg.DomainListen, ":443")
+	page.set(&page.ofDomain, h)
+	g.Logger().Info("the cluster has a domain", "domain", d.Name, "acme-directory", d.Directory, "domain-listen", address)
+
+	var work sync.WaitGroup
+	work.Go(func() { keeper.Run(ctx) })
+	work.Go(func() { h.rotateTicketKeys(ctx) })
+	work.Go(func() {
+		l := listenForDomain(ctx, g, address, d.Name)
+		if l == nil {
+			return
+		}
+		keeper.Listens()
+		if host, port, _ := net.SplitHostPort(address); port == "443" {
+			work.Go(func() { site.redirect(ctx, g, net.JoinHostPort(host, "80")) })
+		}
+		g.Logger().Info("chat in a browser", "url", site.cfg.URL, "listen", l.Addr().String())
+		h.serve(ctx, tls.NewListener(g.Limit(l, site.isProxy), keeper.TLSConfig()))
+	})
+	return func() {
+		cancel()
+		work.Wait()
+	}
+}
+
+// listenForDomain tries until it has the port, or ctx ends.
+func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain string) net.Listener {
+	defer g.Warn("domain", "")
+	for {
+		l, err := net.Listen("tcp", address)
+		if err == nil {
+			return l
+		}
+		remedy := "Start the server with another --domain-listen HOST:PORT"
+		switch {
+		case errors.Is(err, syscall.EADDRINUSE):
+			remedy = "End the program that has the port (ss -ltnp names it): the server then takes it. Or start the server with --domain-listen HOST:PORT"
+		case errors.Is(err, os.ErrPermission):
+			remedy = "Run the server with the package's systemd unit, or allow it the port: sudo setcap cap_net_bind_service=+ep on the program, and start it again"
+		}
+		g.Warn("domain", fmt.Sprintf("it does not serve https://%s: %v. %s", domain, err, remedy))
+		if !pause(ctx, time.Second) {
+			return nil
+		}
+	}
+}
+
+// redirect sends visitors of port 80 to the page. It asks for the port only once, so that it never takes it from a program that restarts.
+func (s *Site) redirect(ctx context.Context, g *realnet.Gateway, address string) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		g.Logger().Info("port 80 does not redirect to the page", "err", err)
+		return
+	}
+	serveHTTP(ctx, g, g.Limit(l, s.isProxy), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close")
+		http.Redirect(w, r, s.cfg.URL+"/"+strings.TrimPrefix(r.URL.EscapedPath(), "/"), http.StatusTemporaryRedirect)
+	}))
+}
