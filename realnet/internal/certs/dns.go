@@ -202,14 +202,17 @@ func inParallel[K comparable, V any](keys []K, f func(K) V) map[K]V {
 	return byKey
 }
 
-const maxAddresses = 32
+const (
+	maxAddresses = 32
+	emptyAnswer  = "lame referral" // Go's words for an answer without records, from a DNS server that claims neither authority nor recursion
+)
 
 // lookUp does not believe an answer with loopback: many systems have their own name so in /etc/hosts, whatever DNS says.
 func lookUp(ctx context.Context, name string) answer {
 	ctx, cancel := context.WithTimeout(ctx, lookupWithin)
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
-	if failure, ok := errors.AsType[*net.DNSError](err); ok && failure.IsNotFound {
+	if failure, ok := errors.AsType[*net.DNSError](err); ok && (failure.IsNotFound || failure.Err == emptyAnswer) {
 		return answer{known: true}
 	}
 	for i := range ips {

@@ -65,7 +65,7 @@ func startInternet(t *testing.T) *internet {
 // until waits for a fact that may take as long as a renewal does.
 func (n *internet) until(what string, fact func() bool) {
 	n.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !fact(); <-time.After(200 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !fact(); <-time.After(200 * time.Millisecond) {
 		if time.Now().After(end) {
 			n.t.Fatal("waited in vain for ", what)
 		}
