@@ -78,6 +78,16 @@ func (f *domainFlags) found(w io.Writer, dir string) error {
 	return nil
 }
 
+// afterCreating adds found to what makes a founder's directory.
+func (f *domainFlags) afterCreating(w io.Writer, create func(string, realnet.Home) error) func(string, realnet.Home) error {
+	return func(dir string, home realnet.Home) error {
+		if err := create(dir, home); err != nil {
+			return err
+		}
+		return f.found(w, dir)
+	}
+}
+
 func tellCA(w io.Writer, domain, directory string) {
 	fmt.Fprintf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n", domain, directory)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -55,4 +56,26 @@ func TestDomainOfInit(t *testing.T) {
 	s.kill(0)
 	serve("has no domain", "--domain", "off")
 	says(t, exitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.dirs[0])
+}
+
+// A domain waits for feature level 7, also through a restart, and does not put that in force.
+func TestDomainWaitsForUpgrade(t *testing.T) {
+	t.Parallel()
+	s := found(t, 1, "--domain", "chat.example.test")
+	home := filepath.Join(s.dirs[0], "node.json")
+	text, _ := os.ReadFile(home)
+	if err := os.WriteFile(home, regexp.MustCompile(`"level": \d+`).ReplaceAll(text, []byte(`"level": 6`)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	serve := func() {
+		s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off"))
+		s.leader()
+	}
+	serve()
+	s.logs(0, "the domain chat.example.test waits for parleyd upgrade")
+	s.kill(0)
+	serve()
+	says(t, exitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.dirs[0])
+	says(t, exitOK, "in force", "upgrade", "--data", s.dirs[0])
+	s.logs(0, "set the domain to chat.example.test")
 }

@@ -38,9 +38,6 @@ func (f *webFlags) add(fl *pflag.FlagSet) {
 }
 
 func (f *webFlags) check() error {
-	if err := f.domain.check(); err != nil {
-		return err
-	}
 	if f.cfg.Listen == "off" {
 		return nil
 	}

@@ -77,10 +77,11 @@ const (
 type BeginOrder struct {
 	Name      string
 	Server    uint64
-	Order     uint64   // drawn by the server, so that it can repeat the command
-	DateMs    int64    // its wall clock
-	Addresses string   // that the name has as seen from there; empty: none, or not known
-	Up        []uint64 // the servers that it has a link to, and itself
+	Order     uint64 // drawn by the server, so that it can repeat the command
+	DateMs    int64  // its wall clock
+	Addresses string // that the name has as seen from there; empty: none, or not known
+	Up        uint64 // how many servers it has a link to, with itself
+	Down      uint64 // the server of the name's last order, if it has no link to that one; else 0
 
 	BadRecords bool // it sees DNS records that are missing or wrong, so the order is likely to fail
 }
@@ -91,16 +92,13 @@ func (c BeginOrder) info() Info {
 
 func (c BeginOrder) appendTo(b []byte) []byte {
 	b = appendNumber(appendNumber(appendText(b, c.Name), c.Server), c.Order)
-	b = appendNumber(appendText(appendNumber(b, zigzag(c.DateMs)), c.Addresses), uint64(len(c.Up)))
-	for _, server := range c.Up {
-		b = appendNumber(b, server)
-	}
-	return appendFlag(b, c.BadRecords)
+	b = appendNumber(appendText(appendNumber(b, zigzag(c.DateMs)), c.Addresses), c.Up)
+	return appendFlag(appendNumber(b, c.Down), c.BadRecords)
 }
 
 func (BeginOrder) decode(r *reader) Command {
 	return BeginOrder{Name: r.text(), Server: r.number(), Order: r.number(), DateMs: unzigzag(r.number()), Addresses: r.text(),
-		Up: readList(r, 1, r.number), BadRecords: r.flag()}
+		Up: r.number(), Down: r.number(), BadRecords: r.flag()}
 }
 
 func (c BeginOrder) audit(*Outcome) string {
@@ -118,7 +116,7 @@ func (c BeginOrder) apply(s *State, x execution) {
 	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order, s.domain.Wait(c, x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
 	default:
-		cert.Name, cert.Order, cert.Server, cert.Up, cert.Addresses = c.Name, c.Order, c.Server, uint64(len(c.Up)), c.Addresses
+		cert.Name, cert.Order, cert.Server, cert.Up, cert.Addresses = c.Name, c.Order, c.Server, c.Up, c.Addresses
 		cert.Open, cert.Token, cert.Time = true, "", x.at.Time
 		s.putDomain(s.domain.with(cert).withoutEnded(x.at.Time, c.DateMs))
 	}
@@ -171,7 +169,7 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 		}
 	}
 	switch {
-	case cert.Open && slices.Contains(c.Up, cert.Server):
+	case cert.Open && c.Down != cert.Server:
 		return max(wait, OrderWithin+30*time.Second-since)
 	case cert.Open:
 		return max(wait, 10*time.Second-since)
@@ -183,7 +181,7 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 // changed: the name's addresses, the servers that are up, or an operator's word. Two are kept while the records look bad.
 func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
 	again := next.Server == c.Server // another server's resolver may have other answers
-	changed := again && (next.Addresses != "" && next.Addresses != c.Addresses || uint64(len(next.Up)) > c.Up)
+	changed := again && (next.Addresses != "" && next.Addresses != c.Addresses || next.Up > c.Up)
 	pause, anHour := time.Duration(0), len(c.validations)
 	switch {
 	case c.Failures == 0:

@@ -67,25 +67,25 @@ func TestChangingTheDomain(t *testing.T) {
 
 // One server orders at a time, only for its own names, and each step can be repeated.
 func TestOneOrderAtATime(t *testing.T) {
-	w, both := withDomain(t), []uint64{1, 2}
+	w := withDomain(t)
 	for i, step := range []struct {
 		cmd  Command
 		want Code
 	}{
 		{BeginOrder{Name: "n2." + testDomain, Server: 1, Order: 1}, OrderNotDue},
-		{BeginOrder{Name: testDomain, Server: 1, Order: 1, Up: both}, OK},
-		{BeginOrder{Name: testDomain, Server: 1, Order: 1, Up: both}, OK},
-		{BeginOrder{Name: testDomain, Server: 2, Order: 2, Up: both}, OrderNotDue},
-		{BeginOrder{Name: "n2." + testDomain, Server: 2, Order: 3, Up: both}, OK},
+		{BeginOrder{Name: testDomain, Server: 1, Order: 1}, OK},
+		{BeginOrder{Name: testDomain, Server: 1, Order: 1}, OK},
+		{BeginOrder{Name: testDomain, Server: 2, Order: 2}, OrderNotDue},
+		{BeginOrder{Name: "n2." + testDomain, Server: 2, Order: 3}, OK},
 		{UpdateOrder{Name: testDomain, Order: 2, Token: "foreign"}, OrderEnded},
 		{UpdateOrder{Name: testDomain, Order: 1, Token: "t"}, OK},
 		{UpdateOrder{Name: testDomain, Order: 1, Token: "t"}, OK},
 		{UpdateOrder{Name: testDomain, Order: 1, Error: "no"}, OK},
 		{UpdateOrder{Name: testDomain, Order: 1, Error: "no"}, OrderEnded},
-		{BeginOrder{Name: testDomain, Server: 2, Order: 4, Up: both}, OrderNotDue},
+		{BeginOrder{Name: testDomain, Server: 2, Order: 4}, OrderNotDue},
 		{RenewCertificates{}, OK},
-		{BeginOrder{Name: testDomain, Server: 1, Order: 1, Up: both}, OrderNotDue},
-		{BeginOrder{Name: testDomain, Server: 2, Order: 4, Up: both}, OK},
+		{BeginOrder{Name: testDomain, Server: 1, Order: 1}, OrderNotDue},
+		{BeginOrder{Name: testDomain, Server: 2, Order: 4}, OK},
 	} {
 		equal(t, fmt.Sprint("step ", i), w.operate(step.cmd).Code, step.want)
 	}
@@ -141,13 +141,15 @@ func (o *orderer) succeed(life time.Duration) {
 const day = 24 * time.Hour
 
 // Each letter is how an order goes: s and S succeed for a minute and for 90 days, f fails its validation, a finds the CA away, h is
-// told to hold for a day, and the servers of d and z die and freeze. Before an order, c changes the addresses, b makes the records
-// look bad or good, r is an operator's renew, and + puts the clock a year ahead. The result lists the pause before each order.
+// told to hold for a day, and the servers of d and z die and freeze. Before an order, c changes the addresses, u brings a server up,
+// b makes the records look bad or good, r is an operator's renew, and + puts the clock a year ahead.
+// The result lists the pause before each order.
 func TestPausesBetweenOrders(t *testing.T) {
 	for script, want := range map[string]string{
 		"SSS":        "0s 1440h0m0s 1440h0m0s",
 		"ffffffffSS": "0s 15s 2m0s 10m0s 50m0s 1h0m0s 2h0m0s 4h0m0s 4h0m0s 1440h0m0s",
 		"ffffcfcf":   "0s 15s 2m0s 10m0s 2s 47m43s",
+		"fuff":       "0s 2s 2m0s",
 		"bfffcf":     "0s 15s 2m0s 57m45s",
 		"bfffbcfrf":  "0s 15s 2m0s 2s 0s",
 		"aaaaaaaaff": "0s 7s 12s 22s 42s 1m22s 2m42s 5m2s 5m2s 15s",
@@ -157,15 +159,17 @@ func TestPausesBetweenOrders(t *testing.T) {
 		"S+SS":       "0s 1h0m0s 1h0m0s",
 		"sfffs":      "0s 40s 3s 3s 3s",
 	} {
-		o, next := &orderer{world: withDomain(t), now: time.Hour}, BeginOrder{Server: 1, Up: []uint64{1}}
+		o, next := &orderer{world: withDomain(t), now: time.Hour}, BeginOrder{Server: 1}
 		var pauses []string
 		for _, letter := range script {
-			if !strings.ContainsRune("cbr+", letter) {
-				pauses, next.Up = append(pauses, o.begin(next).String()), []uint64{1}
+			if !strings.ContainsRune("cubr+", letter) {
+				pauses, next.Down = append(pauses, o.begin(next).String()), 0
 			}
 			switch letter {
 			case 'c':
 				next.Addresses += "x"
+			case 'u':
+				next.Up++
 			case 'b':
 				next.BadRecords = !next.BadRecords
 			case 'r':
@@ -184,7 +188,7 @@ func TestPausesBetweenOrders(t *testing.T) {
 			case 'h':
 				o.end(UpdateOrder{Error: "rate limit", HoldNs: int64(day)})
 			case 'd':
-				next.Up = []uint64{2}
+				next.Down = 1
 			}
 		}
 		equal(t, script, strings.Join(pauses, " "), want)
@@ -198,7 +202,7 @@ func TestYearsOfOrders(t *testing.T) {
 		o, random := &orderer{world: withDomain(t), now: time.Hour}, rand.New(rand.NewPCG(seed, 0))
 		for o.now < 730*day {
 			server := 1 + random.Uint64N(3)
-			o.begin(BeginOrder{Server: server, Up: []uint64{server, 1 + random.Uint64N(3)}, Addresses: fmt.Sprint(random.IntN(2))})
+			o.begin(BeginOrder{Server: server, Up: 1 + random.Uint64N(3), Down: random.Uint64N(4), Addresses: fmt.Sprint(random.IntN(2))})
 			if cert := o.s.Domain().Certificate(testDomain); cert.Chain != "" && cert.NotAfterMs < o.now.Milliseconds() {
 				t.Fatalf("seed %d: the certificate has ended at %v", seed, o.now)
 			}

@@ -82,11 +82,15 @@ func (k *Keeper) look(ctx context.Context) (Situation, bool) {
 }
 
 // beginning is the command with which this server would begin an order now.
-func (k *Keeper) beginning(name string, now Situation) chat.BeginOrder {
+func (k *Keeper) beginning(d *chat.Domain, name string, now Situation) chat.BeginOrder {
 	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
+	begin.Down = d.Certificate(name).Server
 	for _, m := range now.Members {
 		if m.Up {
-			begin.Up = append(begin.Up, m.ID)
+			begin.Up++
+		}
+		if m.Up && m.ID == begin.Down {
+			begin.Down = 0
 		}
 	}
 	if dns := k.dns.Load(); dns != nil {
@@ -105,7 +109,7 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true, Error: "the order was interrupted. The servers try again"})
 			return
 		}
-		if begin := k.beginning(name, now); d.Wait(begin, now.Time) <= 0 {
+		if begin := k.beginning(d, name, now); d.Wait(begin, now.Time) <= 0 {
 			if code, err := k.cluster.Decide(ctx, begin); err == nil && code == chat.OK {
 				k.order(ctx, begin)
 				return
@@ -145,7 +149,7 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 		status := &wire.CertificateStatus{Name: name, NotBeforeMs: cert.NotBeforeMs, NotAfterMs: cert.NotAfterMs,
 			RenewAtMs: cert.RenewAtMs(), Ordering: cert.Open, Error: cert.Error}
 		if !cert.Open && (cert.Error != "" || cert.Wanted) {
-			status.RetryInMs = max(0, d.Wait(k.beginning(name, now), now.Time).Milliseconds())
+			status.RetryInMs = max(0, d.Wait(k.beginning(d, name, now), now.Time).Milliseconds())
 		}
 		r.certificates = append(r.certificates, status)
 

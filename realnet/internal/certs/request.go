@@ -43,9 +43,6 @@ func Requested(dir string) (*chat.SetDomain, error) {
 	return cmd, cmd.Check()
 }
 
-// levelWithin is how long a new cluster may take to put its feature level in force without a warning.
-const levelWithin = 3 * time.Second
-
 // TakeRequest gives the command that waits in the server's directory, until the cluster has taken it or ctx ends.
 func (c *Cluster) TakeRequest(ctx context.Context) {
 	const topic = "domain request"
@@ -57,7 +54,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 		return
 	}
 	c.requested.Store(cmd)
-	for begin := time.Now(); ; {
+	for looks := 1; ; looks++ {
 		if c.CatchUp(ctx); ctx.Err() != nil {
 			return
 		}
@@ -68,7 +65,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 			}
 		} else if cmd.Name == "" && now.Level != 0 { // there is no domain below that level
 			break
-		} else if time.Since(begin) > levelWithin {
+		} else if looks > 4 { // a new cluster puts its level in force a moment after its first election
 			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version", cmd.Name))
 		}
 		pause(ctx, 250*time.Millisecond, nil)
