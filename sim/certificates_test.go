@@ -1,0 +1,29 @@
+package sim
+
+import (
+	"flag"
+	"slices"
+	"testing"
+)
+
+var certificateWorlds = flag.Int("certificate-worlds", 2, "how many worlds TestCertificatesUnderFaults runs")
+
+// The first worlds whose servers order certificates pass all checkers.
+func TestCertificatesUnderFaults(t *testing.T) {
+	t.Parallel()
+	var looks uint64
+	for seed, n := uint64(0), 0; n < *certificateWorlds; seed++ {
+		p := Generate(seed, Lite)
+		if !slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == "certify" }) {
+			continue
+		}
+		n++
+		r := Run(p)
+		if looks += r.Stats.Checks.Of("certificates"); r.Failure != nil {
+			t.Fatalf("seed %d: %v", seed, r.Failure)
+		}
+	}
+	if t.Log(looks, "commands"); looks == 0 {
+		t.Error("no world has ordered")
+	}
+}

@@ -1,0 +1,168 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/describe"
+)
+
+const ofCertificates = "certificates"
+
+// The rules are those of docs/domain.md. Pauses that outlast a world are tested in core/chat.
+func certificatesChecker() Checker {
+	return Checker{
+		Name:   ofCertificates,
+		Demand: "one server at a time orders a certificate, when that is due and within the CA's limits, and no failure loses one",
+		Begin: func(k *Checks) Hooks {
+			var m domainModel
+			return Hooks{Applied: func(a Applied) {
+				op, ok := a.Command.(chat.ByOperator)
+				if !ok || a.Outcome.Result.Code == chat.Retry {
+					return
+				}
+				fault, mine := m.follow(op.Command, time.Duration(a.Entry.Time), a.Outcome.Result.Code == chat.OK)
+				if !mine {
+					return
+				}
+				if k.Looked(ofCertificates); fault == "" {
+					fault = m.differs(k.Ledger.Chat.Domain())
+				}
+				if fault != "" {
+					k.fail(ofCertificates, "entry %d, %s, comes to %q: %s", a.Entry.Index, describe.Command(op), a.Outcome.Result.Code, fault)
+				}
+			}}
+		},
+	}
+}
+
+// domainModel is what the committed log has said of the domain.
+type domainModel struct {
+	name, ca string // empty: there is none
+	names    []*nameModel
+}
+
+type nameModel struct {
+	name        string
+	have        chat.UpdateOrder // that has brought the certificate …
+	from        string           // … of this CA
+	begun       chat.BeginOrder
+	open        bool
+	token       string
+	last        time.Duration     // when the last order began or ended
+	failed      *chat.UpdateOrder // how it has failed
+	asked       bool              // an operator has asked for a new certificate
+	excused     bool              // the same, since the last failure
+	validations []time.Duration
+}
+
+func (n *nameModel) life() time.Duration {
+	return time.Duration(n.have.NotAfterMs-n.have.NotBeforeMs) * time.Millisecond
+}
+
+func (m *domainModel) of(name string) *nameModel {
+	if i := slices.IndexFunc(m.names, func(n *nameModel) bool { return n.name == name }); i >= 0 {
+		return m.names[i]
+	}
+	m.names = append(m.names, &nameModel{name: name})
+	return m.names[len(m.names)-1]
+}
+
+// follow takes a command that has succeeded or not, and says what is wrong with that.
+func (m *domainModel) follow(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
+	switch c := cmd.(type) {
+	case chat.SetDomain:
+		m.set(c)
+	case chat.RenewCertificates:
+		for _, n := range m.names {
+			n.asked, n.excused = n.begun.Order != 0, true
+		}
+	case chat.BeginOrder:
+		return m.begin(c, now, succeeded), true
+	case chat.UpdateOrder:
+		return m.update(c, now, succeeded), true
+	default:
+		return "", false
+	}
+	return "", true
+}
+
+func (m *domainModel) set(c chat.SetDomain) {
+	switch m.name = c.Name; {
+	case c.Name == "":
+		*m = domainModel{}
+	case c.Directory == "" && m.ca == "":
+		m.ca = chat.LetsEncrypt
+	case c.Directory != "" && c.Directory != m.ca:
+		m.ca = c.Directory
+		for _, n := range m.names {
+			n.open, n.token, n.failed, n.validations = false, "", nil, nil
+		}
+	}
+}
+
+func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool) string {
+	n := m.of(c.Name)
+	since, life := now-n.last, n.life()
+	current := n.have.Chain != "" && n.from == m.ca
+	young := current && (c.DateMs-n.have.NotBeforeMs+2)*3 < (n.have.NotAfterMs-n.have.NotBeforeMs)*2
+	old := current && (c.DateMs-n.have.NotBeforeMs)*3 >= (n.have.NotAfterMs-n.have.NotBeforeMs)*2
+	slow := !current || life >= Day
+	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
+	repeat := c.Order == n.begun.Order
+	switch {
+	case !succeeded && entitled && !repeat && (n.begun.Order == 0 || old && !n.open && n.failed == nil && since > life/2):
+		return "the order is due"
+	case !succeeded || repeat && n.open:
+		return ""
+	case !entitled || repeat:
+		return "that server may not order this name, or that order has ended"
+	case n.open && (since < 10*time.Second || c.Down != n.begun.Server && since < 90*time.Second):
+		return fmt.Sprintf("n%d has been ordering for only %v", n.begun.Server, since)
+	case young && !n.asked:
+		return "two thirds of the certificate's life have not passed"
+	case !n.open && n.failed != nil && (since < time.Duration(n.failed.HoldNs) || slow && !n.excused && since < 2*time.Second):
+		return fmt.Sprintf("the last order has failed only %v before", since)
+	case slow && len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour:
+		return "the name has had five validations within an hour"
+	}
+	n.begun, n.open, n.token, n.last = c, true, "", now
+	m.names = slices.DeleteFunc(m.names, func(o *nameModel) bool { // what has ended, and nobody renews
+		return o.have.NotAfterMs < c.DateMs && now-o.last > max(Day, o.life())
+	})
+	return ""
+}
+
+func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bool) string {
+	n := m.of(c.Name)
+	switch {
+	case succeeded != (n.open && n.begun.Order == c.Order):
+		return "only the open order can go on, and that one always can"
+	case !succeeded:
+	case c.Chain != "":
+		n.have, n.from, n.asked, n.failed, n.open, n.token, n.last = c, m.ca, false, nil, false, "", now
+	case c.Error != "":
+		n.failed, n.excused, n.open, n.token, n.last = &c, false, false, "", now
+	case c.Token != n.token:
+		n.token, n.validations = c.Token, append(n.validations, now)
+	}
+	return ""
+}
+
+// differs compares what servers would serve.
+func (m *domainModel) differs(d *chat.Domain) string {
+	if d == nil {
+		d = &chat.Domain{}
+	}
+	if d.Name != m.name || d.Directory != m.ca {
+		return fmt.Sprintf("the domain is %q at %q, want %q at %q", d.Name, d.Directory, m.name, m.ca)
+	}
+	for _, n := range m.names {
+		if got := d.Certificate(n.name); got.Chain != n.have.Chain || got.Token != n.token {
+			return fmt.Sprintf("%s has %q and the challenge %q, want %q and %q", n.name, got.Chain, got.Token, n.have.Chain, n.token)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,77 @@
+package workload
+
+import (
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Servers order certificates by what each of them has applied, from a CA that often fails, while operators change the domain.
+
+const doCertify plan.OpKind = "certify"
+
+func certificatesFeature() world.Feature {
+	return world.Feature{Name: "certificates", Mix: addCertificates, Ops: []world.Operation{{Kind: doCertify, Do: certify}}}
+}
+
+// addCertificates replaces the first op, in a tenth of the plans.
+func addCertificates(p *plan.Plan, r *plan.Roll) {
+	if len(p.Ops) > 0 && r.Ppm(100_000) {
+		p.Ops[0].Kind = doCertify
+	}
+}
+
+// certify has some server take a step every 10 ms, until the faults end.
+func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
+	w, life := c.World, []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
+	var step func()
+	step = func() {
+		if w.Healed() {
+			return
+		}
+		switch s := w.Servers[r.UpTo(len(w.Servers))]; {
+		case w.Checks.Level() < chat.Teams:
+			askUpgrade(w, r)
+		case s.Up && s.Machine.Settings() != chat.Settings{}:
+			cmd := nextOfOrder(w, s, r, life)
+			if s.Operate(r, cmd); r.UpTo(8) == 0 { // as after an answer that did not come
+				w.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
+					if !w.Healed() {
+						s.Operate(r, cmd)
+					}
+				})
+			}
+		}
+		w.After(10*time.Millisecond, "certify", uint64(c.Number), step)
+	}
+	step()
+}
+
+// nextOfOrder tries to begin orders also when none is due, as a server does whose state or clock is off.
+func nextOfOrder(w *world.World, s *world.Server, r *plan.Roll, life time.Duration) chat.Command {
+	d, self := s.Machine.Chat().Domain(), uint64(s.ID)
+	switch n := r.UpTo(100); {
+	case d == nil || n < 2:
+		return chat.SetDomain{Name: []string{"a.test", "a.test", "b.test", ""}[r.UpTo(4)], Directory: []string{"", "one", "two"}[r.UpTo(3)], AccountKey: "key"}
+	case n < 12:
+		return chat.RenewCertificates{}
+	}
+	name := []string{d.Name, d.Name, d.Name, d.ServerName(self), d.ServerName(1)}[r.UpTo(5)]
+	cert, dateMs := d.Certificate(name), int64(w.Checks.Log[len(w.Checks.Log)-1].Time)/1e6
+	update := chat.UpdateOrder{Name: name, Order: cert.Order}
+	switch n := r.UpTo(8); {
+	case !cert.Open || n == 0:
+		return chat.BeginOrder{Name: name, Server: self, Order: r.Next(), DateMs: dateMs, Addresses: fmt.Sprint(r.UpTo(2)),
+			Up: uint64(1 + r.UpTo(3)), Down: uint64(r.UpTo(2)) * cert.Server, BadRecords: r.UpTo(8) == 0}
+	case cert.Token == "" && n > 1:
+		update.Token = fmt.Sprint("token ", cert.Order)
+	case n > 4:
+		update.Chain, update.Key, update.NotBeforeMs, update.NotAfterMs = fmt.Sprint("chain ", cert.Order), "key", dateMs, dateMs+life.Milliseconds()
+	default:
+		update.Error, update.Away, update.HoldNs = "no", r.UpTo(4) == 0, int64(r.UpTo(8)/7)*int64(time.Second)
+	}
+	return update
+}
