@@ -98,6 +98,10 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n3.kill()
 	n3.serve("serve")
 	n3.serves(teamName, shared) // without a majority
+	n3.server.stop()
+	n3.parleyd([]string{"recover"})
+	n3.serve("serve")
+	n3.serves(teamName, shared)
 }
 
 // A cluster that exists gets a domain. Each mistake has a message with the next step, and the cluster goes on by itself when the
@@ -141,6 +145,9 @@ func TestDomainWithBadInput(t *testing.T) {
 	ca.stop()
 	m.parleyd([]string{"domain", "renew"})
 	m.status(1, "the certificate of "+teamName+" is not renewed", "no CA answers")
+	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(metrics, `parley_certificate_order_failed{name="`+teamName+`"} 1`) {
+		t.Errorf("the metrics are:\n%s", metrics)
+	}
 	status, _ := m.parleydCommand("status", "--json").CombinedOutput()
 	if log, _ := os.ReadFile(m.server.log); !strings.Contains(string(status), `"not_after_ms"`) || strings.Contains(string(status)+string(log), "PRIVATE KEY") {
 		t.Errorf("status and log are:\n%s\n%s", status, log)

@@ -195,16 +195,19 @@ func (m *machine) kill() {
 }
 
 // status waits until parleyd status has this exit code, and all the given texts.
-func (m *machine) status(code int, texts ...string) string {
+func (m *machine) status(code int, texts ...string) {
 	m.t.Helper()
 	var out []byte
-	defer func() { m.t.Logf("status on %s:\n%s", m.name, out) }()
+	defer func() {
+		if m.t.Failed() {
+			m.t.Logf("status on %s:\n%s", m.name, out)
+		}
+	}()
 	m.until(fmt.Sprintf("exit code %d and %q", code, texts), func() bool {
 		cmd := m.parleydCommand("status")
 		out, _ = cmd.CombinedOutput()
 		return cmd.ProcessState.ExitCode() == code && hasAll(string(out), texts)
 	})
-	return string(out)
 }
 
 // serves waits until the machine shows a certificate for name that Pebble's root vouches for, and that is newer than old.
