@@ -110,6 +110,7 @@ var rooms = []room{
 	{name: "realnet/internal/words", modules: "golang.org/x/text"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "realnet/wire"},
+	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "core/chat realnet/wire", modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
@@ -117,14 +118,14 @@ var rooms = []room{
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport") + machines + " realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: inRealnet("buildinfo contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted socket succession transport") +
+	{name: "realnet", ours: inRealnet("buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted socket succession transport") +
 		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport") + "core/replica/storagetest linearizability/transcribe realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "core/replica core/session realnet/internal/pages realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
+	{name: "realnet/web", ours: "core/chat realnet/internal/certs core/replica core/session realnet/internal/pages realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},

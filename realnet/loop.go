@@ -305,6 +305,7 @@ func (l *loop) finish() error {
 			return &FatalError{"run the replica", errors.New(l.out.Fatal)}
 		}
 		l.noteSettings()
+		l.noteDomain()
 		l.noteMembers()
 		l.noteLevel()
 		l.handOut()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -26,11 +27,11 @@ type initFlags struct {
 func newInit(io stdio) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
-		Use:   "init [--team] [--advertise HOST:PORT]",
+		Use:   "init [--team] [--domain NAME] [--advertise HOST:PORT]",
 		Short: "Make a server's directory",
 		Long: "init makes the first server of a cluster. It prints a token with which two more servers can join,\n" +
 			"and the invite with which people do.\n\n" +
-			"  parleyd init --team --advertise 10.0.0.1:2056\n\n" +
+			"  parleyd init --team --domain chat.example.com --advertise 10.0.0.1:2056\n\n" +
 			"It takes the flags of serve too, and the server remembers the same ones. With --serve it runs the server, also\n" +
 			"one that is there already. So a container can give the same command at each start.\n\n" +
 			"With --name, several servers found the cluster together. The first prints a cluster token; the others\n" +
@@ -49,7 +50,7 @@ func newInit(io stdio) *cobra.Command {
 	f.serveCmd, f.serve = serveCommand(io)
 	f.serve.flags.VisitAll(func(flag *pflag.Flag) {
 		if fl.Lookup(flag.Name) == nil {
-			flag.Hidden = flag.Name != "backups" // the help of serve has them
+			flag.Hidden = !slices.Contains([]string{"backups", "domain", "acme-directory", "acme-root"}, flag.Name) // the help of serve has them
 			fl.AddFlag(flag)
 		}
 	})
@@ -76,7 +77,7 @@ func (f *initFlags) run(cmd *cobra.Command, io stdio) error {
 	case alone:
 		err = f.foundAlone(cmd.Context(), io, f.serve.data)
 	default:
-		err = f.found(cmd, io, founding{command: "parleyd init --name NAME", settled: policyNames, create: createHome,
+		err = f.found(cmd, io, founding{command: "parleyd init --name NAME", settled: policyNames, create: f.serve.web.domain.afterCreating(io.err, createHome),
 			birth: func(members []realnet.Member) (realnet.Birth, error) { return f.policy.birth(f.cluster, members) }})
 	}
 	switch {
@@ -145,6 +146,9 @@ func (f *initFlags) introduce(io stdio, dir string) error {
 	home, err := realnet.LoadHome(dir)
 	if err != nil {
 		return refuse(dir, err)
+	}
+	if err := f.serve.web.domain.found(io.err, dir); err != nil {
+		return err
 	}
 	token, err := realnet.FirstJoinToken(dir)
 	switch {

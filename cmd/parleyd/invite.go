@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -84,7 +85,11 @@ func tellFirstInvite(io stdio, dir string, birth *realnet.Birth) error {
 	case birth.Settings.ClosedRegistration:
 		return nil
 	}
-	fmt.Fprintf(io.err, "%s:\n  %v\n", what, keys.Invitation(code))
+	text, isLink := firstInviteText(dir, keys.Invitation(code))
+	if isLink {
+		what = strings.Replace(what, "people run  parley join  and paste this invite", "people open this link in a browser", 1)
+	}
+	fmt.Fprintf(io.err, "%s:\n  %s\n", what, text)
 	return nil
 }
 

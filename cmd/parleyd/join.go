@@ -156,6 +156,7 @@ func join(ctx context.Context, io stdio, token realnet.JoinToken, data, listen, 
 	}
 	fmt.Fprintf(io.err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
 		data, realnet.NodeName(home.ID), home.Name, address, dirOf(data).start())
+	tellRecordsOfNewServer(ctx, io.err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
 	return nil
 }
 

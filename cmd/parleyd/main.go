@@ -107,6 +107,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd status    show the state of the cluster\n" +
 			"  parleyd health    check one server, for a container\n" +
 			"  parleyd set       show or change settings\n" +
+			"  parleyd domain    serve the page over HTTPS, with certificates that renew themselves\n" +
 			"  parleyd user      list and manage accounts\n" +
 			"  parleyd room      archive all rooms that one account has created\n" +
 			"  parleyd invite    print a string with which a person or a server can join\n" +
@@ -132,7 +133,7 @@ func newRoot(io stdio) *cobra.Command {
 		c.Args = noArgs
 	}
 	root.AddCommand(newBackup(io), newRecover(io), newLog(io), newUser(io), newRoom(io), newSet(io))
-	root.AddCommand(newJoin(io), newMembers(io), newLead(io))
+	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io))
 	findsData(root)
 	return root
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,7 +95,7 @@ func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
 
 // check refuses bad flags, and gives those that were left out their remembered values. The directory need not be made yet.
 func (f *serveFlags) check() error {
-	if err := f.backups.check(f.flags); err != nil {
+	if err := cmp.Or(f.backups.check(f.flags), f.web.domain.check()); err != nil {
 		return err
 	}
 	if f.answers < 1<<20 || f.requests < 1 || f.requests > 1<<20 {
@@ -143,7 +144,7 @@ func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
 	if err := f.backups.check(f.flags); err != nil {
 		return err
 	}
-	return f.backups.leave(f.data)
+	return cmp.Or(f.web.domain.request(f.data), f.backups.leave(f.data))
 }
 
 func (f *serveFlags) run(ctx context.Context, io stdio) error {
@@ -225,6 +226,9 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 		return err
 	}
 	f.memory.keep(ctx, server, logger)
+	if err := f.web.domain.request(f.data); err != nil {
+		logger.Error("the domain stays as it is", "err", err)
+	}
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, server.Settings, logger) })()

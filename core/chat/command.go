@@ -27,6 +27,7 @@ var commands = []Command{
 	CleanRooms{}, LeaveRooms{}, RevokeInvite{},
 	Warn{},
 	EndDevices{}, CreateReset{}, UseReset{}, ManageRoom{},
+	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 

@@ -18,6 +18,7 @@ var tables = []*table{
 	warningState,
 	teamSettingState,
 	resetLinkState, endedDeviceState, contactState,
+	domainState, certificateState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -8611,6 +8611,8 @@ type StatusReply struct {
 	DateMs          int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                           // its wall clock, in Unix milliseconds; 0: it does not say
 	RollbackReports []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"` // newest first
 	DetailsHidden   bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`      // the request had no valid proof
+	Domain          *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                         // none: the cluster has none
+	Certificates    []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                             // of its page
 	WarningTopics   []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`      // one for each of warnings; it stays the same while the text changes
 	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`         // the topics of the problems that administrators know of
 	unknownFields   protoimpl.UnknownFields
@@ -8962,6 +8964,20 @@ func (x *StatusReply) GetDetailsHidden() bool {
 	return false
 }
 
+func (x *StatusReply) GetDomain() *DomainStatus {
+	if x != nil {
+		return x.Domain
+	}
+	return nil
+}
+
+func (x *StatusReply) GetCertificates() []*CertificateStatus {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
 func (x *StatusReply) GetWarningTopics() []string {
 	if x != nil {
 		return x.WarningTopics
@@ -8976,6 +8992,235 @@ func (x *StatusReply) GetToldWarnings() []string {
 	return nil
 }
 
+type DomainStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Directory     string                 `protobuf:"bytes,2,opt,name=directory,proto3" json:"directory,omitempty"` // of the CA; empty: the cluster has not taken the domain yet
+	Records       []*DNSRecord           `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`     // that lead to this server or should, and those of the shared name that lead to none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DomainStatus) Reset() {
+	*x = DomainStatus{}
+	mi := &file_parley_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DomainStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DomainStatus) ProtoMessage() {}
+
+func (x *DomainStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
+func (*DomainStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *DomainStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DomainStatus) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
+func (x *DomainStatus) GetRecords() []*DNSRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+type DNSRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	Value         string                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	Server        uint64                 `protobuf:"varint,4,opt,name=server,proto3" json:"server,omitempty"` // whose it is; 0: nobody's
+	State         string                 `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`    // ok, missing, wrong or unknown
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DNSRecord) Reset() {
+	*x = DNSRecord{}
+	mi := &file_parley_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DNSRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DNSRecord) ProtoMessage() {}
+
+func (x *DNSRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
+func (*DNSRecord) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *DNSRecord) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DNSRecord) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *DNSRecord) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *DNSRecord) GetServer() uint64 {
+	if x != nil {
+		return x.Server
+	}
+	return 0
+}
+
+func (x *DNSRecord) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+// CertificateStatus has dates in Unix milliseconds. They are 0 if there is no certificate yet.
+type CertificateStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	NotBeforeMs   int64                  `protobuf:"varint,2,opt,name=not_before_ms,json=notBeforeMs,proto3" json:"not_before_ms,omitempty"`
+	NotAfterMs    int64                  `protobuf:"varint,3,opt,name=not_after_ms,json=notAfterMs,proto3" json:"not_after_ms,omitempty"`
+	RenewAtMs     int64                  `protobuf:"varint,4,opt,name=renew_at_ms,json=renewAtMs,proto3" json:"renew_at_ms,omitempty"` // 0: somebody else renews it
+	Ordering      bool                   `protobuf:"varint,5,opt,name=ordering,proto3" json:"ordering,omitempty"`
+	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"` // of the last order
+	RetryInMs     int64                  `protobuf:"varint,7,opt,name=retry_in_ms,json=retryInMs,proto3" json:"retry_in_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CertificateStatus) Reset() {
+	*x = CertificateStatus{}
+	mi := &file_parley_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CertificateStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CertificateStatus) ProtoMessage() {}
+
+func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
+func (*CertificateStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *CertificateStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CertificateStatus) GetNotBeforeMs() int64 {
+	if x != nil {
+		return x.NotBeforeMs
+	}
+	return 0
+}
+
+func (x *CertificateStatus) GetNotAfterMs() int64 {
+	if x != nil {
+		return x.NotAfterMs
+	}
+	return 0
+}
+
+func (x *CertificateStatus) GetRenewAtMs() int64 {
+	if x != nil {
+		return x.RenewAtMs
+	}
+	return 0
+}
+
+func (x *CertificateStatus) GetOrdering() bool {
+	if x != nil {
+		return x.Ordering
+	}
+	return false
+}
+
+func (x *CertificateStatus) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *CertificateStatus) GetRetryInMs() int64 {
+	if x != nil {
+		return x.RetryInMs
+	}
+	return 0
+}
+
 // RollbackReport says that a device of an account has seen a history that the cluster lacks. The device may lie.
 type RollbackReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8987,7 +9232,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8999,7 +9244,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9012,7 +9257,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -9051,7 +9296,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9063,7 +9308,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9076,7 +9321,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -9183,7 +9428,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9195,7 +9440,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9208,7 +9453,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -9247,7 +9492,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9259,7 +9504,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9272,7 +9517,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 type UpgradeRequest struct {
@@ -9283,7 +9528,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9295,7 +9540,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9308,7 +9553,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 type UpgradeReply struct {
@@ -9320,7 +9565,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9332,7 +9577,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9345,7 +9590,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -9366,7 +9611,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9378,7 +9623,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9391,7 +9636,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -9421,7 +9666,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9433,7 +9678,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9446,7 +9691,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -10111,7 +10356,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x89\v\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xfc\v\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -10162,9 +10407,30 @@ const file_parley_proto_rawDesc = "" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +
 	"\x10rollback_reports\x18Z \x03(\v2\x19.parley.v1.RollbackReportR\x0frollbackReports\x12%\n" +
-	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\x12&\n" +
+	"\x0edetails_hidden\x18[ \x01(\bR\rdetailsHidden\x12/\n" +
+	"\x06domain\x18d \x01(\v2\x17.parley.v1.DomainStatusR\x06domain\x12@\n" +
+	"\fcertificates\x18e \x03(\v2\x1c.parley.v1.CertificateStatusR\fcertificates\x12&\n" +
 	"\x0ewarning_topics\x18\xbe\x01 \x03(\tR\rwarningTopics\x12$\n" +
-	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\"A\n" +
+	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\"p\n" +
+	"\fDomainStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
+	"\arecords\x18\x03 \x03(\v2\x14.parley.v1.DNSRecordR\arecords\"w\n" +
+	"\tDNSRecord\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\tR\x05value\x12\x16\n" +
+	"\x06server\x18\x04 \x01(\x04R\x06server\x12\x14\n" +
+	"\x05state\x18\x05 \x01(\tR\x05state\"\xdf\x01\n" +
+	"\x11CertificateStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
+	"\rnot_before_ms\x18\x02 \x01(\x03R\vnotBeforeMs\x12 \n" +
+	"\fnot_after_ms\x18\x03 \x01(\x03R\n" +
+	"notAfterMs\x12\x1e\n" +
+	"\vrenew_at_ms\x18\x04 \x01(\x03R\trenewAtMs\x12\x1a\n" +
+	"\bordering\x18\x05 \x01(\bR\bordering\x12\x14\n" +
+	"\x05error\x18\x06 \x01(\tR\x05error\x12\x1e\n" +
+	"\vretry_in_ms\x18\a \x01(\x03R\tretryInMs\"A\n" +
 	"\x0eRollbackReport\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\"\xd0\x02\n" +
@@ -10292,7 +10558,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),             // 0: parley.v1.RaftKind
 	(RoomOp)(0),               // 1: parley.v1.RoomOp
@@ -10405,14 +10671,17 @@ var file_parley_proto_goTypes = []any{
 	(*Closing)(nil),           // 108: parley.v1.Closing
 	(*StatusRequest)(nil),     // 109: parley.v1.StatusRequest
 	(*StatusReply)(nil),       // 110: parley.v1.StatusReply
-	(*RollbackReport)(nil),    // 111: parley.v1.RollbackReport
-	(*MemberStatus)(nil),      // 112: parley.v1.MemberStatus
-	(*BackupStatus)(nil),      // 113: parley.v1.BackupStatus
-	(*BackupRequest)(nil),     // 114: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),    // 115: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),      // 116: parley.v1.UpgradeReply
-	(*BackupPart)(nil),        // 117: parley.v1.BackupPart
-	(*BackupHead)(nil),        // 118: parley.v1.BackupHead
+	(*DomainStatus)(nil),      // 111: parley.v1.DomainStatus
+	(*DNSRecord)(nil),         // 112: parley.v1.DNSRecord
+	(*CertificateStatus)(nil), // 113: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),    // 114: parley.v1.RollbackReport
+	(*MemberStatus)(nil),      // 115: parley.v1.MemberStatus
+	(*BackupStatus)(nil),      // 116: parley.v1.BackupStatus
+	(*BackupRequest)(nil),     // 117: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),    // 118: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),      // 119: parley.v1.UpgradeReply
+	(*BackupPart)(nil),        // 120: parley.v1.BackupPart
+	(*BackupHead)(nil),        // 121: parley.v1.BackupHead
 }
 var file_parley_proto_depIdxs = []int32{
 	10,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -10532,45 +10801,48 @@ var file_parley_proto_depIdxs = []int32{
 	88,  // 114: parley.v1.Push.read:type_name -> parley.v1.Summary
 	4,   // 115: parley.v1.Closing.why:type_name -> parley.v1.Why
 	5,   // 116: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	112, // 117: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	115, // 117: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	98,  // 118: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	113, // 119: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	111, // 120: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	118, // 121: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	34,  // 122: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	8,   // 123: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	13,  // 124: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	6,   // 125: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	40,  // 126: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	109, // 127: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	114, // 128: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	22,  // 129: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	25,  // 130: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	68,  // 131: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	71,  // 132: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	77,  // 133: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	115, // 134: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	21,  // 135: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	15,  // 136: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	8,   // 137: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	14,  // 138: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	7,   // 139: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	94,  // 140: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	110, // 141: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	117, // 142: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	23,  // 143: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	26,  // 144: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	69,  // 145: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	99,  // 146: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	78,  // 147: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	116, // 148: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	99,  // 149: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	12,  // 150: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	137, // [137:151] is the sub-list for method output_type
-	123, // [123:137] is the sub-list for method input_type
-	123, // [123:123] is the sub-list for extension type_name
-	123, // [123:123] is the sub-list for extension extendee
-	0,   // [0:123] is the sub-list for field type_name
+	116, // 119: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	114, // 120: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	111, // 121: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	113, // 122: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	112, // 123: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	121, // 124: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	34,  // 125: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	8,   // 126: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	13,  // 127: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	6,   // 128: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	40,  // 129: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	109, // 130: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	117, // 131: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	22,  // 132: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	25,  // 133: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	68,  // 134: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	71,  // 135: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	77,  // 136: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	118, // 137: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	21,  // 138: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	15,  // 139: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	8,   // 140: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	14,  // 141: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	7,   // 142: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	94,  // 143: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	110, // 144: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	120, // 145: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	23,  // 146: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	26,  // 147: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	69,  // 148: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	99,  // 149: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	78,  // 150: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	119, // 151: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	99,  // 152: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	12,  // 153: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	140, // [140:154] is the sub-list for method output_type
+	126, // [126:140] is the sub-list for method input_type
+	126, // [126:126] is the sub-list for extension type_name
+	126, // [126:126] is the sub-list for extension extendee
+	0,   // [0:126] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -10637,7 +10909,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   113,
+			NumMessages:   116,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -37,6 +37,7 @@ var checkers = [...]func() Checker{
 	latencyChecker,
 	hungDiskChecker,
 	restoreChecker,
+	certificatesChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

@@ -41,6 +41,7 @@ func Features() []world.Feature {
 		world.TimedChanges(),
 		world.Downgrades(),
 		world.Repairs(),
+		certificatesFeature(),
 	}
 }
 

@@ -82,3 +82,6 @@ func (w *World) heal() {
 	}
 	w.history.phase("healed")
 }
+
+// Healed says whether the time of faults is over.
+func (w *World) Healed() bool { return w.healed }
