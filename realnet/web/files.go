@@ -4,6 +4,7 @@ package web
 //
 // A version is the hash of all files. index.html names scripts and styles as /v/VERSION/NAME, each with its own hash, and a server of
 // another version does not have these. page/start.js then tries again. page/update.js decides when a browser changes its version.
+// The files of the administration stand in a template, so a browser fetches them only when page/on_demand.js asks for them.
 
 import (
 	"bytes"
@@ -34,8 +35,14 @@ type file struct {
 // kinds does not depend on the system's table, as package mime does.
 var kinds = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 
+// relations say how index.html links to a file.
+var relations = map[string]string{".css": "stylesheet", ".js": "modulepreload"}
+
 // versionsPath is where the files are that never change.
 const versionsPath = "/v/"
+
+// onDemandPrefix begins the names of the files that are not part of a first visit.
+const onDemandPrefix = "admin"
 
 // pageVersion is the page as a server sends it.
 type pageVersion struct {
@@ -58,7 +65,7 @@ func linkPage(sources map[string]string) pageVersion {
 	all, _ := json.Marshal(sources) // sorted by name
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
-	index, imports, preloads := sources["index.html"], map[string]string{}, ""
+	index, imports, preloads, onDemand := sources["index.html"], map[string]string{}, "", ""
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		text, plain, versioned := sources[name], "/"+name, versionsPath+version+"/"+name
 		if name == "index.html" || name == "start.js" {
@@ -70,11 +77,15 @@ func linkPage(sources map[string]string) pageVersion {
 		}
 		texts[versioned] = text
 		link := fmt.Sprintf(`%q integrity=%q`, versioned, hashOf(text))
-		if strings.Contains(index, strconv.Quote(plain)) {
+		tag := fmt.Sprintf("\n  <link rel=%q href=%s>", relations[path.Ext(name)], link)
+		switch {
+		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
-		} else if path.Ext(name) == ".js" {
+		case strings.HasPrefix(name, onDemandPrefix):
+			onDemand += tag
+		case path.Ext(name) == ".js":
 			imports[plain] = versioned
-			preloads += "\n  <link rel=\"modulepreload\" href=" + link + ">"
+			preloads += tag
 		}
 	}
 	importMap, _ := json.Marshal(map[string]any{"imports": imports}) // so /NAME and ./NAME are the same module
@@ -82,6 +93,7 @@ func linkPage(sources map[string]string) pageVersion {
 		"{{version}}", version,
 		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",
 		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>"+preloads,
+		"<!-- on demand -->", onDemand,
 	).Replace(index)
 	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'", hashOf(sources["start.js"]), hashOf(string(importMap)))}
 }
@@ -110,7 +122,7 @@ var files = sync.OnceValue(func() map[string]*file {
 
 func serveFile(w http.ResponseWriter, r *http.Request) {
 	at := r.URL.Path
-	if at == "/" || at == "/join" { // page/worker.js has these paths too
+	if at == "/" || at == "/join" || at == "/reset" { // page/worker.js has these paths too
 		at = "/index.html"
 	}
 	f := files()[at]

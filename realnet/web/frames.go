@@ -52,8 +52,13 @@ func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.R
 	return f, refused, nil
 }
 
+// opensDevice says whether a call is the first command of a new device.
+func opensDevice(c *wire.Call) bool {
+	return c.GetSignup() != nil || c.GetLogin() != nil || c.GetUseReset() != nil
+}
+
 func prepareCall(c *wire.Call, d *device) error {
-	if c.GetSignup() != nil || c.GetLogin() != nil { // the secret of a new device is drawn by the server
+	if opensDevice(c) { // the secret of a new device is drawn by the server
 		return errors.New("signing in is a request to /api/session")
 	}
 	c.Device, c.Secret = d.id(), d.secret()

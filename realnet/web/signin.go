@@ -108,7 +108,7 @@ func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, answer)
 }
 
-// signIn takes a Signup or a Login, and makes it the first command of a new device.
+// signIn takes a Signup, a Login or a UseReset, and makes it the first command of a new device.
 func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	var d device
 	rand.Read(d[:]) // never fails
@@ -122,8 +122,24 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
 		answer["device"] = hex.EncodeToString(d.id())
 		h.setCookie(w, r, &d)
+		if call.GetUseReset() != nil {
+			h.logOut(r, h.deviceOf(r))
+		}
 	}
 	writeJSON(w, statusOf(reply), answer)
+}
+
+// logOut ends the device whose cookie a reset link replaces. It may be another account's, whose open tabs would
+// stay signed in. If this fails, its owner can still end it from the list of devices.
+func (h *handler) logOut(r *http.Request, d *device) {
+	if d == nil {
+		return
+	}
+	const beyondAll = 1 << 52 // a Void with this number is answered with the device's next one
+	next := h.decide(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: beyondAll, What: &wire.Call_Void{Void: &wire.Void{}}})
+	if next.GetCode() == string(session.SeqGap) {
+		h.decide(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: next.GetExpected(), What: &wire.Call_Logout{Logout: &wire.Logout{}}})
+	}
 }
 
 func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
@@ -132,8 +148,8 @@ func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
 		return nil, err
 	}
 	call := &wire.Call{}
-	if protojson.Unmarshal(text, call) != nil || call.GetSignup() == nil && call.GetLogin() == nil {
-		return nil, errors.New("want a signup or a login as JSON")
+	if protojson.Unmarshal(text, call) != nil || !opensDevice(call) {
+		return nil, errors.New("want a signup or a login, or the use of a reset link, as JSON")
 	}
 	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), What: call.GetWhat()}
 	_, _, err = wire.DecodeCall(call)

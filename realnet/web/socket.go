@@ -3,8 +3,10 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,7 +63,10 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 			if len(f.GetAttached()) > 0 {
 				defer tellServers()
 			}
-			return p.write(jsonOf(f))
+			if err := p.write(jsonOf(f)); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
+				return err
+			}
+			return errors.New("this device was signed out")
 		})
 	}
 	end(err)
@@ -69,6 +74,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	_ = ws.CloseNow()
 	running.Wait()
 }
+
+func isEndedByOthers(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_DEVICE_CLOSED }
 
 func (p *relay) write(frame object) error {
 	text, err := json.Marshal(frame)

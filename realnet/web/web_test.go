@@ -99,18 +99,25 @@ func FuzzPageFrame(f *testing.F) {
 	})
 }
 
-// All files together are below 250 kB, even for a browser that takes no gzip. A second visit transfers none.
+// A first visit is below 250 kB, even for a browser that takes no gzip, and the administration below 60 kB. A second visit transfers nothing.
 func TestPageSize(t *testing.T) {
-	v, total := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0
+	v, total, onDemand := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0, 0
+	_, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for path := range thePage().texts {
 		answer, text := v.request("GET", path, "")
-		if total += len(text); !answer.Uncompressed || !strings.Contains(answer.Header.Get("Content-Type"), "/") {
+		if strings.Contains(template, `"`+path+`"`) {
+			onDemand += len(text)
+		} else {
+			total += len(text)
+		}
+		if !answer.Uncompressed || !strings.Contains(answer.Header.Get("Content-Type"), "/") {
 			t.Errorf("%s: not compressed, or without a type: %v", path, answer.Header)
 		}
 		v.with("If-None-Match", answer.Header.Get("ETag")).want(http.StatusNotModified, "GET", path, "")
 	}
-	if total >= 250_000 {
-		t.Errorf("%d bytes", total)
+	t.Logf("a first visit has %d bytes, the administration %d", total, onDemand)
+	if total >= 250_000 || onDemand >= 60_000 {
+		t.Error("that is too much")
 	}
 	for _, path := range []string{"/web.go", "/wire.d.ts", "/tsconfig.json"} {
 		v.want(http.StatusNotFound, "GET", path, "")

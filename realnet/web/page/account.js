@@ -1,11 +1,12 @@
 // The dialog about one's own account.
 
-import { allowSeveralDevices } from './admin.js';
 import { askNow, request } from './connection.js';
 import { notifies } from './conversations.js';
-import { button, checkbox, confirm, dialog, el, field, formDialog, inputOf, toast } from './dom.js';
+import { button, checkbox, confirm, dialog, el, field, formDialog, inputOf, thisDialog, toast } from './dom.js';
+import { showOnDemand } from './on_demand.js';
 import { personLink } from './rooms.js';
-import { forgetOutbox, runNow, unsentTexts } from './sender.js';
+import { forgetOutbox, run, runNow, unsentTexts } from './sender.js';
+import { newPasswordField } from './signin.js';
 import { forgetDrafts, on, sleep, state, store } from './state.js';
 import { count } from './text.js';
 
@@ -19,7 +20,7 @@ export function showAccount() {
     el('p.hint', `${state.me.admin ? 'Administrator' : 'Member'} of ${state.hello.clusterName}, on `, el('bdi', state.me.label),
       '. Signing out deletes your drafts in this browser.'),
     window.Notification && checkbox('Show notifications while this page is open', 'notify', { checked: notifies(), onchange: setNotifications }),
-    el('div.buttons', !openAuth && button('Change password', changePassword), button('Blocked people', showBlocked),
+    el('div.buttons', button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && button('Change password', changePassword), button('Blocked people', showBlocked),
       !multiLogin && button('Several devices', offerSeveralDevices)),
     el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));
 }
@@ -27,6 +28,17 @@ export function showAccount() {
 function offerSeveralDevices() {
   formDialog('One device at a time', el('p', 'Signing in on another device ends this session. An administrator can change that for everybody.'),
     'Allow several devices', allowSeveralDevices);
+}
+
+export async function allowSeveralDevices() {
+  if (!state.me.admin) {
+    return dialog('One device at a time', el('p', 'Only an administrator can change this here. Whoever runs a server can do it with:'),
+      el('pre', 'parleyd set login-policy multi --data DIR'));
+  }
+  const stillShown = thisDialog();
+  await run({ set: { name: 'login-policy', value: 'multi' } }); // after a sign-in, the page is not online yet
+  state.hello.policy.multiLogin = true;
+  if (stillShown()) dialog('Several devices', el('p', 'Everybody can now be signed in on several devices at once.'));
 }
 
 /** @param {Event} event */
@@ -46,8 +58,7 @@ async function showBlocked() {
 }
 
 function changePassword() {
-  const fields = [passwordField(), field('New password', 'newPassword', { type: 'password', autocomplete: 'new-password' }),
-    checkbox('Sign out my other devices', 'others')];
+  const fields = [passwordField(), newPasswordField('newPassword'), checkbox('Sign out my other devices', 'others')];
   formDialog('Change password', fields, 'Change password', async ({ others, ...passwords }) => {
     await runNow({ passwd: { closeOthers: Boolean(others) } }, passwords);
     toast('Your password is changed.');

@@ -17,10 +17,15 @@ export { request } from './servers.js';
  * @typedef {object} Answers the field of a reply that answers each query
  * @property {'thread'} history
  * @property {'page'} list
+ * @property {'accounts'} listAccounts
+ * @property {'rooms'} listAllRooms
  * @property {'page'} listBlocked
  * @property {'listing'} listConversations
+ * @property {'devices'} listDevices
+ * @property {'invites'} listInvites
  * @property {'listing'} listMembers
  * @property {'listing'} listRooms
+ * @property {'settings'} listSettings
  * @property {'found'} search
  */
 /** @template {keyof Answers} Q @typedef {Received.Reply & Required<Pick<Received.Reply, Answers[Q]>>} AnswerTo */
@@ -31,7 +36,7 @@ const PROBE = 0; // the id of a whoami that only asks whether the server is of u
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
 const TEMPORARY = ['E_UNAVAILABLE', 'E_NOT_LEADER', 'E_BUSY', 'E_RATE'];
 // The newest feature level whose events the page knows. A page that is open during an upgrade gets later ones as messages.
-const LEVEL = 7;
+export const LEVEL = 7;
 // The page acts on these events. It skips and acknowledges all others, also those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = ['EVENT_KIND_MESSAGE', 'EVENT_KIND_UNDELIVERABLE', 'EVENT_KIND_CATCH_UP', 'EVENT_KIND_EDIT', 'EVENT_KIND_REMOVED'];
@@ -114,7 +119,7 @@ async function reconnect() {
   if (!found) return socket ? undefined : drop(NO_ANSWER);
   const { answer: session, ready, trusted } = found;
   if (!trusted) drop(ready ? 'The servers that know this browser do not answer.' : explain('E_UNAVAILABLE'));
-  else if (isSignedOut(session.code)) end(session.code);
+  else if (isSignedOut(session.code)) end(session.code, session.why);
   else if (session.code || !ready) drop(explain(session.code || 'E_UNAVAILABLE', session));
   else if (session.device !== state.device) location.reload();
   else {
@@ -213,7 +218,7 @@ function receive({ error, hello, servers, attached = [], pushes = [], replies = 
   for (const c of closings) {
     const code = ENDINGS[c.why];
     if (code) end(code, c.by);
-    else drop(c.by || explain('E_UNAVAILABLE'));
+    else drop(c.why === 'WHY_NO_SESSION' ? undefined : c.by || explain('E_UNAVAILABLE')); // reconnect finds out more
   }
 }
 

@@ -162,6 +162,23 @@ export function thisDialog() {
   return () => theDialog().open && Boolean(title?.isConnected);
 }
 
+/**
+ * load fills a part of the present dialog with what a server has to be asked for. If that fails, the user can try again.
+ * @param {HTMLElement} part @param {() => Promise<Child>} render
+ */
+export async function load(part, render) {
+  const isShown = thisDialog();
+  fill(part, el('p.hint', 'Asking the server…'));
+  clearErrors();
+  try {
+    fill(part, await render());
+  } catch (error) {
+    if (!isShown()) return;
+    showError(/** @type {Error} */ (error));
+    fill(part, el('div.buttons', button('Try again', () => load(part, render))));
+  }
+}
+
 /** @param {Element} parent */
 export const textFields = (parent) => [...parent.querySelectorAll('input')].filter((input) => input.closest('.field'));
 
@@ -179,11 +196,11 @@ export function formDialog(title, fields, label, submit, style) {
 
 /**
  * confirm asks before an action that cannot be undone. The focus is on the question, so no key answers it by accident.
- * @param {string} title @param {Child} text @param {string} label @param {() => unknown} action
+ * @param {string} title @param {Child} text @param {string} label @param {() => unknown} action @param {Classes} style
  */
-export function confirm(title, text, label, action) {
+export function confirm(title, text, label, action, style = '.danger') {
   const question = el('p', text);
-  formDialog(title, question, label, action, '.danger');
+  formDialog(title, question, label, action, style);
   question.after(el('div.buttons', question.nextSibling, button('Cancel', closeDialog)));
 }
 

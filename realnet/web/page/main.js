@@ -1,14 +1,14 @@
-// Starts the page, and opens what its address names: #/c/ID, #/c/ID/NUMBER or #/to/NAME.
+// Starts the page, and opens what its address names: #/c/ID, #/c/ID/NUMBER, #/to/NAME or #/admin/SECTION.
 
-import { showAccount } from './account.js';
+import { allowSeveralDevices, showAccount } from './account.js';
 import { layerOpened } from './back.js';
-import { allowSeveralDevices, showCluster, showInvite } from './admin.js';
 import { Composer } from './composer.js';
-import { check, connect, isSignedOut, request } from './connection.js';
+import { call, check, connect, isSignedOut, request } from './connection.js';
 import { findConversation, findPerson, joined, loadConversations, renderList } from './conversations.js';
 import { $, avatar, closeDialog, el, fill, isolated, showError } from './dom.js';
 import { listenForKeys } from './keys.js';
 import './notifications.js';
+import { administration, hideAdministration, showAdministration, showOnDemand } from './on_demand.js';
 import { renderPending } from './pending.js';
 import { address, beginVisit } from './places.js';
 import './persist.js';
@@ -23,11 +23,18 @@ import { Timeline } from './timeline.js';
 const timeline = new Timeline();
 const composer = new Composer(timeline);
 let bannerTimer = 0;
+let lastConversation = ''; // its address; closing the administration returns there
 
 function banner(text = '') {
   clearTimeout(bannerTimer);
   bannerTimer = 0;
   if ($('banner').textContent !== text) fill($('banner'), text);
+}
+
+/** @param {string} code @param {string} [by] the device that took over, or who ended this one */
+function whyEnded(code, by) {
+  if (!by) return explain(code);
+  return code === 'E_FENCED' ? `Your account was signed in on ${isolated(by)}, which ended this session.` : `This browser was signed out by ${isolated(by)}.`;
 }
 
 // awaitSession returns when somebody is signed in.
@@ -40,15 +47,32 @@ async function awaitSession() {
       await sleep(2000);
       continue;
     }
+    const admin = location.pathname === '/reset' && await administration().catch((/** @type {Error} */ error) => banner(error.message));
+    if (admin === undefined) {
+      await sleep(2000);
+      continue;
+    }
     banner();
     document.getElementById('loading')?.remove();
+    if (admin) await new Promise(() => admin.resetPassword(session.code ? '' : session.identity.name)); // it ends by loading the page anew
     if (!session.code) return session;
-    await signIn(session.code === 'E_FENCED' ? explain(session.code) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.' : '');
+    await signIn(session.code === 'E_FENCED' || session.why ? whyEnded(session.code, session.why) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.' : '');
     signedIn = true;
   }
 }
 
+const adminSection = () => state.me.admin && address().match(/^#\/admin\/(\w+)$/)?.[1];
+
 async function route() {
+  const section = adminSection();
+  if (!section) return openConversation();
+  state.open = null;
+  $('app').classList.remove('menu');
+  renderList();
+  return showAdministration(section);
+}
+
+async function openConversation() {
   const { hash } = location;
   const [, id, seq, name] = address().match(/^#\/(?:c\/(\d{1,15})(?:\/(\d{1,15}))?|to\/(.{1,64}))$/) ?? [];
   let c;
@@ -60,10 +84,12 @@ async function route() {
     showError(/** @type {Error} */ (error));
   }
   if (location.hash !== hash) return;
+  hideAdministration();
   const number = (c && Number(seq)) || undefined;
   c ??= state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined()[0];
   if (!c) return timeline.showHeading('Welcome to Parley', 'Find a room, or write to somebody.');
   const visit = beginVisit(c, number);
+  lastConversation = location.hash;
   store('open', `${c.id}`);
   $('app').classList.remove('menu');
   state.open = c;
@@ -83,7 +109,16 @@ function renderTitle(c) {
 function renderAccount() {
   fill($('cluster-name'), state.hello.clusterName);
   fill($('account'), avatar(state.me.name), el('span.name', state.me.name), el('small', 'Settings'));
-  $('invite').hidden = $('cluster').hidden = !state.me.admin;
+  $('invite').hidden = $('administration').hidden = $('cluster').hidden = !state.me.admin;
+}
+
+// checkRole is for a role that was changed while the page was open. No event tells of that.
+async function checkRole() {
+  const { identity } = await call({ whoami: {} });
+  if (!identity || identity.admin === state.me.admin) return;
+  state.me = identity;
+  renderAccount();
+  if (!$('admin').hidden) await route();
 }
 
 /** @param {boolean} open */
@@ -94,9 +129,11 @@ function showMenu(open) {
 }
 
 function listen() {
+  const goTo = (/** @type {string} */ hash) => (location.hash === hash ? route() : location.assign(hash));
   const clicks = {
     search: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
-    invite: showInvite, cluster: showCluster, 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
+    administration: () => goTo('#/admin/accounts'), cluster: () => goTo('#/admin/cluster'), 'close-admin': () => goTo(lastConversation || '#/'),
+    invite: () => showOnDemand('Invite people', 'showInvite'), 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
   };
   for (const [id, action] of Object.entries(clicks)) $(id).onclick = () => { action(); };
   listenForKeys(composer);
@@ -110,6 +147,8 @@ function listen() {
   addEventListener('storage', (event) => event.key?.includes('/alerts ') && renderList());
   for (const event of ['online', 'offline', 'pageshow']) addEventListener(event, check);
   for (const event of ['visibilitychange', 'resume']) document.addEventListener(event, check);
+  addEventListener('focus', checkRole);
+  setInterval(() => document.hidden || checkRole(), 30000);
 }
 
 on('changed', (c) => c === state.open && renderTitle(c));
@@ -140,7 +179,7 @@ on('offline', (why) => {
 on('ended', async (code, by) => {
   banner();
   closeDialog();
-  await signIn(by ? `Your account was signed in on ${isolated(by)}, which ended this session.` : explain(code), await unsentTexts());
+  await signIn(whyEnded(code, by), await unsentTexts());
   location.reload();
 });
 
@@ -159,5 +198,6 @@ renderAccount();
 listen();
 startSender();
 connect();
+if (adminSection()) route(); // the cluster is shown even without a majority
 if (sessionStorage.getItem('several')) allowSeveralDevices();
 sessionStorage.removeItem('several');

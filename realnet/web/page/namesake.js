@@ -19,6 +19,11 @@ async function lookUp(name, query = askNow) {
   };
 }
 
+/** checkSame throws if a name has gone to another account. @param {string} name @param {number} uid */
+export async function checkSame(name, uid) {
+  if ((await lookUp(name)).uid !== uid) throw new Refusal('E_RECREATED');
+}
+
 /**
  * grant gives the account with a name access or rights. If it is a namesake, the user is asked first.
  * @param {string} name @param {string} label of the button that agrees @param {() => Promise<unknown>} action
@@ -29,7 +34,7 @@ export async function grant(name, label, action) {
   if (!meant.warning) return action();
   if (!isShown()) throw new Error(`${meant.warning} Nothing was changed.`);
   return confirm(`Do you mean this ${name}?`, meant.warning, label, async () => {
-    if ((await lookUp(name)).uid !== meant.uid) throw new Refusal('E_RECREATED'); // the question may have stood for long
+    await checkSame(name, meant.uid); // the question may have stood for long
     await action();
   });
 }

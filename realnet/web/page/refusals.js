@@ -7,6 +7,12 @@ export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - bet
 
 /** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs' | 'result'>>} Details */
 
+// A server of version 0.2 knows level 6, and takes a later call for a damaged one.
+const isOlderServer = () => state.hello.level < 7;
+
+/** needsUpgrade says that an error comes from a call which the servers do not know yet. @param {unknown} error */
+export const needsUpgrade = (error) => error instanceof Refusal && (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && isOlderServer()));
+
 /** @param {Details} reply */
 const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
 
@@ -40,7 +46,8 @@ const limited = (otherwise) => (reply) => {
 const TEXTS = {
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: 'That password is wrong.',
-  E_BAD_REQUEST: (reply) => `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`,
+  E_BAD_REQUEST: (reply) => (isOlderServer() ? 'This server runs an older version of Parley. This works once it is upgraded.'
+    : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`),
   E_BAD_TEXT: 'The text has characters that cannot be stored.',
   E_BLOCKED: 'You have blocked this person. Unblock them under Details.',
   E_BUSY: 'The server is busy.',
@@ -49,10 +56,12 @@ const TEXTS = {
   E_FENCED: 'Your account was signed in on another device.',
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
   E_NAME_TAKEN: 'That name is taken.',
+  E_NO_PASSWORDS: 'This cluster has no passwords.',
   E_NO_SESSION: 'This browser was signed out.',
   E_NO_SPACE: 'The server’s disk is full.',
   E_NO_SUCH_INVITE: 'This invite has expired or is used up. Ask for a new one.',
   E_NO_SUCH_MESSAGE: 'That message is not there.',
+  E_NO_SUCH_RESET: 'This link has expired, was used, or was replaced by a newer one.',
   E_NO_SUCH_ROOM: 'There is no such room, or it is archived.',
   E_NO_SUCH_USER: 'Nobody here has that name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
@@ -60,7 +69,7 @@ const TEXTS = {
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
   E_OFFLINE: 'There is no connection. Try again when it is back.',
-  E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why ?? ''}`,
+  E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why || 'Once all run the new version, an operator runs parleyd upgrade.'}`,
   E_QUEUE_FULL: `Too many messages wait for this person. Try again when they have been here. ${setting('max-queue')}`,
   E_RATE: (reply) => `That is too much at once${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,
   E_RECREATED: 'That account was deleted. Somebody else has its name now.',
@@ -75,7 +84,7 @@ const TEXTS = {
   E_TOO_LARGE: 'The text is too long.',
   E_TOO_LATE: 'A message can be changed for one day only.',
   E_TOO_MANY_BLOCKED: `You cannot block more people. ${setting('max-blocked')}`,
-  E_TOO_MANY_DEVICES: `This account has too many devices. Sign out on one of them. ${setting('max-devices')}`,
+  E_TOO_MANY_DEVICES: `This account has too many devices. Sign out one of them, under Settings and Devices. ${setting('max-devices')}`,
   E_TOO_MANY_GUESSES: (reply) => `Too many wrong passwords. ${again(reply)}`,
   E_TOO_MANY_INVITES: 'There are too many open invites.',
   E_TOO_MANY_ROOMS: limited('There are too many rooms. Leave or archive one.'),
@@ -102,6 +111,7 @@ export class Refusal extends Error {
   /** @param {string} code @param {Details} [reply] */
   constructor(code, reply) {
     super(explain(code, reply));
+    this.code = code;
     this.field = FIELDS[code];
   }
 }

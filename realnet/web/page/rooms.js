@@ -3,12 +3,12 @@
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Child } from './dom.js' */
-import { manageAccount } from './admin.js';
 import { cleanRooms, leaveRooms } from './cleanup.js';
 import { askNow } from './connection.js';
-import { alertsOf, linkTo, loadConversations, setAlerts } from './conversations.js';
-import { avatar, button, checkbox, clearErrors, confirm, dialog, el, field, fill, formDialog, inputOf, showError, thisDialog } from './dom.js';
+import { alertsOf, isWritable, linkTo, loadConversations, setAlerts } from './conversations.js';
+import { avatar, button, checkbox, confirm, dialog, el, field, fill, formDialog, inputOf, load, thisDialog } from './dom.js';
 import { grant } from './namesake.js';
+import { administration } from './on_demand.js';
 import { NAME_RULE, Refusal } from './refusals.js';
 import { run } from './sender.js';
 import { isRoom, state } from './state.js';
@@ -23,23 +23,6 @@ const online = (action) => () => (state.online ? action() : Promise.reject(new R
 /** @param {Op} op @param {Sent.Where} room @param {Sent.ChangeRoom} [fields] */
 export function changeRoom(op, { id, name }, fields) {
   return online(() => run({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } }))();
-}
-
-/**
- * load fills a part of the present dialog with what a server has to be asked for. If that fails, the user can try again.
- * @param {HTMLElement} part @param {() => Promise<Child>} render
- */
-async function load(part, render) {
-  const isShown = thisDialog();
-  fill(part, el('p.hint', 'Asking the server…'));
-  clearErrors();
-  try {
-    fill(part, await render());
-  } catch (error) {
-    if (!isShown()) return;
-    showError(/** @type {Error} */ (error));
-    fill(part, el('div.buttons', button('Try again', () => load(part, render))));
-  }
 }
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
@@ -63,7 +46,7 @@ export function browseRooms() {
   return loadPage('');
 }
 
-function createRoom() {
+export function createRoom() {
   const fields = [field('Name', 'name', { maxLength: 33 }, NAME_RULE), topicField(), checkbox('Private: only members see it', 'closed')];
   formDialog('Create a room', fields, 'Create', async ({ name, topic, closed }) => {
     const isShown = thisDialog();
@@ -126,7 +109,7 @@ function roomDetails(room) {
 }
 
 /** @param {Received.Summary} c @param {Received.Listing['members']} members */
-function renderMembers(c, members) {
+export function renderMembers(c, members) {
   const manages = !c.archived && (c.owner || (state.me.admin && !members.some((m) => m.owner)));
   /** @param {Op} op @param {Sent.ChangeRoom} fields */
   const change = (op, fields) => async () => {
@@ -163,8 +146,10 @@ function renderMembers(c, members) {
 /** @param {Conversation} c */
 function personDetails(c) {
   const rest = el('div.parts');
-  dialog(c.name, c.id && alertChoice(c), rest);
+  const account = state.me.admin && c.partner !== state.me.uid && isWritable(c) && el('div.parts');
+  dialog(c.name, c.id && alertChoice(c), rest, account);
   if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
+  if (account) load(account, async () => [el('h3', 'As an administrator'), await (await administration()).manageAccount(c.name, c.partner)]);
   const isShown = thisDialog();
   return load(rest, async () => {
     const blocked = (await askNow({ listBlocked: {} })).page.names.includes(c.name);
@@ -175,7 +160,6 @@ function personDetails(c) {
     return [
       el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
       el('div.buttons', button(blocked ? 'Unblock' : 'Block', online(toggle))),
-      state.me.admin && manageAccount(c.name),
     ];
   });
 }

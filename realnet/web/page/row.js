@@ -29,7 +29,8 @@ export function describeRow(c, m, { previous, quoted, isNew }) {
   const newDay = !previous || previous.day !== m.day;
   return {
     seq, name, date, body, notice, newDay, isNew,
-    follows: !newDay && !isNew && !m.replyTo && !previous.notice && previous.author === m.author && date - previous.date < GROUP_MS,
+    fromServers: m.author === 0, // a warning, or its end
+    follows: m.author > 0 && !newDay && !isNew && !m.replyTo && !previous.notice && previous.author === m.author && date - previous.date < GROUP_MS,
     edited: m.edited > 0,
     mentionable: !isMine(m) && isRoom(c) ? state.me.name : '', // the row is marked if its body mentions this name
     isReply: m.replyTo > 0,
@@ -61,9 +62,12 @@ export function renderRow(row, id, act) {
   } else {
     message.classList.toggle('follows', follows);
     message.classList.toggle('mentioned', row.mentionable !== '' && mentions(body, row.mentionable));
-    fill(message, !follows && avatar(name), el('header', el(follows ? 'b.unseen' : 'b', name), ' ', time),
+    const isWarning = row.fromServers && !body.startsWith('Resolved');
+    if (row.fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
+    fill(message, !follows && avatar(row.fromServers ? '✓!'[Number(isWarning)] : name), el('header', el(follows ? 'b.unseen' : 'b', name), ' ', time),
       row.isReply && body && renderQuote(row.quote),
       body ? el('div.body', renderText(body)) : el('p.notice', 'This message was taken back.'),
+      isWarning && state.me.admin && el('a', { href: '#/admin/cluster' }, 'Look at the cluster'),
       row.edited && body && el('small', 'edited'),
       el('div.actions', row.actions.map((action) => button(LABELS[action], () => act(action), '.quiet'))));
   }

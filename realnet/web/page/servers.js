@@ -20,7 +20,7 @@ import { sleep } from './state.js';
 /**
  * @typedef {object} Routes the answers to HTTP requests. repeated: another server may have carried the request out before
  * @property {{GET: SignIn, POST: Received.Reply & {device?: string, repeated?: boolean}, DELETE: {}}} session
- * @property {{GET: import('./admin.js').Cluster | Received.Reply}} cluster
+ * @property {{GET: import('./admin_cluster.js').Cluster | Received.Reply}} cluster
  * @property {{POST: {matches?: [number, number][][]}}} matches
  */
 

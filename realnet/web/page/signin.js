@@ -2,18 +2,37 @@
 
 /** @import { Child, Values } from './dom.js' */
 import { request } from './connection.js';
-import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from './dom.js';
+import { $, button, checkbox, el, errorLine, field, fill, form, isolated, textFields } from './dom.js';
 import { inviteCode } from './invite.js';
 import { NAME_RULE, Refusal, explain } from './refusals.js';
 import { state } from './state.js';
 import { dateAndTime } from './text.js';
 
 // deviceLabel is what the account's other devices are told of this one.
-function deviceLabel() {
+export function deviceLabel() {
   /** @param {string[]} names */
   const find = (names) => names.find((name) => navigator.userAgent.includes(name));
   const system = find(['Android', 'iPhone', 'iPad', 'Windows', 'Mac', 'Linux']);
   return (find(['Firefox', 'Edg', 'Chrome', 'Safari']) ?? 'a browser').replace('Edg', 'Edge') + (system ? ` on ${system}` : '');
+}
+
+// refreshPolicy is for a page that may have been open since before a setting was changed.
+export async function refreshPolicy() {
+  const session = await request('GET', '/api/session').catch(() => null);
+  if (session) state.hello.policy = session.hello.policy;
+}
+
+/** newPasswordField names the least length. @param {string} name */
+export function newPasswordField(name, more = '', label = 'New password') {
+  const rule = () => [state.hello.policy.minPassword > 1 && `At least ${state.hello.policy.minPassword} characters. `, more];
+  const hint = el('span', rule());
+  if (state.online) refreshPolicy().then(() => fill(hint, rule()));
+  return field(label, name, { type: 'password', autocomplete: 'new-password' }, hint);
+}
+
+export function whomToAsk() {
+  const { policy: { contact }, clusterName } = state.hello;
+  return contact ? `For a reset link, contact: ${isolated(contact)}` : `Ask an administrator of ${clusterName} for a reset link.`;
 }
 
 /** @param {string} text */
@@ -24,7 +43,7 @@ function wholeCode(text) {
 }
 
 /** @param {string} title @param {Child} text @param {Child[]} content */
-function show(title, text, ...content) {
+export function showCard(title, text, ...content) {
   $('app').hidden = true;
   $('signin').hidden = false;
   document.title = 'Parley';
@@ -47,8 +66,7 @@ export function signIn(why = '', unsent = []) {
   /** @param {boolean} isNew */
   const fields = (isNew) => [
     field('Name', 'name', { autocomplete: 'username', maxLength: 64, value: isNew ? '' : lastName }, isNew && NAME_RULE),
-    !policy.openAuth && field('Password', 'password', { type: 'password', autocomplete: isNew ? 'new-password' : 'current-password' },
-      isNew && policy.minPassword > 1 && `At least ${policy.minPassword} characters.`),
+    !policy.openAuth && (isNew ? newPasswordField('password', '', 'Password') : field('Password', 'password', { type: 'password', autocomplete: 'current-password' })),
   ];
 
   /** @param {'signup' | 'login'} kind @param {Values} values @param {Sent.Signup & Sent.Login} [more] */
@@ -59,6 +77,7 @@ export function signIn(why = '', unsent = []) {
     if (reply.code === 'E_LOGGED_IN_ELSEWHERE' && reply.result) return showTakeover({ name, password }, reply.result);
     const inDoubt = reply.class === 'CLASS_UNKNOWN' || (reply.repeated && reply.code);
     if (inDoubt && kind === 'signup') throw new Error(`${explain(reply.code, reply)} The account may have been made: try to sign in later.`);
+    if (reply.code === 'E_SHORT_PASSWORD') await refreshPolicy();
     if (reply.code) throw new Refusal(reply.code, reply);
     localStorage.setItem('name', name.trim());
     resolve();
@@ -68,21 +87,30 @@ export function signIn(why = '', unsent = []) {
     const cutOff = Boolean(invite) && !inviteCode(invite);
     const all = [fields(true), (cutOff || (policy.inviteOnly && !invite)) &&
       field('Invite', 'code', {}, cutOff ? 'The link is cut off. Paste all of its lines here.' : 'Paste what an administrator has sent you.')];
-    show('Create your account', invite ? `You are invited to ${clusterName} on Parley.` : `Join ${clusterName} on Parley.`,
+    showCard('Create your account', invite ? `You are invited to ${clusterName} on Parley.` : `Join ${clusterName} on Parley.`,
       form(all, 'Create account', ({ code = invite, ...values }) => submit('signup', values, code ? { invite: wholeCode(code) } : {})),
       el('p.hint', 'Been here before? ', button('Sign in', showLogin, '.link')));
   }
 
   function showLogin() {
-    show('Sign in', why || `Welcome back to ${clusterName}.`, form(fields(false), 'Sign in', (values) => submit('login', values)),
+    showCard('Sign in', why || `Welcome back to ${clusterName}.`, form(fields(false), 'Sign in', (values) => submit('login', values)),
+      !policy.openAuth && el('p.hint', button('Forgot your password?', showForgotten, '.link')),
       unsent.length > 0 && [el('p.hint', 'When you are back, you can send these again or discard them:'), unsent.map((line) => el('blockquote', line.text))],
       !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));
+  }
+
+  function showForgotten() {
+    const whom = el('p', { role: 'status' }, whomToAsk());
+    refreshPolicy().then(() => fill(whom, whomToAsk()));
+    showCard('Forgot your password?', 'An administrator can give you a link with which you choose a new one. Nobody else learns it.', whom,
+      el('p.hint', 'The only administrator? Run ', el('code', 'parleyd user passwd NAME --data DIR'), ' on a server.'),
+      el('p.hint', button('Back', showLogin, '.link')));
   }
 
   /** @param {Values} values @param {Received.Result} other */
   function showTakeover(values, { label, since }) {
     const offer = checkbox('Allow several devices from now on (needs an administrator)', 'several');
-    show('You are signed in elsewhere',
+    showCard('You are signed in elsewhere',
       ['This cluster allows one device at a time. Signing in here ends your session on ', el('bdi', label || 'another device'), `, open since ${dateAndTime(since)}.`],
       form(offer, 'Sign in here', ({ several = '' }) => {
         sessionStorage.setItem('several', several);

@@ -2,7 +2,7 @@
 //
 // files.go writes this script into index.html, so it cannot fail to arrive by itself. It keeps to ES2017, so old browsers can run it.
 
-/** @typedef {{url: string, integrity: string}} PageFile */
+/** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
 /** @typedef {{version: string, files: PageFile[], response: Response}} Page version is empty for 0.2, and for what is not Parley */
 
 /* exported Start */
@@ -84,7 +84,9 @@ var Start = (() => {
       await get('/', { cache: 'reload' }).catch(silent); // replaces what the browser has cached
       throw new Error('The page arrives cut short.');
     }
-    const files = version ? [...html.matchAll(/"(\/v\/[^"]+)" integrity="([^"]+)"/g)].map(([, url, integrity]) => ({ url, integrity })) : [];
+    const links = version ? [...html.matchAll(/"(\/v\/[^"]+)" integrity="([^"]+)"/g)] : [];
+    const template = html.search(/<template id="on-demand">\s|$/);
+    const files = links.map((link) => ({ url: link[1], integrity: link[2], onDemand: link.index > template }));
     return { version, files, response };
   }
 
@@ -119,7 +121,7 @@ var Start = (() => {
       const problem = await storageProblem();
       if (problem) throw new Error(problem);
       const page = await fetchPage();
-      await Promise.all(page.files.filter(({ url }) => !arrived.has(url)).map((file) => download(file, true).then(() => arrived.add(file.url))));
+      await Promise.all(page.files.filter((file) => !file.onDemand && !arrived.has(file.url)).map((file) => download(file, true).then(() => arrived.add(file.url))));
       if (page.version === version && reloads >= QUICK_RELOADS && performance.now() < 60000 * 2 ** (reloads - QUICK_RELOADS)) {
         say(`${cause} Reloading has not helped. If this lasts, tell an administrator.`);
         return after(60000, retry);

@@ -5,7 +5,7 @@
 
 const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
 
-const PAGE_PATHS = ['/', '/join', '/index.html'];
+const PAGE_PATHS = ['/', '/join', '/reset', '/index.html'];
 
 /**
  * keyOf says where the answer to a request would be kept. Nothing for /api, and for fetch(), which is how the page asks the server.

@@ -1,0 +1,121 @@
+// All accounts, and what an administrator can do to one.
+
+/** @import { Section } from './admin.js' */
+import { listDevices } from './admin_devices.js';
+import { drawCode, nanoseconds, row, searchList, showLink, tag } from './admin_parts.js';
+import { askNow } from './connection.js';
+import { avatar, button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from './dom.js';
+import { checkSame, grant } from './namesake.js';
+import { Refusal, needsUpgrade } from './refusals.js';
+import { runNow } from './sender.js';
+import { newPasswordField } from './signin.js';
+import { state } from './state.js';
+import { count } from './text.js';
+
+/** @typedef {Received.Account} Account */
+
+const RESET_HOURS = 24;
+
+/** @param {Account} a */
+const roleOf = (a) => (a.admin ? 'Administrator' : 'Member');
+
+/** @param {Account} a */
+const describe = (a) => [roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online'].filter(Boolean).join(' · ');
+
+/** @returns {Section} */
+export function accountsSection() {
+  return searchList({
+    label: 'Find by name, role or state',
+    async page(/** @type {string | undefined} */ from) {
+      const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
+      return { items: accounts, next };
+    },
+    words: (a) => [a.name, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : ''],
+    summary(all) {
+      const [admins, suspended] = [all.filter((a) => a.admin).length, all.filter((a) => a.suspended).length];
+      return [count(all.length, 'account'), admins && count(admins, 'administrator'), suspended && `${suspended} suspended`].filter(Boolean).join(' · ');
+    },
+    render: (a) => row(`account-${a.uid}`, () => showAccount(a.name, a.uid),
+      { before: avatar(a.name), title: a.name, text: describe(a), after: a.suspended ? tag('Suspended', true) : a.uid === state.me.uid && tag('You') }),
+  });
+}
+
+/** @param {string} name @param {number} uid */
+function showAccount(name, uid) {
+  const part = el('div.parts');
+  dialog(name, part);
+  load(part, () => manageAccount(name, uid));
+}
+
+/**
+ * findAccount gives null if the server is too old to tell.
+ * @param {string} name @param {number} uid
+ */
+async function findAccount(name, uid) {
+  try {
+    const [found] = (await askNow({ listAccounts: { from: name } })).accounts.accounts;
+    if (found?.uid !== uid) throw new Refusal(found?.name.toLowerCase() === name.toLowerCase() ? 'E_RECREATED' : 'E_NO_SUCH_USER');
+    return found;
+  } catch (error) {
+    if (needsUpgrade(error)) return null;
+    throw error;
+  }
+}
+
+/**
+ * manageAccount shows how an account stands, and offers what can be changed.
+ * @param {string} name @param {number} uid
+ */
+export async function manageAccount(name, uid) {
+  const a = await findAccount(name, uid);
+  if (!a) return [el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'), renderActions(name, uid, null)];
+  return [
+    el('p.tags', tag(roleOf(a)), ' ', a.suspended ? tag('Suspended', true) : tag('Active')),
+    uid === state.me.uid ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.') : renderActions(name, uid, a),
+    el('h3', 'Devices'),
+    await listDevices(name, uid, () => showAccount(name, uid)),
+  ];
+}
+
+/**
+ * change gives a command that names an account, unless a namesake has got that name since the account was shown.
+ * @param {string} name @param {number} uid @param {Command} command @param {import('./dom.js').Values} [passwords]
+ */
+async function change(name, uid, command, passwords) {
+  await checkSame(name, uid);
+  await runNow(command, passwords);
+}
+
+/** @param {string} name @param {number} uid @param {Account | null} a null: its state is not known, so all is offered */
+function renderActions(name, uid, a) {
+  /** @param {Command} command @param {string} done */
+  const give = (command, done) => () => change(name, uid, command).then(() => toast(`${name} ${done}.`));
+  /** @param {string} label @param {string} text @param {() => unknown} action @param {import('./dom.js').Classes} [style] */
+  const offer = (label, text, action, style) => button(label, () => confirm(`${label}?`, text, label, action, style));
+  const promote = () => grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
+  return el('div.buttons',
+    !a?.admin && offer('Make administrator', `${name} can invite, suspend, change the settings, and reset any password.`, promote, '.primary'),
+    (!a || a.admin) && offer('Make member', `${name} is no administrator any more. Their invites end.`, give({ setRole: { name } }, 'is a member')),
+    !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
+    (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
+    !state.hello.policy.openAuth && button('Reset password', () => offerReset(name, uid)));
+}
+
+/** @param {string} name @param {number} uid */
+function offerReset(name, uid) {
+  const title = `Reset the password of ${name}`;
+  async function createLink() {
+    const isShown = thisDialog();
+    const { code, hash } = await drawCode();
+    await change(name, uid, { createReset: { name, hash, lifeNs: nanoseconds(RESET_HOURS) } }).catch((error) => {
+      throw error.code === 'E_SUSPENDED' ? new Error(`${name} is suspended. Resume the account first.`) : error;
+    });
+    if (!isShown()) return; // the user has gone on, and nobody has the code
+    showLink(title, `${state.url}/reset#${name}.${code}`, `Pass it on to ${name} in private: whoever has it can take the account. It is not shown again.`);
+  }
+  const setPassword = () => formDialog(`New password for ${name}`, newPasswordField('newPassword', 'All their devices are signed out.'), 'Set password',
+    (passwords) => change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)));
+  const text = `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out. `
+    + `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
+  dialog(title, form(el('p', text), 'Create a reset link', createLink), el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'));
+}

@@ -1,0 +1,54 @@
+// All rooms, also private and archived ones. An administrator manages those that have no owner, and reads none without being a member.
+
+/** @import { Section } from './admin.js' */
+import { row, searchList, tag } from './admin_parts.js';
+import { cleanRooms } from './cleanup.js';
+import { askNow } from './connection.js';
+import { linkTo } from './conversations.js';
+import { button, dialog, el, load } from './dom.js';
+import { Refusal } from './refusals.js';
+import { createRoom, renderMembers } from './rooms.js';
+import { count } from './text.js';
+
+/** @typedef {Received.RoomOverview} Room */
+
+/** @param {Room} r */
+const isOrphan = (r) => !r.archived && r.owners.length === 0;
+
+/** @param {Room} r */
+const describe = (r) => [r.private ? 'Private' : 'Public', count(r.members, 'member'), r.owners.length ? `owned by ${r.owners.join(', ')}` : 'no owner'].join(' · ');
+
+/** @returns {Section} */
+export function roomsSection() {
+  const { content, update } = searchList({
+    label: 'Find by name, owner or state',
+    async page(/** @type {number | undefined} */ after) {
+      const { rooms, more } = (await askNow({ listAllRooms: { after } })).rooms;
+      return { items: rooms, next: more ? rooms.at(-1)?.id : 0 };
+    },
+    words: (r) => [r.name, r.private ? 'private' : 'public', r.archived ? 'archived' : '', isOrphan(r) ? 'no owner' : '', ...r.owners],
+    summary: (all) => count(all.length, 'room'),
+    order: (a, b) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name),
+    render: (r) => row(`room-${r.id}`, () => showRoom(r), { title: r.name, text: describe(r), after: r.archived && tag('Archived') }),
+  });
+  return { content: [el('div.buttons', button('Create a room', createRoom, '.primary'), button('Clean up', cleanRooms)), content], update };
+}
+
+/** @param {Room} r */
+function showRoom(r) {
+  const part = el('div.parts');
+  dialog(r.name, part);
+  load(part, async () => {
+    const reply = await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
+      if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
+    });
+    if (!reply) return [el('p', describe(r)), el('p.hint', 'Only its members can see into this room. Administrators manage it if it has no owner left.')];
+    const { conversations: [c], members } = reply.listing;
+    const managers = members.some((m) => m.owner) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
+    return [
+      c.topic && el('p', { dir: 'auto' }, c.topic),
+      el('p.hint', c.archived ? 'It is archived.' : managers, (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')]),
+      renderMembers(c, members),
+    ];
+  });
+}
