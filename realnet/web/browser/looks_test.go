@@ -139,6 +139,7 @@ func TestLooks(t *testing.T) {
 	ada.sees(".health", "needs attention")
 	ada.look("cluster")
 	ada.click("Close")
+	ada.sees("#title", "#release")
 	c.kill(2)
 	c.kill(1)
 	ada.say("Looks good to me. Ship it!")

@@ -1,0 +1,84 @@
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+)
+
+// troubledCluster is what /api/cluster says of backups and certificates in trouble. The dates are filled in.
+const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n1", "feature_level": 7, "problems": ["n3 does not answer at 10.0.0.3:2056"],
+	"members": [
+		{"id": "n1", "address": "10.0.0.1:2056", "role": "voter", "state": "leader", "applied": 1204551, "behind": 0, "space": "ok", "free_bytes": 4e10,
+			"backups": {"every_ms": 86400000, "age_ms": 11000000}},
+		{"id": "n2", "address": "10.0.0.2:2056", "role": "voter", "state": "follower", "applied": 1204549, "behind": 2, "space": "short",
+			"backups": {"every_ms": 86400000, "age_ms": 260000000, "error": "write /var/lib/parley/backups/next: no space left on device"}},
+		{"id": "n3", "address": "10.0.0.3:2056", "role": "voter", "state": "down"}],
+	"certificates": [
+		{"name": "chat.example.com", "servers": ["n1", "n2", "n3"], "not_after_ms": %d, "renew_at_ms": %d},
+		{"name": "n3.chat.example.com", "servers": ["n3"], "not_after_ms": 0, "error": "<i>no such host</i>", "retry_in_ms": 900000}],
+	"domain": {"records": [{"name": "n3.chat.example.com", "type": "A", "value": "10.0.0.3", "state": "missing"}]}}`
+
+// As TestLooks, for the administration, devices, reset links and warnings.
+func TestLooksOfAdministration(t *testing.T) {
+	c, ada := startTeam(t, 1)
+	converse(c)
+	c.person(chat.Signup{Name: "maximiliane.von.hohenzollern.sig"})
+	c.person(chat.Login{Name: "bob", Label: "parley on build-server"})
+	c.person(chat.Login{Name: "ada", Label: "Safari on iPhone"})
+	c.give(chat.Suspend{Name: "maximiliane.von.hohenzollern.sig"})
+	c.give(chat.Set{Name: "min-password", Value: "12"})
+	c.give(chat.Set{Name: "contact", Value: "Ada, it@example.com"})
+	c.give(chat.CreateInvite{Hash: chat.InviteHash{1, 2, 3, 4}, Uses: 10, LifeNs: int64(7 * 24 * time.Hour)})
+	c.give(chat.CreateInvite{Hash: chat.InviteHash{200, 9}, Uses: 1, LifeNs: int64(time.Hour), Admin: true})
+	now := time.Now()
+	c.give(chat.Warn{Topic: "n3", Text: "n3 does not answer at 10.0.0.3:2056", Date: now.UnixMilli()})
+	c.give(chat.Warn{Topic: "n3", Date: now.UnixMilli()})
+	c.give(chat.Warn{Topic: "n2", Text: "the disk of n2 is filling up: as leader it refuses messages. Make room there", Date: now.UnixMilli()})
+
+	ada.lookBehind("own-devices", "iPhone", "Settings", "Devices")
+	ada.openConversation("#parley")
+	ada.until("all('.warning').length === 2 && all('.resolved').length === 1")
+	ada.look("warnings")
+	ada.click("Look at the cluster")
+	ada.sees(".entries", "No server makes backups")
+	ada.look("admin-cluster")
+	ada.until("((real) => window.fetch = (url, options) => url.endsWith('/api/cluster') ? new Response($[0]) : real(url, options))(fetch)",
+		fmt.Sprintf(troubledCluster, now.Add(70*24*time.Hour).UnixMilli(), now.Add(40*24*time.Hour).UnixMilli()))
+	for _, text := range []string{"3 hours old. One is due every 24 hours", "no space left", "<i>no such host</i>", "Create the A record", "Valid until"} {
+		ada.sees(".entries", text)
+	}
+	ada.until("all('.entries').at(-1).scrollIntoView(), true")
+	ada.look("admin-cluster-troubled")
+
+	for section, text := range map[string]string{"Invites": "For 10 members", "Rooms": "#lunch", "Settings": "Shortest password"} {
+		ada.click(section)
+		ada.sees(".entries", text)
+		ada.look("admin-" + strings.ToLower(section))
+	}
+	ada.click("Settings")
+	ada.lookBehind("admin-choice", "Invited people", "Who can sign up")
+	ada.click("Longest message")
+	ada.submit("value", "big")
+	ada.lookBehind("admin-range", "must be a whole number from 1 to 65,536")
+	ada.lookBehind("admin-room", "Its owners", "Rooms", "#lunch Public")
+	ada.click("Accounts")
+	ada.sees(".entries", "Suspended")
+	ada.look("admin-accounts")
+	ada.lookBehind("admin-account", "build-server", "bob")
+	ada.clicks("bob", "Reset password", "Create a reset link")
+	ada.sees("button", "Copy")
+	ada.look("reset-link")
+
+	bob := ada.another(ada.shownLink())
+	bob.sees("h1", "Choose a new password")
+	bob.look("reset-form")
+	stranger := open(t, c.url)
+	stranger.click("Sign in")
+	stranger.look("signin")
+	stranger.click("Forgot your password?")
+	stranger.look("forgotten")
+}

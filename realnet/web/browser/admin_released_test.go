@@ -1,0 +1,63 @@
+package browser
+
+import (
+	"path/filepath"
+	"testing"
+
+	"parley/core/chat"
+)
+
+// releasedCluster runs the released parleyd. After upgrade, servers that are started are today's.
+func releasedCluster(t *testing.T, size int) (c *cluster, upgrade func()) {
+	if *releasedDir == "" {
+		t.Skip(".ci/promises builds the released commands and runs this test")
+	}
+	upgrade = install(t, filepath.Join(*releasedDir, "parleyd"))
+	return startCluster(t, size), upgrade
+}
+
+// Today's page may meet a released server behind a proxy. It says what that lacks, and the old actions work.
+func TestReleasedPageServerLacksAdministration(t *testing.T) {
+	c, upgrade := releasedCluster(t, 1)
+	upgrade()
+	f := startFileProxy(t, c)
+	f.answer(startFileProxy(t, startCluster(t, 1)).server.ServeHTTP)
+	ada := c.signUpAdmin(f.url)
+	c.person(chat.Signup{Name: "bob"}).say("ada", "hi")
+	ada.clicks("Settings", "Devices")
+	ada.sees(".error", "older version")
+	ada.clicks("Close", "Administration")
+	for _, section := range []string{"Accounts", "Invites", "Rooms", "Settings"} {
+		ada.click(section)
+		ada.until("texts('.tabs [aria-current]')[0] === $[0] && texts('.problem')[0].includes('older version')", section)
+	}
+	ada.click("Cluster")
+	ada.sees(".health", "All is well")
+	ada.openConversation("bob")
+	ada.clicks("Details", "Reset password", "Create a reset link")
+	ada.sees(".error", "older version")
+	ada.clicks("Close", "Details", "Suspend", "Suspend")
+	ada.sees("#toast", "bob is suspended")
+}
+
+// During an upgrade, today's server shows the lists. What needs the new level is refused, also while a released server leads, and
+// holds up no message.
+func TestReleasedPageLeaderLacksAdministration(t *testing.T) {
+	c, upgrade := releasedCluster(t, 3)
+	c.person(chat.Signup{Name: "bob"})
+	c.person(chat.Signup{Name: "ada"}).do(chat.Logout{})
+	c.makeAdmin("ada")
+	follower := c.leader()%3 + 1
+	c.kill(follower)
+	upgrade()
+	ada := open(t, c.restart(follower).says(`in a browser" .*url=(\S+) `)).signIn("ada", password)
+	ada.clicks("Administration", "bob", "Reset password", "Create a reset link")
+	ada.sees(".error", "parleyd upgrade")
+	ada.clicks("Close", "Settings", "Shortest password")
+	ada.submit("value", "12")
+	ada.sees(".error", "parleyd upgrade")
+	ada.click("Close")
+	ada.openConversation("#general")
+	ada.say("still here")
+	ada.shows("still here")
+}
