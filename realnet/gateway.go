@@ -189,16 +189,7 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	if err != nil {
 		return nil, err
 	}
-	_ = stream.Send(&wire.ClientFrame{Hello: gatewayHello(hello.GetCluster()), Calls: []*wire.Call{call}}) // Recv has the error
-	for {
-		f, err := stream.Recv()
-		if err != nil {
-			return nil, err
-		}
-		if len(f.GetReplies()) > 0 {
-			return f.Replies[0], nil
-		}
-	}
+	return callOnce(stream, gatewayHello(hello.GetCluster()), call)
 }
 
 func gatewayHello(cluster []byte) *wire.ClientHello {

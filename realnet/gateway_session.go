@@ -17,6 +17,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
@@ -150,6 +151,32 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 		_ = s.stream.SendMsg(&wire.ServerFrame{Replies: []*wire.Reply{answer}}) // or the client has gone
 	})
 	return true
+}
+
+// callOnce makes the only call of a new session. A server of version 0.2 ends the stream at a call that it does not know, and the
+// page would repeat that for ever. So a call of a later level waits for the server's hello.
+func callOnce(stream wire.Chat_SessionClient, hello *wire.ClientHello, call *wire.Call) (*wire.Reply, error) {
+	level, calls := uint32(wire.LevelOf(call)), []*wire.Call{call}
+	first, waits := &wire.ClientFrame{Hello: hello}, level > uint32(chat.Rooms)
+	if !waits {
+		first.Calls = calls
+	}
+	_ = stream.Send(first) // Recv has the error
+	for {
+		switch f, err := stream.Recv(); {
+		case err != nil:
+			return nil, err
+		case len(f.GetReplies()) > 0:
+			return f.Replies[0], nil
+		case !waits || f.GetHello() == nil:
+		case f.GetHello().GetLevel() < level:
+			why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade", f.GetHello().GetId())
+			return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}, nil
+		default:
+			waits = false
+			_ = stream.Send(&wire.ClientFrame{Calls: calls})
+		}
+	}
 }
 
 // awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen leader leaves a
