@@ -1,0 +1,80 @@
+package check
+
+import (
+	"parley/core/chat"
+	"parley/sim/plan"
+)
+
+const ofTeamSettings = "team-settings"
+
+const teamSettingChanged plan.Mark = "setting of a team changed"
+
+func teamSettingsChecker() Checker {
+	return Checker{
+		Name:   ofTeamSettings,
+		Demand: "every server has the minimum for passwords and the schedule of backups that the cluster was founded with, or the log has set",
+		Marks:  []plan.Mark{teamSettingChanged},
+		Begin: func(k *Checks) Hooks {
+			t := &teamSettings{k: k, want: teamValuesOf(k.w.Plan().Settings())}
+			return Hooks{Applied: t.applied, Settled: t.settled}
+		},
+	}
+}
+
+type teamValues struct{ minPassword, backupEverySec, backupKeep int }
+
+func teamValuesOf(s chat.Settings) teamValues {
+	return teamValues{s.MinPassword, s.BackupEverySec, s.BackupKeep}
+}
+
+type teamSettings struct {
+	k    *Checks
+	want teamValues
+}
+
+func (t *teamSettings) applied(a Applied) {
+	cmd := a.Command
+	if operated, ok := cmd.(chat.ByOperator); ok {
+		cmd = operated.Command
+	}
+	set, ok := cmd.(chat.Set)
+	if !ok {
+		return
+	}
+	var field *int
+	var allowed map[string]int // of the values that the workload has
+	switch set.Name {
+	case "min-password":
+		field, allowed = &t.want.minPassword, map[string]int{"0": 0, "12": 12, "128": 128}
+	case "backup-every":
+		field, allowed = &t.want.backupEverySec, map[string]int{"off": 0, "90s": 90, "6h": 21_600}
+	case "backup-keep":
+		field, allowed = &t.want.backupKeep, map[string]int{"1": 1, "30": 30}
+	}
+	t.k.Looked(ofTeamSettings)
+	value, good := allowed[set.Value]
+	switch code := a.Outcome.Result.Code; {
+	case field == nil:
+	case code == chat.OK && !good, code == chat.BadSetting && good:
+		t.k.fail(ofTeamSettings, "entry %d sets %s to %s, and comes to %q", a.Entry.Index, set.Name, set.Value, code)
+	case code == chat.OK:
+		*field = value
+		t.k.mark(teamSettingChanged)
+	}
+	if got := teamValuesOf(t.k.Ledger.Chat.Settings()); got != t.want {
+		t.k.fail(ofTeamSettings, "after entry %d the settings are %+v, want %+v", a.Entry.Index, got, t.want)
+	}
+}
+
+// settled looks at servers that may have read the settings from their disks or from snapshots.
+func (t *teamSettings) settled() {
+	for _, s := range t.k.w.Members() {
+		if s.Machine == nil || s.Machine.Settings() == (chat.Settings{}) {
+			continue
+		}
+		t.k.Looked(ofTeamSettings)
+		if got := teamValuesOf(s.Machine.Settings()); got != t.want {
+			t.k.fail(ofTeamSettings, "%s ends with the settings %+v, want %+v", s.Name, got, t.want)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package workload
+
+import (
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// Clusters are founded with the settings that servers obey, and administrators and operators change them.
+
+const doTeamSetting plan.OpKind = "team-setting"
+
+func teamSettingsFeature() world.Feature {
+	return world.Feature{Name: "team-settings", Mix: addTeamSettings, Ops: []world.Operation{{Kind: doTeamSetting, Do: changeTeamSetting}}}
+}
+
+// addTeamSettings takes half of the plans that change other settings. The version before cannot open a store that begins with these.
+func addTeamSettings(p *plan.Plan, r *plan.Roll) {
+	if r.UpTo(2) == 0 {
+		return
+	}
+	founded := r.UpTo(2) == 0 && len(p.Older) == 0
+	for i := range p.Ops {
+		if p.Ops[i].Kind == plan.DoSet && r.UpTo(2) == 0 {
+			p.Ops[i].Kind, p.Team = doTeamSetting, founded
+		}
+	}
+}
+
+func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
+	if c.World.Checks.Ledger.Chat.Level() < chat.Teams && r.UpTo(4) > 0 { // else the command must be refused
+		for _, s := range c.World.Servers {
+			s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: chat.Teams}})
+		}
+		return
+	}
+	choices := [][]string{{"min-password", "0", "12", "128", "129"}, {"backup-every", "off", "90s", "6h", "366d"}, {"backup-keep", "1", "30", "0"}}
+	choice := choices[r.UpTo(len(choices))]
+	set := chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}
+	if isAdmin(c) {
+		c.Send(set)
+	} else {
+		askServer(c.World, r, set)
+	}
+}
