@@ -73,7 +73,7 @@ func (m *addressMemory) readCommandLine() error {
 		case !m.flags.Changed(name), name == "listen" && value == "":
 		case name == "listen":
 			m.given[name] = value
-		case value == "", value == byDefault, value == off && name != "web" && name != "metrics":
+		case value == "", value == byDefault, value == off && !slices.Contains(portFlags, name):
 			m.given[name] = ""
 		case name == "web-cert" || name == "web-key":
 			whole, err := absolute(value)

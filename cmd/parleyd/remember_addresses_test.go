@@ -55,6 +55,7 @@ func TestRememberedFlagsOfEachStart(t *testing.T) {
 		"off and on":          {{tls, tls}, {"--web off --metrics off", "--web off --metrics off"}, {"", "--web off --metrics off"}, {"--web :443 --metrics default", tls}},
 		"a typo":              {{tls, tls}, {"--web-cert @/typo", "error: is remembered"}, {"--web-name example.org", "error: --web-name"}, {"", tls}},
 		"a typo while off":    {{"--web off --web-cert @/typo", "--web off"}, {"--web default", ""}},
+		"the domain's port":   {{"--domain-listen :7", "--domain-listen :7"}, {"--domain-listen off", "error: want host:port"}, {"", "--domain-listen :7"}, {"--domain-listen default", ""}},
 		"the address":         {{"--listen :7", "--listen :7"}, {"", "--listen :7"}, {"--advertise 10.0.0.1:8", ""}, {"", ""}},
 		"the default address": {{"--listen :7", "--listen :7"}, {"--listen default", "--listen 127.0.0.1:2056"}, {"", ""}},
 	} {

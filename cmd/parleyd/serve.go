@@ -49,8 +49,8 @@ func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
 		Short: "Run a server in the foreground",
 		Long: "serve runs the server whose directory init made, until SIGTERM or Ctrl+C: then it hands over,\n" +
 			"answers open requests, and exits. Logs go to standard error.\n\n" +
-			"The server remembers --listen, --advertise, --web, --web-cert, --web-key, --web-url, --web-name, --metrics and its\n" +
-			"backups, once they work. Each start logs them, and how to end each: with the value off, or default.\n" +
+			"The server remembers --listen, --advertise, --web, --web-cert, --web-key, --web-url, --web-name, --domain-listen,\n" +
+			"--metrics and its backups, once they work. Each start logs them, and how to end each: with off, or default.\n" +
 			"All other flags hold for one start, such as --insecure, --diary, --profiles, --peer and --web-proxy.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.flags.Changed("min-password") && f.password == 0 {
