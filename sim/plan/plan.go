@@ -46,6 +46,7 @@ type Plan struct {
 	Spares int  `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
 	Prefer bool `json:"prefer,omitempty"` // the winner of an election hands over to a lower voter, as in production
 	Newest bool `json:"newest,omitempty"` // the cluster is founded with the newest feature level, as in production
+	Team   bool `json:"team,omitempty"`   // it is founded with a minimum for passwords and a schedule of backups
 }
 
 // planFormat is raised when an older plan would mean something else.
@@ -165,6 +166,9 @@ func (p *Plan) Settings() chat.Settings {
 	set.OpenAuth, set.MultiLogin, set.SendPerSec = !p.Password, p.Multi, 0
 	set.MaxQueue, set.LeaseNs = p.Knobs.MaxQueue, int64(p.Knobs.Lease)
 	set.MaxDevices = cmp.Or(p.Knobs.MaxDevices, set.MaxDevices)
+	if p.Team {
+		set.MinPassword, set.BackupEverySec = 10, 24*3600
+	}
 	return set
 }
 

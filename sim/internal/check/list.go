@@ -38,6 +38,7 @@ var checkers = [...]func() Checker{
 	hungDiskChecker,
 	restoreChecker,
 	certificatesChecker,
+	teamSettingsChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

@@ -23,6 +23,7 @@ func (s *shrinker) resetKnobs() {
 	s.reset(func(p *plan.Plan) { p.Failovers = false })
 	s.reset(func(p *plan.Plan) { p.Prefer = false })
 	s.reset(func(p *plan.Plan) { p.Newest = false })
+	s.reset(func(p *plan.Plan) { p.Team = false })
 	for n := 0; n < s.plan().Spares; n++ {
 		s.reset(func(p *plan.Plan) { p.Spares = n })
 	}

@@ -42,6 +42,7 @@ func Features() []world.Feature {
 		world.Downgrades(),
 		world.Repairs(),
 		certificatesFeature(),
+		teamSettingsFeature(),
 	}
 }
 
