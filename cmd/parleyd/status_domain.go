@@ -13,6 +13,12 @@ import (
 	"parley/realnet/wire"
 )
 
+// siteView is the part of a status about HTTPS.
+type siteView struct {
+	Domain       *domainView       `json:"domain,omitempty"`
+	Certificates []certificateView `json:"certificates,omitempty"`
+}
+
 // domainView is the cluster's domain. What is wrong with it is also among the servers' warnings.
 type domainView struct {
 	Name      string       `json:"name"`
@@ -43,24 +49,28 @@ type certificateView struct {
 func (v *view) findDomain(replies map[uint64]*wire.StatusReply) {
 	for _, m := range v.Members {
 		id, _ := realnet.ParseNode(m.ID)
-		r := replies[uint64(id)]
-		for _, c := range r.GetCertificates() {
-			v.addCertificate(m.ID, c)
-		}
-		d := r.GetDomain()
-		if d != nil && v.Domain == nil {
-			v.Domain = &domainView{d.GetName(), d.GetDirectory(), []recordView{}}
-		}
-		for _, record := range d.GetRecords() {
-			server := either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
-			if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), server, record.GetState()}); !slices.Contains(v.Domain.Records, next) {
-				v.Domain.Records = append(v.Domain.Records, next)
-			}
+		v.addSite(m.ID, replies[uint64(id)])
+	}
+}
+
+// addSite takes what one server says. What several say alike is listed once.
+func (v *siteView) addSite(server string, r *wire.StatusReply) {
+	for _, c := range r.GetCertificates() {
+		v.addCertificate(server, c)
+	}
+	d := r.GetDomain()
+	if d != nil && v.Domain == nil {
+		v.Domain = &domainView{d.GetName(), d.GetDirectory(), []recordView{}}
+	}
+	for _, record := range d.GetRecords() {
+		whose := either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
+		if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), whose, record.GetState()}); !slices.Contains(v.Domain.Records, next) {
+			v.Domain.Records = append(v.Domain.Records, next)
 		}
 	}
 }
 
-func (v *view) addCertificate(server string, c *wire.CertificateStatus) {
+func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 	i := slices.IndexFunc(v.Certificates, func(known certificateView) bool {
 		return known.Name == c.GetName() && known.NotAfter == c.GetNotAfterMs()
 	})
@@ -74,7 +84,7 @@ func (v *view) addCertificate(server string, c *wire.CertificateStatus) {
 }
 
 // printDomain leaves out the records that are right, unless all are asked for.
-func (v *view) printDomain(w io.Writer, all bool) {
+func (v *siteView) printDomain(w io.Writer, all bool) {
 	if d := v.Domain; d != nil {
 		fmt.Fprintf(w, "domain %s, %s\n", d.Name, either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
 		for _, r := range d.Records {

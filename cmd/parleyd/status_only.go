@@ -22,6 +22,8 @@ type serverView struct {
 	Server  memberView `json:"server"`
 	Wrong   []string   `json:"problems"`
 
+	siteView
+
 	ifDown string // what to do if it does not answer; empty: nothing is known
 }
 
@@ -42,6 +44,7 @@ func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *s
 		}
 	}
 	v := &serverView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
+	v.addSite(v.Server.ID, r)
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = []string{}
 	for _, p := range v.Server.problems(v.Server.State == "leader") {
@@ -67,6 +70,7 @@ func (v *serverView) print(w io.Writer, asJSON bool) error {
 		m.Role, m.State, either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied, freeText(m), m.Build)
 	m.printBackup(w)
 	m.printClock(w)
+	v.printDomain(w, false)
 	if m.DetailsHidden {
 		fmt.Fprintln(w, detailsHint)
 	}

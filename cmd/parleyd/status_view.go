@@ -42,8 +42,7 @@ type view struct {
 
 	Pages []pageView `json:"pages,omitempty"`
 
-	Domain       *domainView       `json:"domain,omitempty"`
-	Certificates []certificateView `json:"certificates,omitempty"`
+	siteView
 
 	Rollbacks []rollbackView    `json:"rollback_reports,omitempty"` // no problems: a device may lie
 	topics    map[string]string // of the members' problems, by text
