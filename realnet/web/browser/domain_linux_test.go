@@ -41,7 +41,7 @@ func trustingChromium(t *testing.T, rootFile string) *browser {
 // renewed, while the first machine is dead.
 func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n := startInternet(t)
-	_, root := n.startCA(45 * time.Second)
+	_, root := n.startCA(36 * time.Second)
 	chromium := trustingChromium(t, root)
 	n1, n2, n3 := n.newMachine(1), n.newMachine(2), n.newMachine(3)
 	records := func(m *machine) []string {
@@ -76,13 +76,15 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	n2.status(0, "certificate of "+teamName+" on n1, n2, n3: ends on", "certificate of n3."+teamName+" on n3: ends on")
 	n2.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
 
-	// Pebble always validates at the first address, and its DNS server does not rotate them as others do.
-	n.setRecords(teamName, n3.ip, n1.ip, n2.ip)
-	run(t, "ip", "link", "set", n1.name, "down")
 	n1.kill()
 	shared, own := n2.serves(teamName, nil), n2.serves("n2."+teamName, nil)
 	laptop.say("without n1")
 	phone.shows("from the laptop", "from the phone", "without n1")
+
+	// Pebble validates at the first address, which is the dead one. Its DNS server does not rotate them as others do.
+	n2.status(1, "the CA could not validate", "The CA may have tried n1, which is down")
+	n.setRecords(teamName, n3.ip, n1.ip, n2.ip)
+	run(t, "ip", "link", "set", n1.name, "down")
 	renewed := n2.serves(teamName, shared)
 	if age := renewed.NotBefore.Sub(shared.NotBefore); age < shared.NotAfter.Sub(shared.NotBefore)*2/3-time.Second { // dates are whole seconds
 		t.Errorf("the certificate was renewed at the age of %v", age)
@@ -134,6 +136,7 @@ func TestDomainWithBadInput(t *testing.T) {
 	m.status(1, `"`+own+" A "+routerAddress+`" does not lead to this server`, "certificate of "+own+" on n1: none yet")
 	n.setRecords(own, m.ip)
 	m.status(0, "certificate of "+own+" on n1: ends on")
+	m.parleyd([]string{"status", "--only"}, "certificate of "+own+" on n1: ends on")
 	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(metrics, `parley_certificate_lifetime_seconds{name="`+own+`"} 7.77`) {
 		t.Errorf("the metrics are:\n%s", metrics)
 	}
