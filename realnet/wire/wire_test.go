@@ -249,6 +249,11 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 8, Listing: &replica.Listing{More: true, Members: []chat.RoomMember{{UID: 1, Name: "ada", Owner: true}}, Conversations: []chat.Summary{{
 			ID: 1, Name: "#ops", Partner: 2, First: 3, Last: 4, LastIndex: 5, Member: true, Owner: true, Read: 6, Unread: 7, Mentions: 8,
 			Topic: "t", Members: 9, Private: true, Archived: true}}}},
+		{ID: 9, Devices: &replica.DeviceList{Name: "ada", Devices: []chat.Device{{ID: chat.DeviceID{1}, Label: "l", Since: 2, IdleNs: 3, Online: true, Current: true}}}},
+		{ID: 10, Accounts: &replica.AccountList{Next: "bob", Accounts: []chat.Account{{
+			Name: "ada", UID: 1, Admin: true, Suspended: true, Devices: 2, Online: true, Queued: 3, Recreated: 4}}}},
+		{ID: 11, Rooms: &replica.RoomList{More: true, Rooms: []chat.RoomOverview{{ID: 1, Name: "#ops", Owners: []string{"ada"}, Members: 2, Private: true, Archived: true}}}},
+		{ID: 12, Settings: &replica.SettingList{Settings: []chat.Setting{{Name: "n", Value: "v", Allowed: "a", Meaning: "m"}}}},
 	} {
 		got, leader, err := DecodeReply(over(t, EncodeReply(&want, "h:1")))
 		same(t, err, want, got)
