@@ -65,6 +65,7 @@ func TestEndedDevicesAndResetLinks(t *testing.T) {
 		{multi(), phone + "a: d2 admin end-devices -; b: d3 admin end-devices -; a = @14; b = @15", Illegal},
 		{multi(), phone + "a: d2 admin end-devices -; a info; d3 passwd = @14; d3 passwd ! E_NO_SESSION @16", Pass},
 		{multi(), phone + "sub 1 d3 0; d2 admin end-devices - = @14; d1 send bob m1 = 11,12#1 @15; phase drained", Pass},
+		{multi(), "a: d9 login bob; a fail;" + phone + "sub 1 d3 0; d3 admin end-device - d2 = @14; d1 send bob m1 = 11,12#1 @15; push 1 1 @15 11,12#1 11:m1", Pass},
 		{multi(), "d1 admin reset-link bob = @13; d2 passwd = @14; d4 use-reset bob = 12 1 0 @15; d2 passwd ! E_NO_SESSION @15; d4 passwd = @16", Pass},
 		{multi(), "d4 use-reset bob = 12 1 0 @13; d2 passwd = @14", Illegal},
 		{multi(), "d4 use-reset bob ! E_NO_SUCH_RESET @13;" + strings.Repeat("d2 list x - 5 = @13;", 20), Pass},

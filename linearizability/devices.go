@@ -17,6 +17,11 @@ func (o *operation) endsDevices() bool {
 	return o.adminKind() == AdminEndDevice || o.adminKind() == AdminEndDevices
 }
 
+// ends says whether o, which endsDevices, closes the device of that name if the account has it.
+func (o *operation) ends(device string) bool {
+	return device != o.deviceName() && (o.adminKind() == AdminEndDevices || device == o.text())
+}
+
 // usesReset says that o is a login which only a new device can give, and which closes all others.
 func (o *operation) usesReset() bool { return o.op == opLogin && o.CloseOthers }
 
@@ -28,14 +33,13 @@ func (sp *spec) endDevices(s *state, st *step) outcome {
 	if st.userName() == "" && !st.byOperator() {
 		acct = s.devices[st.dev].account
 	}
-	switch all := st.adminKind() == AdminEndDevices; {
+	switch {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
-	case !all && st.text() == st.deviceName():
+	case st.adminKind() == AdminEndDevice && st.text() == st.deviceName():
 		return outcome{code: "E_YOURSELF"}
-	default:
-		sp.closeWhere(s, acct, func(dev int32) bool { return dev != st.dev && (all || sp.devices[dev] == st.text()) })
 	}
+	sp.closeWhere(s, acct, func(dev int32) bool { return st.ends(sp.devices[dev]) })
 	return outcome{account: acct}
 }
 
@@ -49,10 +53,10 @@ func (sp *spec) closeWhere(s *state, acct int32, goes func(dev int32) bool) {
 	}
 }
 
-// endClosed ends the sessions of an account's devices that have been closed.
-func (w *ledgerWriter) endClosed(account int32, at uint64) {
+// endSessions ends those of an account's devices that o has closed.
+func (w *ledgerWriter) endSessions(o *operation, account int32, at uint64) {
 	for _, device := range w.active[account] {
-		if w.l.s.devices[device].life == dead {
+		if o.ends(o.in.devices[device]) {
 			w.end(account, device, at)
 		}
 	}

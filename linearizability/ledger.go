@@ -105,7 +105,7 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 			w.endFenced(at)
 		}
 		if st.endsDevices() {
-			w.endClosed(out.account, at)
+			w.endSessions(st.operation, out.account, at)
 		}
 		if st.closesNamed() {
 			w.end(out.account, nobody, at)
