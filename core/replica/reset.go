@@ -5,18 +5,11 @@ import (
 	"parley/core/session"
 )
 
-// NoSuchReset is the door's answer to a reset link that does not work. It is session.NotApplied. Apply gives the same code to a link
-// that ends on the way to the log.
-const NoSuchReset = Code(chat.NoSuchReset)
-
-// checkReset stands in for the check of a password: a wrong code counts as a guess, and costs neither a hash nor an entry.
-func (m *Machine) checkReset(w waiting, c chat.UseReset, out *Output) {
-	good := m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now))
-	if m.door.guessed(&w, !good); good {
-		m.askHash(w, out)
-	} else {
-		m.refuse(&w.call, string(NoSuchReset), out)
-	}
+// admitReset counts a wrong code as a guess. Only the log refuses it: after a refusal at the door, a client with an earlier attempt
+// in doubt could never learn the outcome.
+func (m *Machine) admitReset(w *waiting, c chat.UseReset, out *Output) {
+	m.door.guessed(w, !m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)))
+	m.askHash(*w, out)
 }
 
 // endedBy says who ended a device, but only to that device.

@@ -19,13 +19,12 @@ func (a *alone) useReset(n byte, origin string, code chat.InviteHash) replica.Re
 
 func withPasswords(s *chat.Settings) { s.OpenAuth, s.MultiLogin = false, true }
 
-// Wrong codes cost no entry and soon have to wait. Wrong passwords do not hold up a link, and its answer can be had again.
+// Wrong codes are refused by the log, and soon have to wait. Wrong passwords do not hold up a link, and its answer can be had again.
 func TestResetLinkAtTheDoor(t *testing.T) {
 	a, code := start(t, withPasswords), chat.InviteHash{1}
 	a.want(a.do(administrator(a), chat.CreateReset{Name: "bob", Hash: code, LifeNs: int64(time.Hour)}), session.Applied, "")
-	applied := a.m.Status().Applied
-	for range 10 {
-		a.want(a.useReset(3, "elsewhere", chat.InviteHash{2}), session.NotApplied, "E_NO_SUCH_RESET")
+	for n := range byte(10) {
+		a.want(a.useReset(10+n, "elsewhere", chat.InviteHash{2}), session.Rejected, "E_NO_SUCH_RESET")
 	}
 	a.want(a.useReset(3, "elsewhere", code), session.NotApplied, "E_TOO_MANY_GUESSES")
 	a.wrong = true
@@ -33,15 +32,12 @@ func TestResetLinkAtTheDoor(t *testing.T) {
 		p := device(4)
 		a.call(replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Secret: true, Origin: "home", Command: chat.Login{Name: "bob", Token: chat.Token(p.tok)}})
 	}
-	if got := a.m.Status().Applied; got != applied {
-		t.Errorf("the guesses took %d entries", got-applied)
-	}
 	first := a.useReset(5, "home", code)
 	a.want(first, session.Applied, "")
 	if again := a.useReset(5, "home", code); !again.Replayed || again.Result != first.Result || again.Name != "bob" {
 		t.Errorf("asked again: %+v, want %+v", again, first)
 	}
-	a.want(a.useReset(6, "home", code), session.NotApplied, "E_NO_SUCH_RESET")
+	a.want(a.useReset(6, "home", code), session.Rejected, "E_NO_SUCH_RESET")
 }
 
 // A stranger's use of a link does not get into a log that older servers read, and raises no level.
