@@ -172,7 +172,7 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 		}},
 		{"E_NO_PASSWORDS", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateReset{Name: "bob"}) }},
 		{"E_BAD_RESET", true, passwords, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateReset{Name: "bob"}) }},
-		{"E_NO_SUCH_RESET", false, passwords, func(a *alone) replica.Reply { newest(a); return a.useReset(3, "here", chat.InviteHash{1}) }},
+		{"E_NO_SUCH_RESET", true, passwords, func(a *alone) replica.Reply { newest(a); return a.useReset(3, "here", chat.InviteHash{1}) }},
 		{"E_BAD_INVITE", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateInvite{}) }},
 		{"E_SUSPENDED", true, nil, func(a *alone) replica.Reply {
 			a.do(administrator(a), chat.Suspend{Name: "bob"})

@@ -23,7 +23,7 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.busy(w, out)
 		return
 	}
-	_, reset := w.call.Command.(chat.UseReset)
+	use, reset := w.call.Command.(chat.UseReset)
 	switch info := chat.InfoOf(w.call.Command); {
 	case !info.ChecksPassword && !info.SetsPassword:
 		m.enqueue(*w, out)
@@ -35,6 +35,10 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		if code, after := m.guess(now, w); code != "" {
 			m.door.traceless(w.origin())
 			m.refuseFor(&w.call, code, after, out)
+			return
+		}
+		if reset {
+			m.admitReset(w, use, out)
 			return
 		}
 		m.confirm(now, *w, "")
@@ -69,10 +73,6 @@ func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *O
 	case !known && !w.first(): // closed meanwhile
 		m.door.guessed(&w, false)
 		m.refuse(c, string(session.NoSession), out)
-		return
-	}
-	if reset, ok := c.Command.(chat.UseReset); ok {
-		m.checkReset(w, reset, out)
 		return
 	}
 	hash, version := m.credential(c)

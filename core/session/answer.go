@@ -15,7 +15,6 @@ const (
 	badPassword  = "E_BAD_PASSWORD"
 	guesses      = "E_TOO_MANY_GUESSES"
 	short        = "E_SHORT_PASSWORD"
-	noSuchReset  = "E_NO_SUCH_RESET"
 	olderServer  = "E_OLDER_SERVER"
 	otherHistory = "E_OTHER_HISTORY"
 	fenced       = "E_FENCED"
@@ -147,7 +146,7 @@ func (c *Client) refused(i, from int, r Reply, a attempt, out *ClientOutput) {
 	case string(SeqGap):
 		c.gap(i, r, a, out)
 		return
-	case badPassword, guesses, short, noSuchReset, olderServer: // only people can do something about it
+	case badPassword, guesses, short, olderServer: // only people can do something about it
 		c.conclude(i, r, out)
 		return
 	}
