@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,9 +16,43 @@ func runPlan(t *testing.T, p Plan) Result {
 	t.Helper()
 	r := RunWith(p, Options{Until: *untilFlag})
 	if r.Stopped != "" {
-		t.Logf("\n%s", r.Stopped)
+		tell(t, r.Stopped)
 	}
 	return r
+}
+
+// seedFlags are the flags that run the world of a seed.
+func seedFlags(seed uint64, profile Profile) string {
+	if profile == Lite {
+		return fmt.Sprintf("-seed=%d", seed)
+	}
+	return fmt.Sprintf("-seed=%d -profile=%s", seed, profile)
+}
+
+// show tells a world that has passed, in one line.
+func show(t *testing.T, r *Result) {
+	t.Helper()
+	if r.Failure == nil && r.Stopped == "" {
+		tell(t, r.String()+": nothing found")
+	}
+}
+
+// tell prints what somebody has asked to see. Without -v, go test drops the output of a package that passes. So if that output
+// does not go to a terminal and there is one, the text is written there instead.
+func tell(t *testing.T, text string) {
+	t.Helper()
+	if testing.Verbose() {
+		t.Log(text)
+		return
+	}
+	out := os.Stdout
+	if info, err := out.Stat(); err == nil && info.Mode()&os.ModeCharDevice == 0 {
+		if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
+			defer terminal.Close()
+			out = terminal
+		}
+	}
+	fmt.Fprintln(out, text)
 }
 
 // judge tells a failure, as the flags say; again is how to repeat it.
@@ -29,13 +64,13 @@ func judge(t *testing.T, again string, r *Result) {
 	if r.Failure == nil && *logFlag == "" {
 		return
 	}
-	c, small := Case{Repro: "go test ./sim -count=1 " + again}, Shrunk{}
+	c, small := Case{Repro: "go test ./sim " + again}, Shrunk{}
 	plan := r.Plan
 	if r.Failure != nil && *shrinkFlag {
 		small = Shrink(ShrinkOptions{Plan: plan, Try: onAllCores})
 		c.Was, plan = &small, small.Now.Plan
 		if *saveFlag {
-			c.Repro = "go test ./sim -count=1 -run TestPlan -plan=" + keep(t, &small)
+			c.Repro = "go test ./sim -plan=" + keep(t, &small)
 		} else {
 			c.Repro += " -shrink"
 		}
@@ -51,7 +86,7 @@ func judge(t *testing.T, again string, r *Result) {
 		return
 	}
 	writeTo(t, *htmlFlag, func(w io.Writer) error { return WriteReport(w, &c) })
-	t.Errorf("%s\n%s", Card(&c), r)
+	t.Errorf("\n%s", Card(&c))
 }
 
 // onAllCores tries trials for Shrink, several at once.

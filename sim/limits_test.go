@@ -2,7 +2,6 @@ package sim
 
 import (
 	"flag"
-	"fmt"
 	"slices"
 	"testing"
 )
@@ -22,7 +21,7 @@ func TestLimitsUnderFaults(t *testing.T) {
 		}
 		n++
 		r := runSeed(seed, p.Profile)
-		judge(t, fmt.Sprintf("-run TestSeeds -profile=%s -seed=%d", p.Profile, seed), &r)
+		judge(t, seedFlags(seed, p.Profile), &r)
 		if r.Vacuous {
 			vacuous++
 		}

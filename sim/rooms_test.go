@@ -3,7 +3,6 @@ package sim
 import (
 	"bytes"
 	"flag"
-	"fmt"
 	"testing"
 
 	lin "parley/linearizability"
@@ -25,7 +24,7 @@ func TestRoomsUnderFaults(t *testing.T) {
 		}
 		n++
 		r := runSeed(seed, p.Profile)
-		if judge(t, fmt.Sprintf("-run TestSeeds -profile=%s -seed=%d", p.Profile, seed), &r); r.Failure != nil {
+		if judge(t, seedFlags(seed, p.Profile), &r); r.Failure != nil {
 			continue
 		}
 		for m := range r.Stats.Marks {

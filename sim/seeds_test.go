@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,9 +35,18 @@ var (
 	opsFlag     = flag.Int("operations", 5_000, "length of the history of TestLongHistory")
 )
 
-// TestMain lets garbage gather longer: a world is small and soon gone.
+// TestMain runs only the worlds that -seed, -seeds or -plan ask for, unless -run says otherwise. It lets garbage gather longer: a
+// world is small and soon gone.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if chosen := flag.Lookup("test.run").Value; chosen.String() == "" && flag.Lookup("test.bench").Value.String() == "" {
+		switch {
+		case *planFlag != "":
+			_ = chosen.Set("^TestPlan$") // any text is taken
+		case *seedFlag+*seedsFlag != "":
+			_ = chosen.Set("^TestSeeds$")
+		}
+	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(800)
 	}
@@ -45,14 +55,14 @@ func TestMain(m *testing.M) {
 
 // TestPlan runs the plan of -plan.
 //
-//	go test ./sim -run TestPlan -count=1 -v -plan=FILE
+//	go test ./sim -plan=FILE
 func TestPlan(t *testing.T) {
 	if *planFlag == "" {
 		return
 	}
 	r := runPlan(t, readPlan(t, *planFlag))
-	t.Log(r.String())
-	judge(t, "-run TestPlan -plan="+*planFlag, &r)
+	show(t, &r)
+	judge(t, "-plan="+*planFlag, &r)
 }
 
 // TestRegressions runs the plans that once showed a bug.
@@ -64,7 +74,7 @@ func TestRegressions(t *testing.T) {
 	}
 	for _, name := range names {
 		r := Run(readPlan(t, name))
-		judge(t, "-run TestPlan -plan="+name, &r)
+		judge(t, "-plan="+name, &r)
 	}
 }
 
@@ -85,6 +95,9 @@ func readPlan(t *testing.T, name string) Plan {
 // TestSeeds runs worlds from seeds: the one of -seed, those of -seeds, or else a fixed set.
 func TestSeeds(t *testing.T) {
 	from, to := seedRange(t, 60)
+	if !slices.Contains([]Profile{Lite, Std, Long}, Profile(*profileFlag)) {
+		t.Fatalf("-profile=%s: want lite, std or long", *profileFlag)
+	}
 	var all Stats
 	vacuous, profile := 0, Profile(*profileFlag)
 	for seed := from; ; seed++ {
@@ -100,10 +113,12 @@ func TestSeeds(t *testing.T) {
 		all.Virtual += r.Stats.Virtual
 		all.Events += r.Stats.Events
 		all.Acknowledged += r.Stats.Acknowledged
-		if from == to || testing.Verbose() {
+		if from == to {
+			show(t, &r)
+		} else if testing.Verbose() {
 			t.Log(r.String())
 		}
-		judge(t, fmt.Sprintf("-run TestSeeds -profile=%s -seed=%d", profile, seed), &r)
+		judge(t, seedFlags(seed, profile), &r)
 		if *twinFlag {
 			if again := Run(Generate(seed, profile)); again.Trace != r.Trace {
 				t.Errorf("seed %d ran twice: trace %016x, then %016x", seed, r.Trace, again.Trace)
@@ -114,7 +129,11 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	seeds := to - from + 1
-	t.Logf("%d seeds: %v virtual, %d events, %d commands acknowledged, %d vacuous", seeds, all.Virtual, all.Events, all.Acknowledged, vacuous)
+	if sum := fmt.Sprintf("%d seeds: %v virtual, %d events, %d commands acknowledged, %d vacuous", seeds, all.Virtual, all.Events, all.Acknowledged, vacuous); *seedsFlag != "" {
+		tell(t, sum)
+	} else if seeds > 1 {
+		t.Log(sum)
+	}
 	if seeds >= 50 && uint64(vacuous) > seeds/10 {
 		t.Errorf("%d of %d seeds show the judge too little: the workload is off", vacuous, seeds)
 	}
@@ -264,5 +283,14 @@ func TestARunIsTheSameEveryTime(t *testing.T) {
 		if again := Run(Generate(seeds[i], Lite)).Trace; again != first[seeds[i]] {
 			t.Errorf("seed %d: trace %016x, then %016x", seeds[i], first[seeds[i]], again)
 		}
+	}
+}
+
+// With -seed and no -run, only that world runs.
+func TestSeedRunsOnlyItsWorld(t *testing.T) {
+	t.Parallel()
+	out, err := exec.Command(os.Args[0], "-test.v", "-seed=3").CombinedOutput()
+	if text := string(out); err != nil || strings.Count(text, "=== RUN") != 1 || strings.Count(text, "nothing found") != 1 || !strings.Contains(text, "seed 3: ") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
