@@ -1,11 +1,14 @@
 package check
 
 import (
+	"fmt"
+
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/view"
+	"parley/sim/plan"
 )
 
 // The checker "digest": replicas that have applied the same are the same. Rows on disk are compared at
@@ -19,7 +22,7 @@ func digestChecker() Checker {
 		Name:   ofDigest,
 		Demand: "who has applied the same entries has the same state",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: func(step view.Step) { k.states(step.Server) }, Saved: k.digestSaved, Settled: k.equal}
+			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.states(step.Server) }, Saved: k.digestSaved, Settled: k.equal}
 		},
 	}
 }
@@ -27,8 +30,36 @@ func digestChecker() Checker {
 const stateEvery = 64
 
 type digestCheck struct {
-	rows   map[raft.Index]row.Digest // by applied index
-	states map[raft.Index]state
+	rows    map[raft.Index]row.Digest // by applied index
+	states  map[raft.Index]state
+	origins [plan.MaxMachines + 1]origin // by server
+}
+
+// origin says where the state of a server's present life came from, before it applied entries to that.
+type origin struct {
+	life     int
+	at       raft.Index
+	snapshot bool
+}
+
+func (o origin) String() string {
+	switch {
+	case o.snapshot:
+		return fmt.Sprintf("installed a snapshot of %d entries and applied the rest", o.at)
+	case o.at == 0:
+		return "applied the log from its beginning"
+	}
+	return fmt.Sprintf("loaded the rows of %d entries from its disk and applied the rest", o.at)
+}
+
+func (k *Checks) noteOrigin(step view.Step) {
+	s, o := step.Server, &k.digest.origins[step.Server.ID]
+	if o.life != s.Life {
+		*o = origin{life: s.Life, at: s.Disk.Applied}
+	}
+	if save := s.Out.Save; save != nil && save.Install != nil {
+		o.at, o.snapshot = save.Install.Mark.Index, true
+	}
 }
 
 func newDigestCheck() digestCheck {
@@ -52,7 +83,7 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	}
 	saved.Digest = k.straightened(s.Disk, saved.Digest)
 	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
-		k.fail(ofDigest, "n%d at %d has digest %v, another replica had %v", s.ID, at, saved.Digest, first)
+		k.fail(ofDigest, "n%d has saved other rows than another replica had after as many entries, %d%s", s.ID, at, k.rowDifference(onDisk, s))
 	}
 	k.digest.rows[at] = saved.Digest
 }
@@ -66,8 +97,7 @@ func (k *Checks) states(s *view.Server) {
 	k.Looked(ofDigest)
 	now := stateOf(s.Machine)
 	if first, ok := k.digest.states[at]; ok && first != now {
-		k.fail(ofDigest, "n%d has applied %d entries and differs from another replica that had, chat: %t, sessions: %t", s.ID, at,
-			first.chat != now.chat, first.sessions != now.sessions)
+		k.fail(ofDigest, "n%d has applied %d entries and differs from another replica that had%s", s.ID, at, k.rowDifference(inMemory, s))
 	}
 	k.digest.states[at] = now
 }
@@ -80,9 +110,16 @@ func (k *Checks) AllWritten(s *view.Server) {
 	case err != nil:
 		k.fail(ofDigest, "n%d could not start again with the rows that it has written: %v", s.ID, err)
 	case stateOf(m) != stateOf(s.Machine):
-		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory, chat: %t, sessions: %t", s.ID,
-			stateOf(m).chat != stateOf(s.Machine).chat, stateOf(m).sessions != stateOf(s.Machine).sessions)
+		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory%s", s.ID, k.unloadable(s, m))
 	}
+}
+
+// unloadable describes how a replica that began with the disk of s would differ from s.
+func (k *Checks) unloadable(s *view.Server, restarted *replica.Machine) string {
+	again := *s
+	again.Machine, again.Life = restarted, s.Life+1
+	k.digest.origins[s.ID] = origin{life: again.Life, at: s.Disk.Applied}
+	return "\nif it were started again:" + k.rowDifference(inMemory, &again)
 }
 
 // equal: replicas that have applied the same are the same, and what the log comes to.
@@ -92,8 +129,7 @@ func (k *Checks) equal() {
 	for _, s := range standing[1:] {
 		k.Looked(ofDigest)
 		if stateOf(s.Machine) != stateOf(one.Machine) {
-			k.fail(ofDigest, "n%d and n%d have applied %d entries and differ, chat: %t, sessions: %t", one.ID, s.ID, len(k.Log),
-				s.Machine.Chat().Hash() != one.Machine.Chat().Hash(), s.Machine.Sessions().Hash() != one.Machine.Sessions().Hash())
+			k.fail(ofDigest, "n%d and n%d have applied %d entries and differ%s", one.ID, s.ID, len(k.Log), k.rowDifference(inMemory, s, one))
 		}
 	}
 

@@ -54,7 +54,8 @@ func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
 	k.Looked(ofLiveness)
 	for i := range s.Out.Sends {
 		if r := s.Out.Sends[i].Raft; r != nil && r.Kind == raft.PreVoteReply && r.To == m.From && r.Reject {
-			k.fail(ofLiveness, "n%d looks for a leader, and refuses n%d as if it had one", s.ID, m.From)
+			k.fail(ofLiveness, "n%d looks for a leader, and refuses n%d as if it had one\nthe log of n%[2]d ends at entry %[3]d of term %[4]d, its own at entry %[5]d of term %[6]d: that is no reason to refuse",
+				s.ID, m.From, m.Index, m.LogTerm, was.Last.Index, was.Last.Term)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (k *Checks) replayed() {
 	}
 	s := k.standing()[0]
 	if m := k.replay(s, k.Log); m != nil && stateOf(m) != stateOf(s.Machine) {
-		k.fail(ofReplay, "the committed log comes to state %x, n%d has %x", stateOf(m), s.ID, stateOf(s.Machine))
+		k.fail(ofReplay, "the committed log comes to another state than n%d has%s", s.ID, k.rowDifference(inMemory, s))
 	}
 }
 

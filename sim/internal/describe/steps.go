@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
 )
@@ -102,15 +103,14 @@ func Reply(r *replica.Reply) string {
 		text = fmt.Sprintf("names %q", r.Page.Names)
 	case r.Thread != nil:
 		text = fmt.Sprintf("%d messages of %d", len(r.Thread.Messages), r.Thread.Last)
-	case r.Result.Seq != 0:
-		text += fmt.Sprintf(", message %d", r.Result.Seq)
+
 	case r.Result.UID != 0:
 		text += fmt.Sprintf(", uid %d", r.Result.UID)
 	}
 	if r.Replayed {
 		text += ", as before"
 	}
-	return fmt.Sprintf("%s at %d", text, r.Pos.Index)
+	return fmt.Sprintf("%s at entry %d", text, r.Pos.Index)
 }
 
 // Push says what a feed shows.
@@ -162,3 +162,18 @@ func Device(d session.DeviceID) string { return strconv.FormatUint(binary.BigEnd
 
 // ShortDevice shows enough of a device to tell two apart.
 func ShortDevice(d session.DeviceID) string { return fmt.Sprintf("%x", d[:2]) }
+
+// Remark says what a packet means beyond its kind, in brackets, or nothing.
+func Remark(m *replica.PeerMessage) string {
+	switch a, e := m.ChunkAck, m.Entries; {
+	case a != nil && a.Refused:
+		return " (refuses the snapshot)"
+	case a != nil && a.Done:
+		return " (needs no more of this snapshot)"
+	case e != nil && e.Gone:
+		return " (they are compacted away)"
+	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
+		return " (was told to stand)"
+	}
+	return ""
+}

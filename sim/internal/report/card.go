@@ -6,11 +6,15 @@ import (
 
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
+	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
 
 // cardWidth is how wide a line of a card may be.
-const cardWidth = 150
+const cardWidth = 260
+
+// cardLines is how long a card may be. Its story and what follows that take at most cardEnd.
+const cardLines, cardEnd = 40, storyLines + 6
 
 // Card tells a failure in at most forty lines.
 func Card(c *Case) string {
@@ -25,11 +29,20 @@ func Card(c *Case) string {
 		line("repro", "%s", c.Repro)
 	}
 	c.sizes(line)
+	c.faultCount(line)
 	line("want", "%s", check.Demand(f.Checker))
 	for _, text := range rest {
 		line("got", "%s", text)
 	}
-	for _, text := range f.State {
+	for _, text := range f.Entries {
+		line("entry", "%s", c.Tape.WithClientNames(text))
+	}
+	if c.Tape != nil && c.stuck() {
+		for _, text := range c.repeats() {
+			line("again", "%s", text)
+		}
+	}
+	for _, text := range f.State[:min(len(f.State), max(0, cardLines-cardEnd-strings.Count(b.String(), "\n")))] {
 		line("then", "%s", text)
 	}
 	for i, l := range c.Story() {
@@ -74,7 +87,7 @@ func (c *Case) said() (string, []string) {
 				more = append(more, l)
 			}
 		}
-		return head, more[:min(len(more), 8)]
+		return head, more[:min(len(more), 9)]
 	}
 	var rest []string
 	if r.Core != nil {
@@ -95,6 +108,23 @@ func (c *Case) sizes(line func(label, format string, args ...any)) {
 		more = ", and it would go on"
 	}
 	line("now", "%s   after %d runs%s", sizeOf(&c.Result.Plan), c.Was.Tried, more)
+}
+
+// faultCount says how many of the faults are left out of a story, if the plan was not shrunk.
+func (c *Case) faultCount(line func(label, format string, args ...any)) {
+	if c.Tape == nil || c.Was != nil {
+		return
+	}
+	steps, all := c.relevantFaults(c.Tape.CausalPast(c.crux()), numbersOf(c.Result.Failure.Text))
+	n := 0
+	for i := range c.Tape.Facts {
+		if f := &c.Tape.Facts[i]; f.Kind == tape.FactFault && f.N != 0 && steps[f.Step] {
+			n++
+		}
+	}
+	if n < all {
+		line("faults", "%d struck, and %d may bear on this. Shrinking shows which are needed", all, n)
+	}
 }
 
 func sizeOf(p *plan.Plan) string {

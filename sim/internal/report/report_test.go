@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/sim/internal/check"
 	"parley/sim/internal/result"
@@ -181,4 +182,37 @@ func shrunk(p plan.Plan) shrink.Shrunk {
 		return recorded
 	}
 	return shrink.Search{Plan: p, Try: try, Check: (*plan.Plan).Check, Record: record}.Run()
+}
+
+// The first card leaves out the faults that struck others, or were over long before.
+func TestCardTellsOnlyFaultsThatBearOnTheFailure(t *testing.T) {
+	t.Parallel()
+	p, second := simtest.Calm(3), plan.Span(time.Second)
+	p.Faults = []plan.Fault{
+		{ID: 1, At: second / 2, For: second / 10, Kind: plan.SlowDisk, On: "n2"},
+		{ID: 2, At: 3 * second, For: second, Kind: plan.ClientSlow, On: "c0"},
+		{ID: 3, At: 3 * second, For: second, Kind: plan.ClockJump, On: "n2", Arg: 400},
+		{ID: 4, At: 3 * second, For: second / 10, Kind: plan.Crash, On: "n2"},
+	}
+	card := Card(failing(t, p))
+	if !strings.Contains(card, "fault 4: crash of n2") || strings.Count(card, " fault ") != 1 || !strings.Contains(card, "4 struck, and 1 may bear on this") {
+		t.Error(card)
+	}
+}
+
+// The card of a world that is stuck shows what servers keep saying to each other.
+func TestCardOfAStuckWorldShowsWhatRepeats(t *testing.T) {
+	recorded := &tape.Tape{}
+	recorded.Begin(tape.Step{Name: "heal", Cause: -1})
+	recorded.Tell(tape.Fact{Kind: tape.FactHealed})
+	for i := range 10 {
+		recorded.Begin(tape.Step{At: time.Duration(i) * time.Second, Cause: -1})
+		for _, kind := range []string{"missing", "heartbeat"} {
+			recorded.Tell(tape.Fact{Kind: tape.FactSent, On: tape.Node(2), To: tape.Node(1), Say: plan.Saying{Kind: kind}})
+		}
+	}
+	card := Card(&Case{Tape: recorded, Result: result.Result{Failure: &result.Failure{Checker: "liveness", Text: "nobody leads", At: 9 * time.Second}}})
+	if !strings.Contains(card, "again   n2 sends missing to n1, 4 times in the last 3s") || strings.Count(card, "again ") != 1 {
+		t.Error(card)
+	}
 }

@@ -54,6 +54,9 @@ const storyLines = 8
 
 // Story tells how it came to the failure.
 func (c *Case) Story() []Line {
+	if c.Tape == nil { // a run that panicked has none
+		return nil
+	}
 	t, crux := c.Tape, c.crux()
 	in := t.CausalPast(crux)
 	matter, listed := numbersOf(c.Result.Failure.Text), map[plan.Deviation]bool{}
@@ -61,6 +64,8 @@ func (c *Case) Story() []Line {
 		listed[plan.Deviation{Do: d.Do, Saying: d.Saying, Nth: d.Nth}] = true
 	}
 	hero := tape.FirstNamed(c.Result.Failure.Text)
+	faults, _ := c.relevantFaults(in, matter)
+	aboutState := c.aboutState()
 	type candidate struct {
 		step, score int
 	}
@@ -69,10 +74,17 @@ func (c *Case) Story() []Line {
 		if i > crux[len(crux)-1] {
 			break
 		}
+		if first := t.FactsOf(i); len(first) > 0 && first[0].Kind == tape.FactFault && !faults[i] && !slices.Contains(crux, i) {
+			continue
+		}
 		score := 0
 		for k := range t.FactsOf(i) {
 			f := &t.FactsOf(i)[k]
 			n := factScore(f, matter, in[i])
+
+			if aboutState && !changesState(f, matter, hero) {
+				n = 0
+			}
 			if n > 0 && f.On == hero && hero.Kind != 0 {
 				n += 30
 			}
@@ -81,8 +93,11 @@ func (c *Case) Story() []Line {
 				score = max(score, 120)
 			}
 		}
-		if slices.Contains(crux, i) {
+		switch {
+		case slices.Contains(crux, i):
 			score += 200
+		case i == t.Cause(crux[len(crux)-1]) && !t.Dull(i) && !aboutState && !c.stuck():
+			score += 150
 		}
 		if score > 0 {
 			all = append(all, candidate{i, score*len(t.Steps)*4 + i})
@@ -90,15 +105,20 @@ func (c *Case) Story() []Line {
 	}
 	slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(b.score, a.score) })
 	var lines []Line
-	told := map[string]int{}
+	told, toldFaults := map[string]int{}, 0
 	for _, a := range all {
 		line := Line{Step: a.step, Text: sentence(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
-		if line.Here && line.Text == "" {
+		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.stuck()) {
 			line.Text, _ = c.headline()
 		}
 		shape := result.RuleOf("", line.Text)
 		if told[shape]++; !line.Here && (told[shape] > 2 || line.Text == "") {
 			continue
+		}
+		if faults[a.step] && c.Was == nil && !line.Here {
+			if toldFaults++; toldFaults > storyLines/2 { // the latest ones, and room for what came of them
+				continue
+			}
 		}
 		if lines = append(lines, line); len(lines) == storyLines {
 			break
@@ -106,6 +126,11 @@ func (c *Case) Story() []Line {
 	}
 	slices.SortFunc(lines, func(a, b Line) int { return cmp.Compare(a.Step, b.Step) })
 	return lines
+}
+
+// changesState says that a fact is a fault, the answer to an entry that matters, or how the one who fails got its state.
+func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
+	return f.Kind == tape.FactFault || f.Kind == tape.FactReply && m.entry(f.N, f.N) || f.On == hero && f.Kind == tape.FactBorn
 }
 
 // matters are the numbers that a failure names, by the word before them.
@@ -240,6 +265,9 @@ func sentence(t *tape.Tape, step int, m matters) string {
 	}
 	var parts []part
 	facts, who := toldFacts(t, step), t.WhoOf(step)
+	if len(facts) > 0 && facts[0].On.Kind != 0 {
+		who = facts[0].On
+	}
 	if len(facts) > 0 && (facts[0].Kind == tape.FactFault || facts[0].Kind == tape.FactHealed) {
 		who = tape.Who{}
 	}
@@ -249,7 +277,11 @@ func sentence(t *tape.Tape, step int, m matters) string {
 		if f.On.Kind != 0 && f.On != who {
 			text = f.On.String() + " " + text
 		}
-		parts = append(parts, part{text, factScore(f, m, false), i})
+		score := factScore(f, m, false)
+		if i == 0 && f.Kind == tape.FactArrived { // it has set the step off
+			score += 100
+		}
+		parts = append(parts, part{text, score, i})
 	}
 	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(b.score, a.score) })
 	parts = parts[:min(len(parts), 3)]
@@ -287,7 +319,7 @@ func toldFacts(t *tape.Tape, step int) []tape.Fact {
 			continue
 		}
 		if n := len(out); n > 0 && f.Kind == tape.FactSent && out[n-1].Kind == tape.FactSent && out[n-1].Packet() == f.Packet() && f.N == 0 {
-			out[n-1].Text += " " + f.To.String()
+			out[n-1].Text = strings.TrimSuffix(out[n-1].Text, f.Text) + " " + f.To.String() + f.Text // before a remark
 			continue
 		}
 		out = append(out, f)

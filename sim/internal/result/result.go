@@ -37,6 +37,7 @@ type Failure struct {
 	At      time.Duration
 	Event   uint64
 	State   []string // of each replica, then
+	Entries []string // what the committed entries hold that Text is about
 }
 
 func (f *Failure) Error() string {

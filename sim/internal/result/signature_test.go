@@ -19,7 +19,7 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("%q and %q", a, b)
 		}
 	}
-	state := "two minutes after all healed: c%d: up true, member %t, entering false, item %d of 4"
+	state := "stuck after all healed: c%d waits, logged in: %t, with %d commands"
 	if a, b := RuleOf("liveness", fmt.Sprintf(state, 1, true, 3)), RuleOf("liveness", fmt.Sprintf(state, 2, false, 4)); a != b {
 		t.Errorf("%q and %q", a, b)
 	}

@@ -96,6 +96,8 @@ type Fact struct {
 	Last uint64      // packets and saves with entries: the last one's index
 	Nth  int         // packets and saves: the how-manieth that says the same
 	Text string
+
+	Lasting bool // a fault has damaged a disk or begun a change of members, which healing does not undo
 }
 
 // Here is the step that is going on: the cause of what it schedules.
@@ -131,6 +133,9 @@ func (t *Tape) FactsOf(step int) []Fact {
 
 // WithClientNames puts clients and the count of their device for what a history calls a device.
 func (t *Tape) WithClientNames(text string) string {
+	if t == nil {
+		return text
+	}
 	for _, d := range t.devices {
 		text = strings.ReplaceAll(text, d[0], d[1])
 	}

@@ -88,7 +88,7 @@ func (f *Fact) lifeWords() string {
 	case FactDied:
 		return "dies"
 	case FactPaused:
-		return fmt.Sprintf("stands still for %v", time.Duration(f.M))
+		return fmt.Sprintf("stands still for %v", time.Duration(f.M).Round(time.Millisecond))
 	case FactWoke:
 		return "wakes"
 	case FactRole:
@@ -110,7 +110,10 @@ func (f *Fact) lifeWords() string {
 		if f.To.Kind != 0 {
 			on = " of " + f.To.String()
 		}
-		return fmt.Sprintf("fault %d: %s%s for %v", f.N, f.Text, on, time.Duration(f.M))
+		if d := time.Duration(f.M); d >= time.Millisecond {
+			on += fmt.Sprint(" for ", d.Round(time.Millisecond))
+		}
+		return fmt.Sprintf("fault %d: %s%s", f.N, f.Text, on)
 	case FactHealed:
 		return "all heals"
 	}

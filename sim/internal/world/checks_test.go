@@ -57,7 +57,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s.Disk.Tidy = true
 			w.strike(plan.Fault{ID: 1, Kind: plan.FsyncError, On: s.Name, Arg: 1})
 		}},
-		{"a row differs on one replica", "digest", "has digest", func(w *World) {
+		{"a row differs on one replica", "digest", "the first row that differs is message {", func(w *World) {
 			s := w.leader()
 			s.Disk.Put(chat.MessageRow(chat.Message{Index: 1 << 40, Conversation: 1 << 40, Seq: 1, Body: "rot"}), nil)
 		}},
@@ -119,7 +119,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.strike(plan.Fault{ID: 1, Kind: plan.BackupRestore, On: plan.TheLeader})
 			w.epilogue()
 		}},
-		{"disks never finish again", "liveness", "two minutes after all healed", func(w *World) {
+		{"disks never finish again", "liveness", "stuck after all healed", func(w *World) {
 			w.Plan.Knobs.SaveMin, w.Plan.Knobs.SaveMax = plan.Span(time.Hour), plan.Span(2*time.Hour)
 		}},
 		{"an acknowledged message is not in the history that was read", "history", "", func(w *World) {

@@ -2,7 +2,6 @@ package world
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"time"
 
@@ -202,16 +201,6 @@ func (c *Client) restart() {
 	c.begin()
 	c.reattach()
 	c.next()
-}
-
-// state says what the client is doing, for people.
-func (c *Client) state() string {
-	stopped := ""
-	if c.machine != nil {
-		stopped = c.machine.Stopped()
-	}
-	return fmt.Sprintf("c%d: up %t, member %t, entering %t, item %d of %d, asking %t, resting %t, stopped %q, %d commands without an answer, outbox %d",
-		c.Number, c.up, c.member, c.entering, c.item, len(c.script), c.asking, c.resting, stopped, len(c.ops), len(c.box.Lines))
 }
 
 func (c *Client) abandonReads() {

@@ -16,7 +16,7 @@ func (w *World) dump() string {
 		s.dump(&b)
 	}
 	for _, c := range w.Clients {
-		b.WriteString(c.state() + "\n")
+		fmt.Fprintf(&b, "c%d: %s\n", c.Number, strings.TrimPrefix(c.state(), string(c.Name)+" "))
 		for _, l := range c.box.Lines {
 			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.Encoded(l.Command))
 		}

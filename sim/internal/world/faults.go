@@ -3,6 +3,7 @@ package world
 import (
 	"time"
 
+	"parley/sim/internal/coverage"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -41,8 +42,19 @@ func (w *World) strike(f plan.Fault) {
 func (w *World) hit(f plan.Fault) {
 	w.stats.Faults[f.Kind]++
 	w.history.fault(f)
-	w.tape.fault(f)
+	told, refused, scars := w.tape.fault(f), w.stats.Marks[coverage.DamageForbidden], w.scars()
 	w.strikes[f.Kind].do(w, f)
+	if told >= 0 && w.stats.Marks[coverage.DamageForbidden] == refused {
+		w.tape.Facts[told].Lasting = w.strikes[f.Kind].lasting || w.scars() > scars
+	}
+}
+
+// scars counts the damage on all disks.
+func (w *World) scars() (n int) {
+	for _, s := range w.Servers {
+		n += len(s.Disk.Scars)
+	}
+	return n
 }
 
 // heal ends all faults.

@@ -61,8 +61,9 @@ func CatalogOf(features []Feature) plan.Catalog {
 
 // strike is what a kind of fault does, and to what kind of victim: see Target.Place.
 type strike struct {
-	do     func(*World, plan.Fault)
-	victim byte
+	do      func(*World, plan.Fault)
+	victim  byte
+	lasting bool // healing does not undo it
 }
 
 // install looks up what each kind of operation and of fault does.
@@ -80,7 +81,7 @@ func (w *World) install(features []Feature) {
 			case t[0] == 'c':
 				victim, _ = t.Place()
 			}
-			w.strikes[fault.Spec.Kind] = strike{fault.Strike, victim}
+			w.strikes[fault.Spec.Kind] = strike{fault.Strike, victim, fault.Spec.Damage || fault.Spec.Changes || fault.Spec.ByHand}
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestWhatCameBeforeItsTurnIsNoEntry(t *testing.T) {
 	}
 	var r recorder
 	w.Checks.Log, w.without = log, []string{"replay", "levels"} // it is no log that a replica would take
-	w.Checks.Rewind(raft.Index(len(log)), w.chain) // the ledger follows it from its beginning
+	w.Checks.Rewind(raft.Index(len(log)), w.chain)              // the ledger follows it from its beginning
 	r.entries(w.Checks)
 	var at []uint64
 	for _, e := range r.h.Events {

@@ -125,18 +125,19 @@ func (w *World) level(even bool) {
 	}
 }
 
-// caughtUp counts what the core has applied, and pieces of snapshots: who gets more, however slowly, is
-// catching up.
-func (w *World) caughtUp() uint64 {
-	n := w.living.pieces
-	for _, s := range w.core() {
-		n += uint64(s.Status.Applied)
+// progress counts what the core has applied up to an entry, and pieces of snapshots. Towards answers, it also counts the commands
+// and events that clients have got.
+func (w *World) progress(kind result.Deadline, goal raft.Index) uint64 {
+	n := w.living.pieces + w.appliedUpTo(goal)
+	if kind == result.AnswerDeadline {
+		n += w.done() + w.stats.Pushed
 	}
 	return n
 }
 
-// await lets the world go on until nothing is owed any more. While the core applies more, however slowly, it
-// is on its way. Nobody owes anything while nobody can know whose rows are right: then writes stop.
+// await lets the world go on until nothing is owed any more. While the core makes progress, however slowly, it is on its way.
+// Entries that are committed after the limit is over for the first time are no progress. Nobody owes anything while nobody can
+// know whose rows are right: then writes stop.
 func (w *World) await(kind result.Deadline, debt func() string) {
 	owed := func() string {
 		if w.atlas.excused() {
@@ -146,9 +147,13 @@ func (w *World) await(kind result.Deadline, debt func() string) {
 	}
 	w.Checks.Looked("liveness")
 	limit := w.living.limits.of(kind)
-	since, had, hottest := w.now, w.caughtUp(), time.Duration(0)
+	began, goal := w.now, raft.Index(len(w.Checks.Log))
+	since, had, hottest := w.now, w.progress(kind, goal), time.Duration(0)
 	paid := w.failure == nil && w.runUntil(time.Hour, func() bool {
-		if now := w.caughtUp(); kind != result.HandOverDeadline && now > had {
+		if w.now < max(began, w.living.haunted)+limit {
+			goal = raft.Index(len(w.Checks.Log))
+		}
+		if now := w.progress(kind, goal); kind != result.HandOverDeadline && now > had {
 			since, had = w.now, now
 		}
 		if kind == result.LeaderDeadline {

@@ -84,6 +84,9 @@ func (w *World) arrived(s *Server, l *link, p *packet) {
 		w.Mark(coverage.Overtaken, s.Name)
 	}
 	l.latest = max(l.latest, p.nth)
+	if c := p.msg.Chunk; p.which == tape.Late || c != nil && c.Offset > 0 {
+		w.lastHeldUp = w.now
+	}
 	if p.from != w.server(l.from).Life {
 		w.Mark(coverage.DeadSender, s.Name)
 	}

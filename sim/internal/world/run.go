@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	lin "parley/linearizability"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
+	"parley/sim/plan"
 )
 
 // Live is all three phases of a run. A broken invariant of the product is a verdict like any other; what
@@ -92,11 +94,9 @@ func (w *World) recover() {
 	w.heal()
 	w.finishChanges()
 	w.Checks.Looked("liveness")
-	for had := uint64(0); !w.runUntil(120*time.Second, w.finished); had = w.done() {
-		if w.failure != nil || w.done() == had {
-			w.fail("liveness", "two minutes after all healed: %s", w.unfinished())
-			return
-		}
+	if !w.awaitClients() {
+		w.fail("liveness", "stuck after all healed: %s", w.unfinished())
+		return
 	}
 	if !w.runUntil(60*time.Second, func() bool { return w.outdated() == "" }) {
 		w.fail("levels", "a minute after all run the new version: %s", w.outdated())
@@ -121,6 +121,50 @@ func (w *World) recover() {
 	w.finishRepairs()
 	w.Checks.Settled()
 	w.settledOwn()
+}
+
+// How long clients may get no further when all has healed: while something else moves that could explain it, and while nothing does.
+const (
+	stuckLimit = 2 * time.Minute
+	stillLimit = 30 * time.Second
+)
+
+// awaitClients lets the world go on until all clients are finished. It says false if they are stuck.
+func (w *World) awaitClients() bool {
+	healed := raft.Index(len(w.Checks.Log))
+	done, applied := w.done(), w.appliedUpTo(healed)
+	doneAt, movedAt, next := w.now, w.now, w.now
+	stuck := func() bool {
+		if w.now < next {
+			return false
+		}
+		next = w.now + time.Second
+		if now := w.done(); now != done {
+			done, doneAt = now, w.now
+		}
+		resting := slices.ContainsFunc(w.Clients, func(c *Client) bool { return c.resting })
+		saving := slices.ContainsFunc(w.Servers, (*Server).savesSlowly)
+		if now := w.appliedUpTo(healed); now > applied || resting || saving {
+			applied, movedAt = max(applied, now), w.now
+		}
+		limit := stuckLimit
+		if resting { // a plan that was written by hand may have a long rest
+			limit *= 2
+		}
+		return w.now-doneAt > limit || w.now-max(doneAt, movedAt, w.lastHeldUp) > stillLimit
+	}
+	return w.runUntil(time.Duration(plan.MaxChaos), func() bool { return w.finished() || stuck() }) && w.finished()
+}
+
+// appliedUpTo adds up how much of the log up to an entry the healthy members have applied. Who applies more of it, however slowly,
+// is catching up. Later entries do not count: leases make new ones for ever.
+func (w *World) appliedUpTo(goal raft.Index) (n uint64) {
+	for _, s := range w.members() {
+		if !w.exiles.holds(s.ID) {
+			n += uint64(min(s.Status.Applied, goal))
+		}
+	}
+	return n
 }
 
 // finished says that nobody has anything to do any more.
@@ -151,7 +195,11 @@ func (w *World) unfinished() string {
 		return ""
 	}
 	for _, c := range w.Clients {
-		if !c.finished {
+		switch {
+		case c.finished:
+		case w.leader() == nil:
+			return "nobody leads"
+		default:
 			return c.state()
 		}
 	}

@@ -16,12 +16,14 @@ import (
 // taper puts what happens in a world on its tape. Each method does nothing if there is none.
 type taper struct{ *tape.Tape }
 
-func (t taper) fault(f plan.Fault) {
+// fault returns the place of its fact, or -1.
+func (t taper) fault(f plan.Fault) int {
 	if t.Tape == nil {
-		return
+		return -1
 	}
 	kind, n := f.On.Place()
 	t.Tell(tape.Fact{Kind: tape.FactFault, To: tape.Who{Kind: kind, N: n}, N: f.ID, M: uint64(f.For), Text: string(f.Kind)})
+	return len(t.Facts) - 1
 }
 
 func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.PacketID, which tape.Copy) tape.Fact {
@@ -35,7 +37,7 @@ func (t taper) packet(kind tape.FactKind, m *replica.PeerMessage, id tape.Packet
 func (t taper) sent(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, d time.Duration) {
 	if t.Tape != nil {
 		f := t.packet(tape.FactSent, m, id, which)
-		f.M = uint64(d)
+		f.M, f.Text = uint64(d), describe.Remark(m)
 		t.Tell(f)
 	}
 }
@@ -123,7 +125,7 @@ func (t taper) put(s *Server) {
 	}
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
-		t.Tell(tape.Fact{Kind: tape.FactReply, On: on, To: to(r.Conn), N: uint64(r.Pos.Index), Text: describe.Reply(r)})
+		t.Tell(tape.Fact{Kind: tape.FactReply, On: on, To: to(r.Conn), N: uint64(r.Pos.Index), Text: s.asked(r) + describe.Reply(r)})
 	}
 	for i := range s.Out.Pushes {
 		p := &s.Out.Pushes[i]
@@ -184,4 +186,20 @@ func (t taper) attempt(c *Client, s *session.ClientSend) string {
 		return describe.Query(c.queries[binary.BigEndian.Uint64(s.Query)])
 	}
 	return describe.Encoded(s.Command)
+}
+
+// asked says what a reply answers, with a colon behind it.
+func (s *Server) asked(r *replica.Reply) string {
+	for _, c := range s.w.Checks.Calls[s.ID] {
+		switch {
+		case c.Conn != r.Conn || c.ID != r.ID:
+		case c.Command != nil:
+			return describe.Command(c.Command) + ": "
+		case c.Pos.Epoch == r.Pos.Epoch && c.Pos.Index > r.Pos.Index:
+			return fmt.Sprintf("%s, by a client that has seen entry %d, from a state of %d entries: ", describe.Query(c.Query), c.Pos.Index, s.Status.Applied)
+		default:
+			return describe.Query(c.Query) + ": "
+		}
+	}
+	return ""
 }

@@ -86,6 +86,8 @@ type World struct {
 	calls       uint64        // made by server.ask
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
 
+	lastHeldUp time.Duration // when a late copy or a further piece of a snapshot last arrived
+
 	damagedDigest bool // a server with a damaged row has told its digest
 	digests       digests
 }
@@ -208,7 +210,11 @@ const stopped = "stopped"
 func (w *World) fail(checker, format string, args ...any) {
 	if w.failure == nil && !slices.Contains(w.without, checker) {
 		text := fmt.Sprintf(format, args...)
+		text += w.explanation(checker, text)
 		w.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: w.roleIn(checker, text), Text: text, At: w.now, Event: w.stats.Events}
+		if checker != "liveness" {
+			w.failure.Entries = w.entriesBehind(text)
+		}
 		for _, s := range w.Servers {
 			if s.Up || s.member() {
 				w.failure.State = append(w.failure.State, s.line())

@@ -1,0 +1,232 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/view"
+)
+
+// Two digests that differ say nothing of why. So the checkers "digest" and "replay" apply the committed log once more, on a replica
+// that no fault reaches, and name the first row in which a server differs from that. This runs only after a failure.
+
+// rowSource says where rows are taken from.
+type rowSource string
+
+const (
+	onDisk   rowSource = "on its disk"
+	inMemory rowSource = "in memory"
+)
+
+// rowDifference names the first row in which one of these servers differs from what the log makes, and the entry that last wrote
+// it. It returns whole lines, each with a line break before it.
+func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string {
+	for _, s := range append(suspects, k.standing()...) {
+		if text := k.differenceOf(s, where); text != "" {
+			return text
+		}
+	}
+	return "\nno server differs from the log now, so the first one's rows were wrong only for a time, or were replaced since"
+}
+
+// StoredRows is rowDifference for the disk of one server, which other checkers accuse. It returns nothing if the rows are right.
+func (k *Checks) StoredRows(s *view.Server) string { return k.differenceOf(s, onDisk) }
+
+func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
+	at, have := k.rowsOf(s, where)
+	if have == nil {
+		return ""
+	}
+	want, ok := k.rowsByLog(s, at, where)
+	if r, differ := firstDifference(have, want); ok && differ {
+		return k.describeDifference(s, where, at, r, have, want)
+	}
+	return ""
+}
+
+// rowsOf returns the sorted rows of a server and the entry that they are as of. They are nil if they mean nothing.
+func (k *Checks) rowsOf(s *view.Server, where rowSource) (raft.Index, []row.Row) {
+	switch {
+	case where == onDisk && s.Disk.RowDamage() == "":
+		wrong := func(r row.Row) bool {
+			return slices.ContainsFunc(k.w.WrongRows(), func(w row.Row) bool { return compareRows(r, w) == 0 })
+		}
+		return s.Disk.Applied, sorted(slices.DeleteFunc(s.Disk.AllRows(), wrong))
+	case where == inMemory && s.Up && s.Status.Quarantine == "" && s.Status.Mending == "":
+		return s.Status.Applied, memoryRows(s.Machine)
+	}
+	return 0, nil
+}
+
+func memoryRows(m *replica.Machine) []row.Row {
+	return sorted(append(m.Chat().HotRows(), m.Sessions().Rows()...))
+}
+
+// rowsByLog returns the sorted rows that the committed log makes up to an entry.
+func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows []row.Row, ok bool) {
+	defer func() {
+		if recover() != nil { // the bug may break an invariant here, too; the failure is told all the same
+			rows, ok = nil, false
+		}
+	}()
+	d := k.w.FirstDisk()
+	if at < d.Applied || int(at) > len(k.Log) {
+		return nil, false
+	}
+	if at > d.Applied {
+		d.Log, d.Hard = slices.Clone(k.Log[d.Applied:at]), raft.Hard{Term: k.Log[at-1].Term, Commit: at}
+	}
+	m, err := k.revived(s, d)
+	if err != nil {
+		return nil, false
+	}
+	var out replica.Output
+	m.Step(0, replica.Tick{}, &out)
+	if where == inMemory {
+		return memoryRows(m), m.Status().Applied == at
+	}
+	hot := memoryRows(m) // what a replica saves of these is in question, too
+	// Rows wait for company before they are saved. Each round either finishes a save or lets that time pass.
+	for now, round := time.Duration(0), 0; d.Applied < at && round < 100; round++ {
+		var in replica.Input = replica.Tick{}
+		if save := out.Save; save == nil {
+			now += time.Duration(k.w.Plan().Knobs.Effects)
+		} else if saved, err := d.Save(*save); err == nil {
+			in = replica.Stored{Saved: saved}
+		}
+		out.Reset()
+		m.Step(now, in, &out)
+	}
+	cold := slices.DeleteFunc(d.AllRows(), func(r row.Row) bool { return r.Table.Hot })
+	return sorted(append(hot, cold...)), d.Applied >= at
+}
+
+func (k *Checks) describeDifference(s *view.Server, where rowSource, at raft.Index, r row.Row, have, want []row.Row) string {
+	has, wanted := find(have, r), find(want, r)
+	text := fmt.Sprintf("\nthe first row that differs is %s", describe.Key(r))
+	text += fmt.Sprintf("\nn%d has %s %s; the first %d entries make %s", s.ID, contrast(has, wanted), where, at, contrast(wanted, has))
+	entry, before := k.lastWritten(s, at, where, r, wanted)
+	if entry == 0 {
+		text += "\nno entry was found that has written this row"
+	} else {
+		verb := "wrote it last"
+		if wanted.Values == nil {
+			verb = "deleted it"
+		}
+		text += fmt.Sprintf("\nentry %d %s", entry, verb)
+		if slices.Equal(before.Values, has.Values) {
+			text += fmt.Sprintf(", and n%d has it as it was before that", s.ID)
+		}
+	}
+	text += k.disksOn(r, wanted, entry)
+	if where == onDisk {
+		return text + fmt.Sprintf("\nn%d last ran in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
+	}
+	return text + fmt.Sprintf("\nn%d is in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
+}
+
+// disksOn says which of the disks that have applied an entry hold a row as that entry left it, and which do not. If none does, the
+// change is never saved. If all do, memory alone is wrong.
+func (k *Checks) disksOn(key, wanted row.Row, entry raft.Index) string {
+	var right, wrong []raft.ID
+	for _, s := range k.standing() {
+		at, rows := k.rowsOf(s, onDisk)
+		then, ok := k.rowsByLog(s, at, onDisk)
+		switch {
+		case rows == nil || at < entry || !ok || !slices.Equal(find(then, key).Values, wanted.Values):
+		case slices.Equal(find(rows, key).Values, wanted.Values):
+			right = append(right, s.ID)
+		default:
+			wrong = append(wrong, s.ID)
+		}
+	}
+	switch {
+	case len(right)+len(wrong) == 0:
+		return ""
+	case len(right) == 0:
+		return fmt.Sprintf("\nno disk has it right; it is wrong on those of %v", wrong)
+	case len(wrong) == 0:
+		return fmt.Sprintf("\nno disk has it wrong; it is right on those of %v", right)
+	}
+	return fmt.Sprintf("\nit is wrong on the disks of %v, and right on those of %v", wrong, right)
+}
+
+// lastWritten finds the entry that gave a row the value that it has at an entry, and the row before that. It goes back in ever
+// larger steps and then bisects, so it may miss a value that lasted only briefly. The entry is 0 if it finds none.
+func (k *Checks) lastWritten(s *view.Server, at raft.Index, where rowSource, key, value row.Row) (entry raft.Index, before row.Row) {
+	differs := func(i raft.Index) bool {
+		rows, ok := k.rowsByLog(s, i, where)
+		r := find(rows, key)
+		if ok = ok && !slices.Equal(r.Values, value.Values); ok {
+			before = r
+		}
+		return ok
+	}
+	first, same, other := k.w.FirstDisk().Applied, at, at
+	for step := raft.Index(1); ; step *= 2 {
+		if other == first {
+			return 0, before
+		}
+		if other -= min(step, other-first); differs(other) {
+			break
+		}
+		same = other
+	}
+	for same-other > 1 {
+		if middle := (same + other) / 2; differs(middle) {
+			other = middle
+		} else {
+			same = middle
+		}
+	}
+	return same, before
+}
+
+// contrast shows the columns in which a row differs from another. A row without values is none.
+func contrast(r, other row.Row) string {
+	if r.Values == nil {
+		return "no such row"
+	}
+	return describe.Columns(r, func(i int) bool { return i >= r.Table.Key && (other.Values == nil || r.Values[i] != other.Values[i]) })
+}
+
+// firstDifference returns the first row that only one of two sorted lists has in that form.
+func firstDifference(a, b []row.Row) (row.Row, bool) {
+	for ; len(a) > 0 && len(b) > 0; a, b = a[1:], b[1:] {
+		if order := compareRows(a[0], b[0]); order > 0 {
+			return b[0], true
+		} else if order < 0 || !slices.Equal(a[0].Values, b[0].Values) {
+			return a[0], true
+		}
+	}
+	if rest := append(a, b...); len(rest) > 0 {
+		return rest[0], true
+	}
+	return row.Row{}, false
+}
+
+// find returns the row with the key of another from a sorted list, or a row without values.
+func find(rows []row.Row, key row.Row) row.Row {
+	if i, found := slices.BinarySearchFunc(rows, key, compareRows); found {
+		return rows[i]
+	}
+	return row.Row{}
+}
+
+func sorted(rows []row.Row) []row.Row {
+	slices.SortFunc(rows, compareRows)
+	return rows
+}
+
+func compareRows(a, b row.Row) int {
+	if a.Table != b.Table {
+		return strings.Compare(a.Table.Name, b.Table.Name)
+	}
+	return row.CompareKeys(a.Table, a.Values, b.Values)
+}

@@ -1,0 +1,39 @@
+package describe
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"parley/core/row"
+	"parley/core/session"
+)
+
+// Key names a row by its table and its key: account {uid 3}.
+func Key(r row.Row) string {
+	return r.Table.Name + " " + Columns(r, func(i int) bool { return i < r.Table.Key })
+}
+
+// Columns shows some columns of a row with their names: {name "u1", admin 0}.
+func Columns(r row.Row, shown func(column int) bool) string {
+	var parts []string
+	for i, c := range r.Table.Columns {
+		if shown(i) {
+			parts = append(parts, c.Name+" "+value(c, r.Values[i]))
+		}
+	}
+	return "{" + strings.Join(parts, ", ") + "}"
+}
+
+// value shows text as text, and other bytes in hexadecimal. Both are cut short.
+func value(c row.Column, v row.Value) string {
+	switch {
+	case c.Kind == row.Int:
+		return strconv.FormatInt(v.Int, 10)
+	case !strings.ContainsFunc(v.Str, func(r rune) bool { return r < ' ' || r > '~' }):
+		return strconv.Quote(CutTo(v.Str, 40))
+	case len(v.Str) == len(session.DeviceID{}) && strings.Contains(c.Name, "dev"), len(v.Str) == len(session.DeviceID{}) && c.Name == "id":
+		return Device(session.DeviceID([]byte(v.Str)))
+	}
+	return CutTo(fmt.Sprintf("%x", v.Str), 40)
+}

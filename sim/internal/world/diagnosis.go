@@ -1,0 +1,188 @@
+package world
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/sim/internal/describe"
+	"parley/sim/plan"
+)
+
+// When progress is late, the last one to notice is a client. The cause is with the servers, so a failure says of each what it
+// can do and what keeps it from that.
+
+// diagnosis returns a line for each member, each with a line break before it.
+func (w *World) diagnosis() (text string) {
+	for _, s := range w.Servers {
+		if s.member() || s.Up {
+			text += fmt.Sprintf("\nn%d %s", s.ID, w.ability(s))
+		}
+	}
+	return text
+}
+
+// ability says whether a server can vote and lead, and why not.
+func (w *World) ability(s *Server) string {
+	st := &s.Status
+	if why := w.silenced(s); why != "" {
+		return "can neither vote nor lead: " + why
+	}
+	var text string
+	switch lead := w.leader(); {
+	case s == lead:
+		text = w.leading(s)
+	case lead != nil && st.Raft.Role.Leader == lead.ID:
+		text = fmt.Sprintf("follows n%d, and has applied %d of %d committed entries", lead.ID, st.Applied, len(w.Checks.Log))
+	case lead != nil:
+		text = fmt.Sprintf("does not follow n%d: it is a %v in term %d", lead.ID, st.Raft.Role.Kind, st.Raft.Role.Term)
+	case !s.InForce().Votes(s.ID):
+		text = fmt.Sprintf("can neither vote nor lead: it is no voter among %v", s.InForce())
+	default:
+		text = w.chances(s)
+	}
+	return text + w.handicaps(s)
+}
+
+// silenced says why a server takes no part in elections at all, or nothing.
+func (w *World) silenced(s *Server) string {
+	switch how := w.exiles.how[s.ID]; {
+	case s.Halted != "":
+		return "it has stopped for good (" + s.Halted + ")"
+	case how == plan.Down || how == plan.Damaged || how == plan.Asleep || how == plan.CutOff:
+		return fmt.Sprintf("the plan keeps it %s", how)
+	case !s.Up:
+		return "it is down"
+	case s.Paused:
+		return "it is paused"
+	case s.Status.Mending != "":
+		return fmt.Sprintf("it waits until its damaged log is repaired. It has applied %d entries, and %s. It says: %s", s.Disk.Applied, w.donors(s), s.Status.Mending)
+	}
+	return ""
+}
+
+// donors says who could give a server the first entry that is damaged in its log.
+func (w *World) donors(s *Server) string {
+	first := s.Disk.Compact.Index + 1
+	for first < s.Disk.Last() && s.Disk.ScarAt(first) == nil {
+		first++
+	}
+	var entry, snapshot []raft.ID
+	for _, o := range w.standing() {
+		if _, has := o.Disk.Entry(first); o != s && has && o.Disk.ScarAt(first) == nil {
+			entry = append(entry, o.ID)
+		} else if o != s && o.Disk.Compact.Index >= first {
+			snapshot = append(snapshot, o.ID)
+		}
+	}
+	switch {
+	case entry != nil:
+		return fmt.Sprintf("entry %d is intact on %v", first, entry)
+	case snapshot != nil:
+		return fmt.Sprintf("entry %d can only come in a snapshot, from %v", first, snapshot)
+	}
+	return fmt.Sprintf("nobody has entry %d", first)
+}
+
+// leading says how far a leader has got, and who lacks something.
+func (w *World) leading(s *Server) string {
+	st := &s.Status.Raft
+	text := fmt.Sprintf("leads term %d, and has committed %d of its %d entries", st.Role.Term, st.Commit, st.Last.Index)
+	if s.FirstCommit != st.Role.Term {
+		text += ", none of this term"
+	}
+	if st.Transfer != 0 {
+		text += fmt.Sprintf("; it is handing over to n%d", st.Transfer)
+	}
+	if c := s.InForce(); c.Joint() {
+		text += fmt.Sprintf("; its configuration is joint: %v", c)
+	}
+	for _, p := range st.Progress {
+		switch {
+		case w.silenced(w.server(p.Peer)) != "":
+		case p.Snapshot:
+			text += fmt.Sprintf("; n%d needs a snapshot", p.Peer)
+		case p.Match < st.Commit:
+			text += fmt.Sprintf("; n%d has acknowledged only %d", p.Peer, p.Match)
+		}
+	}
+	return text
+}
+
+// chances says whether a voter could win an election, by the logs of those who can vote.
+func (w *World) chances(s *Server) string {
+	var newer []raft.ID
+	c, last := s.InForce(), s.Status.Raft.Last
+	backers := w.those(func(o *Server) bool {
+		if !c.Votes(o.ID) || w.silenced(o) != "" || o != s && (!w.open(s.ID, o.ID) || !w.open(o.ID, s.ID)) {
+			return false
+		}
+		its := o.Status.Raft.Last
+		if its.Term > last.Term || its.Term == last.Term && its.Index > last.Index {
+			newer = append(newer, o.ID)
+			return false
+		}
+		return true
+	})
+	role := s.Status.Raft.Role
+	switch {
+	case backers.Decides(c):
+		return fmt.Sprintf("should be able to win with the votes of %v, among %v, and yet stays a %v in term %d", backers.IDs(), c, role.Kind, role.Term)
+	case newer != nil:
+		return fmt.Sprintf("can vote, but cannot win: the logs of %v are newer, and only %v could vote for it", newer, backers.IDs())
+	}
+	return fmt.Sprintf("can vote, but cannot win: only %v could vote for it, among %v", backers.IDs(), c)
+}
+
+// handicaps lists what else is wrong with a server that runs.
+func (w *World) handicaps(s *Server) (text string) {
+	st := &s.Status
+	for _, h := range []struct {
+		so   bool
+		text string
+	}{
+		{w.exiles.holds(s.ID), "the plan keeps it " + string(w.exiles.how[s.ID])},
+		{st.Quarantine != "", "it applies and serves nothing until it gets a snapshot (" + st.Quarantine + ")"},
+		{st.Diverged, "it takes no writes, because replicas differ and none is known to be right"},
+		{st.Full, "it takes no entries, because it takes its disk for full"},
+		{st.Short && !st.Full, "it takes no commands, because it takes its disk for nearly full"},
+		{st.Crowded, "its entries wait until more rows are written"},
+		{st.Resigning, "it was asked to resign"},
+		{s.savesSlowly(), "its disk has not finished a save for more than a second"},
+	} {
+		if h.so {
+			text += "; " + h.text
+		}
+	}
+	return text
+}
+
+func (s *Server) savesSlowly() bool { return s.Disk.InFlight != nil && s.w.now-s.SaveAt > time.Second }
+
+// state says what a client is doing or waiting for, and what it heard last.
+func (c *Client) state() string {
+	text := fmt.Sprintf("c%d ", c.Number)
+	switch {
+	case !c.up:
+		return text + "is down"
+	case c.finished:
+		return text + "has done all its operations"
+	case len(c.ops) > 0:
+		text += "waits for the answer to: " + describe.Command(c.ops[0].cmd)
+	case c.asking && c.queries[c.lastID] != nil:
+		text += "waits for the answer to: " + describe.Query(c.queries[c.lastID])
+	case !c.member:
+		text += "cannot log in"
+	default:
+		text += fmt.Sprintf("is at operation %d of %d", c.item, len(c.script))
+	}
+	if c.machine != nil && c.machine.Stopped() != "" {
+		text += "; it has stopped for " + c.machine.Stopped()
+	}
+	if n := len(c.replies); n > 0 {
+		r := &c.replies[n-1]
+		text += "; the last answer that it heard was " + strings.TrimSpace(describe.Reply(r)+" "+r.Why)
+	}
+	return text
+}
