@@ -17,7 +17,7 @@ type mutant struct {
 	id, class, source, needs, expects string
 	policy                            string // yes: it breaks a rule of determinism_test.go as well, which must see it
 	survives                          string // why it is not expected to die
-	tests                             string // of class harness: packages whose tests are asked; usually those of the simulator
+	tests                             string // of class harness: packages whose tests are asked; usually ./sim
 	explore                           string // the scope of sim/explore that finds it
 	shown                             string // the plan by which docs/simulator.md shows it
 
@@ -108,7 +108,7 @@ func parsePatch(file, text string) (mutant, error) {
 
 // parseHeader reads what stands before the first diff, and what is changed.
 func parseHeader(file, text string) (mutant, error) {
-	m := mutant{file: file, tests: "./sim ./sim/internal/..."}
+	m := mutant{file: file, tests: "./sim"}
 	fields := map[string]*string{"id": &m.id, "class": &m.class, "source": &m.source, "needs": &m.needs, "expects": &m.expects,
 		"policy": &m.policy, "survives": &m.survives, "tests": &m.tests, "explore": &m.explore, "shown": &m.shown}
 	head, diff, _ := strings.Cut(text, "\ndiff ")
