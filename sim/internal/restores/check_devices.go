@@ -1,0 +1,382 @@
+package restores
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// The rules for devices, from docs/recovery.md and core/session/epoch.go. A pending command runs once in the new history, and what
+// a caller is told of it is true. A device is told of each loss, follows the newest history that it meets, and never goes back.
+
+// command is what a person has given, and what they were told of it.
+type command struct {
+	device     *device
+	text       string
+	answeredBy *history // nil: it has no answer, or a crash has lost that
+	never      bool     // the caller was told "not applied", or it was not in the outbox at a crash
+	voided     bool     // a Void was asked for, so it may run or not
+	voidID     uint64
+	waiting    bool          // a caller does …
+	deadline   time.Duration // … until then; 0: for ever
+}
+
+// knowledge is what a device has learned of histories. Its outbox keeps that with each save.
+type knowledge struct {
+	history   *history   // whose numbers it uses, as far as it was told
+	seen      point      // the last that it was served since it crossed
+	highest   raft.Index // of all answers since then, also those that no caller was told
+	left      uint64     // the epoch that it left last
+	strayed   bool       // since it crossed, a late answer has shown it a position of a lost history
+	crossings uint64
+}
+
+// observed is what the checks keep of a device.
+type observed struct {
+	commands     []*command
+	knows, saved knowledge
+	unsaved      bool     // it has crossed, and no Save says so
+	wentBack     bool     // it has noted a rollback since it last crossed
+	refusedBy    *history // the last that said E_OTHER_HISTORY
+	sent         attempt  // that is being answered
+	partings     int      // how often it has begun to cross in this life
+	probing      bool     // it has asked which number is free, and has no answer
+	parted       bool     // it has asked that since it last crossed
+	resumed      bool
+	failed       []bool // by address: it may be avoiding that one
+}
+
+// step is one of a device's machine.
+type step struct {
+	in   session.ClientInput
+	from *history // nil unless in is an answer
+	out  session.ClientOutput
+
+	// Before the step:
+	pending []session.Line
+	server  int
+	epoch   uint64
+}
+
+// recovered goes back to what the outbox knows.
+func (d *device) recovered() {
+	d.observed = observed{commands: d.commands, knows: d.saved, saved: d.saved, failed: make([]bool, len(d.conns))}
+	for _, c := range d.commands {
+		c.waiting = false
+		if slices.ContainsFunc(d.box.Lines, func(l session.Line) bool { return d.commandOf(l.Command) == c }) {
+			c.answeredBy = nil
+		} else if c.answeredBy == nil && !c.voided {
+			c.never = true
+		}
+	}
+}
+
+// checkRun looks at a command that a history has just committed.
+func (c *command) checkRun(h *history, before raft.Index) {
+	switch d := c.device; {
+	case before != 0:
+		d.s.fail(d, "%s runs twice in %v, as entries %d and %d", c.text, h, before, len(h.log))
+	case c.never:
+		d.s.fail(d, "%s runs in %v, and %v has taken it for not applied", c.text, h, d)
+	}
+}
+
+func (d *device) check(st *step) {
+	s := d.s
+	if err := d.machine.Check(); err != nil {
+		s.fail(d, "%v: %v", d, err)
+	}
+	crossings := d.knows.crossings
+	for _, n := range st.out.Notes {
+		d.checkNote(st, n)
+	}
+	if in, ok := st.in.(session.Answered); ok {
+		d.checkAnswer(st, in)
+	}
+	for i := range st.out.Done {
+		d.checkOutcome(st, &st.out.Done[i])
+	}
+	if d.knows.crossings > crossings {
+		d.checkHeldBack()
+		d.checkOrder()
+	}
+	if d.unsaved && st.out.Save == nil && d.saving == nil {
+		s.fail(d, "%v has crossed to %v, and does not save that", d, d.knows.history)
+	}
+	if d.unsaved && st.out.Save != nil {
+		d.unsaved = false
+		d.checkNothingGivenUp(st)
+	}
+}
+
+func (d *device) checkNote(st *step, n session.ClientNote) {
+	s := d.s
+	switch n.Kind {
+	case session.WentBack:
+		s.say(d, "%v notes a rollback", d)
+		if d.wentBack = true; !st.from.rolledBack && (d.knows.history == nil || !d.knows.history.rolledBack) {
+			s.fail(d, "%v says that %v went back in time, and nothing did", d, st.from)
+		}
+	case session.Restored:
+		d.checkCrossing(st)
+	case session.Halted:
+		s.say(d, "%v stops with %s", d, n.Code)
+		unknown := n.Code == string(session.NoSession) && st.from != nil && st.from.numbers[d.id] == 0
+		s.markIf(unknown, unknownAfterCrossing)
+		if !unknown && n.Code != string(chat.Fenced) && (d.follows || d.resumed || len(s.histories) == 1) {
+			s.fail(d, "%v stops with %s, and should go on with %v", d, n.Code, s.newest)
+		}
+	}
+}
+
+// checkCrossing looks at the step in which a device goes on with another history.
+func (d *device) checkCrossing(st *step) {
+	s, from, to := d.s, d.knows.history, st.from
+	s.say(d, "%v crosses to %v", d, to)
+	switch {
+	case !d.follows && !d.resumed:
+		s.fail(d, "%v crosses to %v, and was not told to follow", d, to)
+	case from != nil && (to.number < from.number || to == from && !d.knows.strayed):
+		s.fail(d, "%v crosses from %v to %v, which is not newer", d, from, to)
+	case to.numbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
+		s.fail(d, "%v crosses to %v, which does not know it and may be unrelated", d, to)
+	case to.epoch == st.epoch && !d.wentBack:
+		s.fail(d, "%v crosses to %v, and has not said that the cluster went back in time", d, to)
+	}
+	after := d.machine.Outbox()
+	for _, l := range st.pending {
+		c := d.commandOf(l.Command)
+		i := slices.IndexFunc(after, func(a session.Line) bool { return bytes.Equal(a.Command, l.Command) })
+		if c == nil || i < 0 {
+			continue
+		}
+		moved := after[i].DSeq != l.DSeq
+		s.markIf(to.ran[c.text] != 0, decidedBeforeCrossing)
+		s.markIf(moved, renumberedByCrossing)
+		told := func(n session.ClientNote) bool {
+			return n.Kind == session.Renumbered && n.DSeq == l.DSeq && n.To == after[i].DSeq
+		}
+		if moved && !slices.ContainsFunc(st.out.Notes, told) {
+			s.fail(d, "%v moves %s from number %d to %d, and does not tell its shell", d, c.text, l.DSeq, after[i].DSeq)
+		}
+	}
+	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
+	s.markIf(from != nil && from.falseEpoch && !to.falseEpoch, leftFalseEpoch)
+	d.knows = knowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1}
+	if to.epoch != st.epoch {
+		d.knows.left = st.epoch
+	}
+	d.unsaved, d.wentBack, d.parted = true, false, false
+}
+
+// checkHeldBack demands that a fenced device which has just crossed lets nobody wait for what it will not send.
+func (d *device) checkHeldBack() {
+	pending := d.machine.Outbox()
+	if d.machine.Stopped() == "" || slices.ContainsFunc(pending, func(l session.Line) bool { return l.Alone }) { // a login takes the others along
+		return
+	}
+	for _, l := range pending {
+		if c := d.commandOf(l.Command); c != nil && c.waiting && !c.voided {
+			d.s.fail(d, "%v holds %s back, and lets its caller wait", d, c.text)
+		}
+	}
+}
+
+// checkOrder asks the device which of any two clusters has taken the other's place. Its shell asks so for feeds and connections.
+func (d *device) checkOrder() {
+	k := &d.knows
+	knownFalse := func(h *history) bool {
+		return h.falseEpoch && (h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch || h.epoch == k.left && h.epoch > k.history.epoch)
+	}
+	for _, a := range d.s.histories {
+		for _, b := range d.s.histories {
+			want := a.number > b.number && a.epoch != b.epoch
+			switch {
+			case a.epoch == k.left && (b.epoch == k.history.epoch || a.epoch > k.history.epoch):
+				want = false // it never returns
+			case a.falseEpoch && a.number < b.number, b.falseEpoch && (!want || !knownFalse(b)):
+				continue // it cannot know
+			}
+			if got := d.machine.Supersedes(a.epoch, b.epoch); got != want {
+				d.s.fail(d, "%v follows %v, and takes %v for the successor of %v: %t", d, k.history, a, b, got)
+			}
+		}
+	}
+}
+
+// checkAttempt looks at what a device sends: nothing else while it probes, and always the newest anchor that it has.
+func (d *device) checkAttempt(a *session.ClientSend) {
+	seen := d.knows.seen
+	switch {
+	case a.DSeq == probeNumber:
+		if !d.parted {
+			d.partings++
+		}
+		d.probing, d.parted = true, true
+	case d.probing:
+		d.s.fail(d, "%v sends number %d while it asks which number is free", d, a.DSeq)
+	case a.Anchor.Index == 0 && a.MinPos.Index != 0:
+		d.s.fail(d, "%v shows no anchor, so a log that ends before entry %d would serve it", d, a.MinPos.Index)
+	case !d.parted && seen.in != nil && (a.Anchor.Index < uint64(seen.index) || a.Anchor.Check == 0):
+		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %+v", d, seen.index, seen.in, a.Anchor)
+	}
+}
+
+// probeNumber is that of the Void with which a device asks which number is free.
+const probeNumber = 1 << 62
+
+// checkTimeLimits allows for a late timer and two saves.
+func (d *device) checkTimeLimits() {
+	for _, c := range d.commands {
+		if c.waiting && c.deadline != 0 && d.s.now > c.deadline+100*time.Millisecond {
+			d.s.fail(d, "the time limit of %s has passed, and its caller still waits", c.text)
+		}
+	}
+}
+
+// checkNothingGivenUp looks at the step that saves a crossing. A shell could not tell which line such a Save gives up.
+func (d *device) checkNothingGivenUp(st *step) {
+	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before && len(st.out.Done) == 0 {
+		d.s.fail(d, "%v gives %d commands up in the Save that takes it to %v", d, before-after, d.knows.history)
+	}
+}
+
+func countCommands(lines []session.Line) (n int) {
+	for i := range lines {
+		if !lines[i].Void {
+			n++
+		}
+	}
+	return n
+}
+
+// checkAnswer looks at what a device does about a server of another history.
+func (d *device) checkAnswer(st *step, in session.Answered) {
+	s, r := d.s, &in.Reply
+	d.probing = d.probing && r.DSeq != probeNumber
+	if d.knows.history == nil && d.machine.Pos().Epoch != 0 {
+		d.knows.history = st.from
+	}
+	// A device keeps one anchor, the highest. If answers of two histories overtake each other, it may be of either.
+	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest && (k.crossings == 0 || st.from.number >= k.history.number) {
+		if k.highest = index; k.seen.in != st.from {
+			k.seen = point{}
+		}
+	}
+	if r.Code != string(replica.WrongEpoch) {
+		if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
+			k.strayed = k.strayed || d.sent.partings == d.partings
+		}
+		return
+	}
+	d.refusedBy = st.from
+	if !d.follows {
+		if !d.resumed && r.DSeq == 0 && r.Pos.Epoch == st.epoch && d.machine.Stopped() == "" {
+			s.fail(d, "%v is told that %v went back in time, and does not stop", d, st.from)
+		}
+		return
+	}
+	d.failed[in.Server] = true
+	if own := d.knows.history; own != nil && st.from.number < own.number && st.from.epoch != own.epoch {
+		s.markIf(d.knows.crossings > 0, oldServerAnswers)
+		if st.server == in.Server && d.machine.Server() == in.Server && slices.Contains(d.failed, false) {
+			s.fail(d, "%v follows %v, and stays with a server of %v", d, own, st.from)
+		}
+	}
+}
+
+var classWords = [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected", session.NotApplied: "not applied"}
+
+// checkOutcome looks at what a caller is told.
+func (d *device) checkOutcome(st *step, o *session.Outcome) {
+	s, c, r := d.s, d.commandOf(o.Command), &o.Reply
+	decided := r.Class == session.Applied || r.Class == session.Rejected
+	if decided {
+		d.checkServed(st.from, r)
+	}
+	if c == nil {
+		return
+	}
+	s.say(d, "%v tells the caller of %s: %v %s", d, c.text, classWords[r.Class], r.Code)
+	s.markIf(r.Code == string(session.Timeout) && d.knows.crossings > 0, timeoutAfterCrossing)
+	ofVoid := o.ID != 0 && o.ID == c.voidID
+	c.waiting = c.waiting && ofVoid
+	switch {
+	case o.ID == d.login && o.ID != 0 && !decided && r.Code == string(chat.Fenced):
+		s.fail(d, "%v holds back the login that is to end its fence", d)
+	case r.Code == string(session.Window):
+		s.fail(d, "%v has lost the answer to %s", d, c.text)
+	case ofVoid && decided:
+		if ran := st.from.ran[c.text] != 0; ran != (r.Code == string(session.SeqReused)) {
+			s.fail(d, "the Void of %s ends with %q; that it ran in %v is %t", c.text, r.Code, st.from, ran)
+		}
+	case ofVoid, c.voided && (r.Code == string(session.Voided) || r.Code == string(session.SeqReused)):
+	case decided && uint64(st.from.ran[c.text]) != r.Pos.Index:
+		s.fail(d, "%s is answered with %q at entry %d; in %v it is entry %d", c.text, r.Code, r.Pos.Index, st.from, st.from.ran[c.text])
+	case decided:
+		c.answeredBy = st.from
+	case r.Class == session.NotApplied && !c.voided:
+		c.never = true
+		for _, h := range s.histories {
+			if at := h.ran[c.text]; at != 0 {
+				s.fail(d, "%v says that %s was not applied (%s), and it is entry %d of %v", d, c.text, r.Code, at, h)
+			}
+		}
+	}
+}
+
+// checkServed looks at an answer that the device has taken for true.
+func (d *device) checkServed(h *history, r *session.Reply) {
+	k, seen, index := &d.knows, d.sent.seen, raft.Index(r.Pos.Index)
+	switch {
+	case k.crossings > 0 && h.number < k.history.number:
+		d.s.fail(d, "%v has crossed to %v, and takes an answer of %v", d, k.history, h)
+	case h.epoch != k.history.epoch:
+		if !r.Replayed && d.sent.epoch != 0 { // a signup that showed no epoch may have reached any cluster
+			d.s.fail(d, "%v has the numbers of %v, and is served by %v", d, k.history, h)
+		}
+	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.lacks(seen):
+		d.s.fail(d, "%v has seen entry %d of %v, which is lost, and goes on with %v without being told", d, seen.index, seen.in, h)
+	case index >= k.highest && r.Check != 0:
+		k.seen = point{h, index}
+	}
+}
+
+// checkSave looks at the outbox as a Save will leave it. It must hold just what is pending, and be wholly of one history.
+func (d *device) checkSave(box *session.ClientRecovered) {
+	commands := func(lines []session.Line) []session.Line {
+		return slices.DeleteFunc(lines, func(l session.Line) bool { return l.Void })
+	}
+	same := func(a, b session.Line) bool { return a.DSeq == b.DSeq && bytes.Equal(a.Command, b.Command) }
+	switch stored, pending, k := commands(slices.Clone(box.Lines)), commands(d.machine.Outbox()), &d.knows; {
+	case !slices.EqualFunc(stored, pending, same):
+		d.s.fail(d, "%v has %v pending, and its outbox would hold %v", d, d.describe(pending), d.describe(stored))
+	case box.History.Crossings != k.crossings:
+		d.s.fail(d, "%v has crossed %d times, and saves %d", d, k.crossings, box.History.Crossings)
+	case box.History.Left != k.left:
+		d.s.fail(d, "%v has left epoch %d, and saves %d", d, k.left, box.History.Left)
+	case k.history != nil && box.Pos.Epoch != k.history.epoch:
+		d.s.fail(d, "%v has the numbers of %v, and saves them with epoch %d", d, k.history, box.Pos.Epoch)
+	}
+}
+
+func (d *device) describe(lines []session.Line) (list []any) {
+	for _, l := range lines {
+		list = append(list, l.DSeq, d.commandOf(l.Command).text)
+	}
+	return list
+}
+
+// checkNothingDropped demands that each command of a device at rest has had its outcome.
+func (d *device) checkNothingDropped() {
+	for _, c := range d.commands {
+		if c.answeredBy == nil && !c.never && !c.voided {
+			d.s.fail(d, "%v has dropped %s without an answer", d, c.text)
+		}
+	}
+}

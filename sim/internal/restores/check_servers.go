@@ -1,0 +1,221 @@
+package restores
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// The rules for servers. They refuse a request of another epoch, and one whose anchor they lack. They refuse no other. All that
+// they serve has a check, and the operator hears of each rollback that a known device shows.
+
+// anchors are those that servers have given out.
+type anchors struct {
+	points map[shown]point // looked up only
+	list   []shown
+}
+
+// shown is what a request says of its history.
+type shown struct {
+	pos    replica.Pos
+	anchor session.Anchor
+}
+
+func newAnchors() anchors { return anchors{points: map[shown]point{}} }
+
+func anchorAt(epoch uint64, a session.Anchor) shown {
+	return shown{replica.Pos{Epoch: epoch, Index: raft.Index(a.Index)}, a}
+}
+
+type callID struct {
+	conn replica.Conn
+	id   uint64
+}
+
+// asked is a request that a server has not answered yet.
+type asked struct {
+	shown
+	by        *device
+	stranger  bool // it has the wrong token
+	stale     bool
+	command   bool
+	committed int       // entries of the history when it came
+	role      raft.Role // of the server then
+}
+
+func (v *server) call(by *device, c replica.Call) {
+	c.Date = v.s.date()
+	v.asked[callID{c.Conn, c.ID}] = asked{shown: shown{c.Pos, c.Anchor}, by: by, stranger: c.Token != by.token, stale: c.Stale, command: c.Command != nil, committed: len(v.log)}
+	v.take(replica.Calls{List: []replica.Call{c}})
+}
+
+// probeLater shows some server some anchor, again and again. A device shows each lost anchor only until it is told, and has no feed.
+func (s *scenario) probeLater() {
+	s.after(s.roll.Between(0, 60*time.Millisecond), func() {
+		if list := s.anchors.list; len(list) > 0 && len(s.histories) > 1 {
+			s.newest.servers[s.roll.UpTo(s.voters)].probe(s.devices[s.roll.UpTo(devices)], list[len(list)-s.roll.LogUpTo(len(list))])
+		}
+		if !s.calm {
+			s.probeLater()
+		}
+	})
+}
+
+func (v *server) probe(d *device, what shown) {
+	s := v.s
+	s.conns++
+	switch s.roll.UpTo(6) { // a position may be newer or older than its anchor
+	case 0:
+		what.pos.Index += 1000
+	case 1:
+		what.pos.Index = 1
+	}
+	c := replica.Call{Conn: s.conns, ID: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor, Query: replica.Whoami{}}
+	switch s.roll.UpTo(8) {
+	case 0:
+		c.Token[0]++
+	case 1:
+		c.Stale = true
+	case 2, 3:
+		c.Query, c.Command, c.DSeq = nil, chat.Void{}, probeNumber
+	case 4, 5, 6:
+		v.asked[callID{c.Conn, 1}] = asked{shown: what, by: d, committed: len(v.log), role: v.machine.Raft().Status().Role}
+		v.take(replica.Attach{Conn: c.Conn, Sub: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor, FromCursor: true})
+		s.after(holdCalls+50*time.Millisecond, func() { v.take(replica.Hangup{Conn: c.Conn}) })
+		return
+	}
+	v.call(d, c)
+}
+
+// checkOutput looks at all that a step tells clients and the operator.
+func (v *server) checkOutput() {
+	s, reports := v.s, 0
+	answered := func(conn replica.Conn, id uint64) (a asked, ok bool) {
+		a, ok = v.asked[callID{conn, id}]
+		delete(v.asked, callID{conn, id})
+		return a, ok
+	}
+	for i := range v.out.Replies {
+		r := &v.out.Replies[i]
+		if r.Check != 0 {
+			v.giveAnchor(r.Pos, r.Check)
+		}
+		switch a, ok := answered(r.Conn, r.ID); {
+		case !ok:
+		case r.Code == string(replica.WrongEpoch):
+			reports += v.checkRefused(a)
+		case a.stale && r.Check != 0:
+			s.fail(a.by, "%v gives a check with a stale read, for which it has not judged the anchor", v)
+		case a.stale:
+			if r.Class == session.Applied && a.anchor.Index <= uint64(r.Pos.Index) {
+				a.pos.Index = 0 // only a read index could show that it is lost
+				v.checkTaken(a, "a stale read", false)
+			}
+		case r.Class != session.NotApplied && r.Check == 0 && v.canCheck(r.Pos):
+			s.fail(a.by, "%v answers at entry %d without a check, so nobody could notice its loss", v, r.Pos.Index)
+		case r.Class != session.NotApplied:
+			v.checkTaken(a, "a call", r.Replayed)
+		case r.Code == string(session.SeqGap):
+			v.checkTaken(a, "a command", false)
+		}
+	}
+	for _, grant := range v.out.Attached {
+		if a, ok := answered(grant.Conn, grant.Sub); ok {
+			v.giveAnchor(grant.Pos, grant.Check)
+			v.checkTaken(a, "a feed", false)
+		}
+	}
+	for i := range v.out.Pushes {
+		v.giveAnchor(v.out.Pushes[i].Pos, v.out.Pushes[i].Check)
+	}
+	for _, c := range v.out.Closings {
+		if a, ok := answered(c.Conn, c.Sub); ok {
+			reports += v.checkDeclined(a, c)
+		}
+	}
+	v.checkReports(reports)
+}
+
+// canCheck says that the server has what it needs for a check: the entry, or its stretch.
+func (v *server) canCheck(pos replica.Pos) bool {
+	return v.s.level >= chat.Teams || pos.Index > v.disk.Compact.Index
+}
+
+func (v *server) giveAnchor(pos replica.Pos, check uint64) {
+	s, a := v.s, anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
+	switch _, known := s.anchors.points[a]; {
+	case pos.Epoch != v.epoch || int(pos.Index) > len(v.log):
+		s.fail(nil, "%v answers at %+v, which is no position of its history", v, pos)
+	case check == 0 && !v.canCheck(pos):
+	case check == 0:
+		s.fail(nil, "%v serves entry %d without a check, so nobody could notice its loss", v, pos.Index)
+	case !known:
+		s.anchors.points[a], s.anchors.list = point{v.history, pos.Index}, append(s.anchors.list, a)
+	}
+}
+
+// anchored is where the anchor of a request was given. It is zero if that has no check.
+func (v *server) anchored(a asked) point { return v.s.anchors.points[anchorAt(a.pos.Epoch, a.anchor)] }
+
+// checkTaken looks at a request that a server has served. A recorded answer is true in both histories.
+func (v *server) checkTaken(a asked, what string, recorded bool) {
+	switch p := v.anchored(a); {
+	case a.pos.Epoch != 0 && a.pos.Epoch != v.epoch:
+		v.s.fail(a.by, "%v, of epoch %d, takes %s of epoch %d", v, v.epoch, what, a.pos.Epoch)
+	case recorded:
+	case v.lacks(p):
+		v.s.fail(a.by, "%v takes %s whose anchor is the lost entry %d of %v; its log has %d entries, and is compacted up to %d",
+			v, what, p.index, p.in, len(v.log), v.disk.Compact.Index)
+	case int(a.anchor.Index) > len(v.log), !a.command && a.anchor.Index != 0 && int(a.pos.Index) > len(v.log):
+		v.s.fail(a.by, "%v takes %s that has seen entries %d and %d, and its log has %d", v, what, a.anchor.Index, a.pos.Index, len(v.log))
+	}
+}
+
+// checkRefused looks at E_OTHER_HISTORY, and returns how many reports to the operator it calls for.
+func (v *server) checkRefused(a asked) (reports int) {
+	if a.pos.Epoch != v.epoch && a.pos.Epoch != 0 {
+		return 0
+	}
+	p := v.anchored(a)
+	if v.has(p) && max(int(a.anchor.Index), int(a.pos.Index)) <= a.committed {
+		v.s.fail(a.by, "%v says that it went back in time to a device at entry %d with an anchor at %d, and it has lost neither", v, a.pos.Index, a.anchor.Index)
+	}
+	v.s.markIf(v.withMemory && p.index != 0 && p.index < v.disk.Compact.Index, lostWithMemory)
+	if !a.stranger && v.machine.Sessions().Authenticate(a.by.id, a.by.token) == session.Known {
+		return 1
+	}
+	return 0
+}
+
+// checkDeclined is checkRefused for a feed. A server that knows its leader must not just send a lost one elsewhere.
+func (v *server) checkDeclined(a asked, c replica.Closing) (reports int) {
+	sameEpoch, p := a.pos.Epoch == v.epoch, v.anchored(a)
+	switch {
+	case c.WentBack != (sameEpoch && c.Why == replica.OtherHistory), !sameEpoch && c.Why != replica.OtherHistory:
+		v.s.fail(a.by, "%v, of epoch %d, declines a feed of epoch %d for reason %d, and went back in time: %t", v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
+	case c.WentBack:
+		return v.checkRefused(a)
+	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && a.role.Leader != 0 && a.role == v.machine.Raft().Status().Role && v.lag < 10*time.Millisecond:
+		v.s.fail(a.by, "%v lets a feed wait in vain that has seen entries %d and %d, and does not tell it of the loss", v, p.index, a.pos.Index)
+	}
+	return 0
+}
+
+func (v *server) checkReports(want int) {
+	got := 0
+	for _, n := range v.out.Notes {
+		if n.Kind != replica.RollbackReported {
+			continue
+		}
+		if got++; !slices.Contains(v.s.accounts, n.Name) {
+			v.s.fail(nil, "%v reports a rollback in the name of %q, which is no account", v, n.Name)
+		}
+	}
+	if got != want {
+		v.s.fail(nil, "%v tells %d known devices of a rollback, and reports %d to the operator", v, want, got)
+	}
+}

@@ -1,0 +1,265 @@
+package restores
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/disk"
+)
+
+// cluster is the servers of one history. Their disks answer at once, and their links lose nothing.
+type cluster struct {
+	*history
+	s           *scenario
+	site        int
+	servers     []*server
+	stopped     bool
+	withMemory  bool // it was put back with its memory
+	onlyLeavers bool // only devices reach it that have left its epoch for the newest
+}
+
+type server struct {
+	*cluster
+	id      raft.ID
+	disk    *disk.Disk
+	machine *replica.Machine
+	memory  memory
+	out     replica.Output
+	behind  time.Duration // of the scenario's time is its clock
+	tickAt  time.Duration
+	lag     time.Duration // of messages to it
+	spools  map[uint64]replica.Spool
+	conns   map[replica.Conn]*connection
+	asked   map[callID]asked
+}
+
+// memory is what makes a machine again: how it began, and all its inputs.
+type memory struct {
+	config    replica.Config
+	recovered replica.Recovered
+	inputs    []timedInput
+}
+
+type timedInput struct {
+	at time.Duration
+	in replica.Input
+}
+
+// image is what a snapshot of virtual machines has of a cluster.
+type image struct {
+	committed raft.Index
+	disks     []*disk.Disk
+	memory    *memory // of its only server; nil: the servers start anew
+}
+
+func (v *server) String() string { return fmt.Sprintf("n%d of %v", v.id, v.history) }
+
+// found begins the first cluster, and waits for its feature level.
+func (s *scenario) found() {
+	h, settings := newHistory(0), chat.DefaultSettings()
+	settings.OpenAuth, settings.SendPerSec = true, 0
+	var disks []*disk.Disk
+	for range s.voters {
+		disks = append(disks, disk.New(h.chain, replica.Genesis(settings)))
+	}
+	s.histories = append(s.histories, h)
+	s.begin(h, 0, disks, nil)
+	lacksLevel := func(v *server) bool { return v.machine.Chat().Level() < s.level || v.disk.Applied < 2 }
+	if !s.runUntil(time.Minute, func() bool { return !slices.ContainsFunc(s.newest.servers, lacksLevel) }) {
+		s.fail(nil, "the first cluster does not reach feature level %d", s.level)
+	}
+}
+
+func (s *scenario) restoredDisks(h *history, backup *replica.Held) (disks []*disk.Disk) {
+	for range s.voters {
+		d, begin := disk.New(h.chain, nil), replica.Restored(backup.Of, h.chain)
+		d.Hard, d.Compact, d.Applied = begin.Hard, begin.Compact, begin.Applied
+		s.must(replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil }))
+		disks = append(disks, d)
+	}
+	return disks
+}
+
+// allCommitted says that no disk has an entry whose fate is open.
+func (c *cluster) allCommitted() bool {
+	return !slices.ContainsFunc(c.servers, func(v *server) bool { return int(v.disk.Last()) > len(c.log) })
+}
+
+func (c *cluster) image(withMemory bool) image {
+	m := image{committed: raft.Index(len(c.log))}
+	for _, v := range c.servers {
+		m.disks = append(m.disks, &disk.Disk{Tables: v.disk.Tables, Boot: v.disk.Boot, Image: v.disk.Copy()})
+	}
+	if v := c.servers[0]; withMemory {
+		m.memory = &memory{v.memory.config, v.memory.recovered, slices.Clone(v.memory.inputs)}
+	}
+	return m
+}
+
+// begin starts the servers of a history, which becomes the newest. One follower of three may lag.
+func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) {
+	c := &cluster{history: h, s: s, site: site, withMemory: old != nil}
+	s.clusters[site], s.newest = c, c
+	var voters []raft.ID
+	for i, d := range disks {
+		voters = append(voters, raft.ID(i+1))
+		c.servers = append(c.servers, &server{cluster: c, id: raft.ID(i + 1), disk: d, tickAt: -1, lag: s.roll.Between(time.Millisecond, 4*time.Millisecond),
+			spools: map[uint64]replica.Spool{}, conns: map[replica.Conn]*connection{}, asked: map[callID]asked{}})
+	}
+	if len(disks) > 1 && s.oneIn(2) {
+		c.servers[len(disks)-1].lag = s.roll.Between(20*time.Millisecond, 80*time.Millisecond)
+	}
+	for _, v := range c.servers {
+		if old != nil {
+			v.wake(*old)
+			continue
+		}
+		s.must(v.disk.Reopen())
+		recovered, err := v.disk.Recover()
+		s.must(err)
+		v.wake(memory{recovered: recovered, config: replica.Config{Raft: raft.Config{ID: v.id, Voters: voters, Chain: h.chain, Seed: s.roll.Next()},
+			Epoch: h.epoch, Level: s.level, KeepEntries: s.keep, LogGrowth: 1, EffectDelay: 40 * time.Millisecond, HoldCalls: holdCalls}})
+		for _, id := range voters {
+			v.take(replica.Knows{Member: id, Level: chat.NewestLevel})
+		}
+	}
+}
+
+const holdCalls = 300 * time.Millisecond
+
+// wake makes the machine that a memory describes. Its clock goes on from the last input.
+func (v *server) wake(m memory) {
+	var err error
+	v.machine, err = replica.New(m.config, cloned(m.recovered), 0)
+	v.s.must(err)
+	v.memory, v.behind = m, v.s.now
+	for _, step := range m.inputs {
+		v.out.Reset()
+		v.machine.Step(step.at, step.in, &v.out)
+		v.behind = v.s.now - step.at
+	}
+	v.take(replica.Tick{})
+}
+
+// cloned returns r with a log that its machine may keep.
+func cloned(r replica.Recovered) replica.Recovered {
+	r.Raft.Entries = slices.Clone(r.Raft.Entries)
+	return r
+}
+
+// stop ends a cluster, which may be nil. What it has sent still arrives.
+func (s *scenario) stop(c *cluster) {
+	if c == nil {
+		return
+	}
+	s.say(nil, "%v stops", c)
+	c.stopped, s.clusters[c.site] = true, nil
+	for _, d := range s.devices {
+		for _, conn := range d.conns {
+			if conn != nil && conn.server != nil && conn.server.cluster == c {
+				conn.close()
+			}
+		}
+	}
+}
+
+// take steps the machine, and then again with whatever its disk answers.
+func (v *server) take(first replica.Input) {
+	s := v.s
+	for inputs := []replica.Input{first}; len(inputs) > 0 && !v.stopped && s.Failure == ""; inputs = inputs[1:] {
+		if s.voters == 1 {
+			v.memory.inputs = append(v.memory.inputs, timedInput{s.now - v.behind, inputs[0]})
+		}
+		v.out.Reset()
+		v.machine.Step(s.now-v.behind, inputs[0], &v.out)
+		if v.out.Fatal != "" {
+			s.fail(nil, "%v stops itself: %s", v, v.out.Fatal)
+			return
+		}
+		v.learnCommitted()
+		v.checkOutput()
+		v.send()
+		inputs = append(inputs, v.useDisk()...)
+	}
+	if at := v.machine.Deadline(); at != v.tickAt && !v.stopped {
+		v.tickAt = at
+		s.after(min(max(at-(s.now-v.behind), 0), time.Hour), func() {
+			if v.tickAt == at {
+				v.tickAt = -1
+				v.take(replica.Tick{})
+			}
+		})
+	}
+}
+
+func (v *server) send() {
+	for _, m := range v.out.Sends {
+		to := v.servers[m.To-1]
+		v.s.after(to.lag, func() { to.take(replica.Peer{Message: &m}) })
+	}
+	for _, r := range v.out.Replies {
+		if conn := v.conns[r.Conn]; conn != nil {
+			conn.reply(r)
+		}
+	}
+}
+
+func (v *server) useDisk() (answers []replica.Input) {
+	answer := func(in replica.Input, stop *replica.Stop) {
+		if stop != nil {
+			v.s.must(stop.Err)
+		}
+		answers = append(answers, in)
+	}
+	out := &v.out
+	if out.Save != nil {
+		saved, err := v.disk.Save(*out.Save)
+		answer(replica.SaveAnswer(out.Save, saved, err))
+	}
+	for i := range out.Fetches {
+		rows, err := v.disk.Rows(out.Fetches[i].Ranges)
+		answer(replica.FetchAnswer(&out.Fetches[i], rows, err))
+	}
+	for _, id := range out.Exports {
+		spool, err := v.disk.Export()
+		v.spools[id] = spool
+		answer(replica.ExportAnswer(id, spool, err))
+	}
+	for _, l := range out.Loads {
+		data, err := v.spools[l.Spool].Load(l.Offset, l.Size)
+		answer(replica.LoadAnswer(l, data, err))
+	}
+	for i, piece := range out.Stages {
+		next, err := v.disk.Stage(piece.Snapshot, piece.Offset, piece.Data)
+		answer(replica.StageAnswer(&out.Stages[i], next, err))
+	}
+	if out.Scrub > 0 {
+		answer(replica.ScrubAnswer(v.disk.Scrub(out.Scrub)))
+	}
+	return answers
+}
+
+// learnCommitted adds to the history what this server is the first to commit.
+func (v *server) learnCommitted() {
+	for commit := v.machine.Raft().Status().Commit; int(commit) > len(v.log); {
+		e, ok := v.disk.Entry(raft.Index(len(v.log) + 1))
+		if !ok {
+			v.s.fail(nil, "%v commits entry %d, which it has not saved", v, len(v.log)+1)
+			return
+		}
+		added := entry{chain: e.Chain}
+		if e.Kind == raft.Command {
+			request, err := replica.DecodeRequest(e.Data)
+			v.s.must(err)
+			added.request = request
+		}
+		if text, before := v.add(added); v.s.commands[text] != nil {
+			v.s.commands[text].checkRun(v.history, before)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package restores
+
+import (
+	"time"
+
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// connection is a device's stream to an address. It keeps the order in each direction.
+type connection struct {
+	device   *device
+	address  int
+	server   *server // nil: nothing answers there
+	id       replica.Conn
+	up, down time.Duration      // nothing arrives before
+	attempts map[uint64]attempt // by ID; looked up only
+	unsent   []uint64           // attempts for which there was no server
+	closed   bool               // the device may still read what was sent before
+	deaf     bool               // it has lost an answer, so no later one arrives
+}
+
+// attempt is a call that a device has sent.
+type attempt struct {
+	number   uint64
+	epoch    uint64 // that it showed
+	seen     point  // by the device then
+	partings int
+}
+
+// connect returns the device's connection to an address.
+func (d *device) connect(address int) *connection {
+	s := d.s
+	if d.conns[address] == nil {
+		s.conns++
+		conn := &connection{device: d, address: address, id: s.conns, attempts: map[uint64]attempt{}}
+		d.conns[address] = conn
+		c := s.clusters[address/s.voters]
+		if c == nil || s.now < d.cutUntil || c.onlyLeavers && (d.saved.left != c.epoch || d.saved.history.epoch != s.newest.epoch) {
+			conn.close()
+			return conn
+		}
+		conn.server = c.servers[address%s.voters]
+		conn.server.conns[conn.id] = conn
+	}
+	return d.conns[address]
+}
+
+func (c *connection) send(call replica.Call) {
+	s := c.device.s
+	call.Conn, c.attempts[call.ID] = c.id, attempt{call.DSeq, call.Pos.Epoch, c.device.knows.seen, c.device.partings}
+	if c.server == nil {
+		c.unsent = append(c.unsent, call.ID)
+		return
+	}
+	if s.blind {
+		call.Anchor = session.Anchor{}
+	}
+	c.up = max(c.up, s.now+s.roll.Between(0, 3*time.Millisecond))
+	s.after(c.up-s.now, func() {
+		switch v := c.server; {
+		case c.closed:
+		case !s.calm && s.oneIn(25): // as a server says before it looks at a call. The next numbers then meet a gap
+			c.reply(replica.Reply{ID: call.ID, Class: session.NotApplied, Code: string(replica.Busy), AfterMs: 5,
+				Pos: replica.Pos{Epoch: v.epoch, Index: v.disk.Applied}})
+		default:
+			v.call(c.device, call)
+		}
+	})
+}
+
+func (c *connection) reply(r replica.Reply) {
+	d, s := c.device, c.device.s
+	if c.deaf = c.deaf || s.now < d.deafUntil; c.deaf {
+		return
+	}
+	if s.blind {
+		r.Check = 0
+	}
+	delay := s.roll.Between(0, 3*time.Millisecond)
+	if s.now < d.slowUntil && c.address == d.slowAddress {
+		delay = s.roll.Between(silence/2, 3*silence)
+	}
+	c.deliver(delay, func() { d.answered(c, &r) })
+}
+
+func (c *connection) deliver(delay time.Duration, do func()) {
+	s := c.device.s
+	c.down = max(c.down, s.now+delay)
+	s.after(c.down-s.now, func() {
+		if c.device.conns[c.address] == c {
+			do()
+		}
+	})
+}
+
+// close ends the connection. The device learns of it after the answers that are on their way.
+func (c *connection) close() {
+	if c.closed {
+		return
+	}
+	c.closed = true
+	if c.server != nil {
+		delete(c.server.conns, c.id)
+	}
+	c.deliver(time.Millisecond, func() { c.device.lose(c.address, c.unsent) })
+}
+
+func (d *device) lose(address int, unsent []uint64) {
+	d.conns[address], d.failed[address] = nil, true
+	d.take(session.ServerDown{Server: address, Unsent: unsent}, nil)
+}
+
+// dropConnections breaks all, and loses what is on its way.
+func (d *device) dropConnections() {
+	for address, c := range d.conns {
+		if c != nil {
+			c.close()
+			d.conns[address] = nil
+			d.later(0, func() {
+				if d.conns[address] == nil {
+					d.lose(address, nil)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,395 @@
+package restores
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+const (
+	silence    = 150 * time.Millisecond // after which a client asks the next server
+	fullOutbox = 12
+)
+
+// device is a client with an account of its own, an outbox that survives crashes, and a person who writes to themselves.
+type device struct {
+	s       *scenario
+	name    string
+	id      session.DeviceID
+	token   session.Token
+	follows bool // ClientConfig.FollowRestore
+	window  int
+	box     session.ClientRecovered
+	member  bool // its signup was answered
+	unknown bool // a cluster that does not know it has refused its login
+
+	life    int
+	machine *session.Client
+	conns   []*connection // by address
+	tickAt  time.Duration
+	saving  *save
+	lastID  uint64
+	login   uint64 // the ID of the one that is under way; 0: none
+	final   *command
+
+	deafUntil, slowUntil, cutUntil time.Duration
+	slowAddress                    int
+
+	observed
+}
+
+// save is one that is on its way to the outbox.
+type save struct {
+	box   session.ClientRecovered
+	knows knowledge
+}
+
+func (d *device) String() string { return d.name }
+
+func (s *scenario) newDevice() *device {
+	n := len(s.accounts)
+	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)}, token: session.Token{1, byte(n)},
+		follows: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)], box: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
+	if s.blind { // a device may then fill a lost number with a Void, which goes out beside a full window
+		d.window = session.MaxAhead
+	}
+	s.accounts = append(s.accounts, d.name)
+	d.begin()
+	d.submit(session.Submit{First: true}, func(text string) chat.Command {
+		return chat.Signup{Name: d.name, Token: chat.Token(d.token), Label: text}
+	})
+	return d
+}
+
+// begin makes a machine of what the outbox holds.
+func (d *device) begin() {
+	s := d.s
+	d.life++
+	d.conns, d.saving, d.login, d.final, d.tickAt = make([]*connection, sites*s.voters), nil, 0, nil, -1
+	d.recovered()
+	box := d.box
+	box.Current = s.oneIn(2)
+	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.roll.Next(), Void: chat.EncodeCommand(chat.Void{}), Window: d.window,
+		Silence: silence, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond, FollowRestore: d.follows, Date: s.date()}, box, s.now)
+	if d.knows.history != nil {
+		d.checkOrder()
+	}
+	d.take(session.Tick{}, nil)
+	d.actLater()
+}
+
+// crash starts the client again. The save that is on its way is there or not.
+func (d *device) crash() {
+	s := d.s
+	if d.saving != nil && (s.oneIn(2) || d.box.NextDSeq == 0) {
+		d.store()
+	}
+	s.say(d, "%v crashes; its outbox has %d lines, at %+v", d, len(d.box.Lines), d.box.Pos)
+	s.markIf(d.knows.crossings > d.saved.crossings, crashWhileCrossing)
+	d.dropConnections()
+	d.begin()
+}
+
+// later makes something happen to this life of the client.
+func (d *device) later(delay time.Duration, do func()) {
+	life := d.life
+	d.s.after(delay, func() {
+		if d.life == life {
+			do()
+		}
+	})
+}
+
+// disturb may keep answers from the device, for longer than the cluster will last.
+func (d *device) disturb() {
+	s := d.s
+	until := s.now + s.roll.Between(50*time.Millisecond, 400*time.Millisecond)
+	switch s.roll.UpTo(12) {
+	case 0:
+		d.takeOver()
+	case 1: // a signup whose answer will be missing
+		d = d.giveUp()
+		d.later(s.roll.Between(5*time.Millisecond, 20*time.Millisecond), func() { d.deafUntil = until })
+		s.after(until-s.now, d.dropConnections)
+	case 2, 3, 4, 5:
+		d.deafUntil = until
+		s.after(until-s.now, d.dropConnections)
+	case 6, 7, 8, 9:
+		d.slowUntil, d.slowAddress = until, d.machine.Server()
+	}
+	d.later(s.roll.Between(0, 60*time.Millisecond), func() {
+		if d.machine.Stopped() == string(chat.Fenced) && !d.unknown {
+			d.logIn()
+		}
+		d.write()
+	})
+}
+
+func (d *device) takeOver() {
+	if d.follows && d.member {
+		d.s.say(d, "another device takes over from %v", d)
+		d.s.logInElsewhere(d.name)
+	}
+}
+
+// giveUp replaces the device by a new one, with a new account.
+func (d *device) giveUp() *device {
+	s := d.s
+	s.say(d, "%v is given up", d)
+	d.dropConnections()
+	d.life++
+	next := s.newDevice()
+	s.devices[slices.Index(s.devices, d)] = next
+	return next
+}
+
+func (d *device) actLater() {
+	d.later(d.s.roll.Between(10*time.Millisecond, 250*time.Millisecond), func() {
+		d.actLater()
+		d.checkTimeLimits()
+		d.act()
+	})
+}
+
+// act is what the person does next.
+func (d *device) act() {
+	s, pending := d.s, d.machine.Outbox()
+	switch stopped := d.machine.Stopped(); {
+	case stopped == string(chat.Fenced) && !d.unknown:
+		d.logIn()
+	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch && d.refusedBy.epoch == s.newest.epoch:
+		if s.calm {
+			s.say(d, "%v is resumed", d)
+			s.markIf(true, resumedAfterRollback)
+			d.resumed = true
+			d.take(session.Resume{}, nil)
+		}
+	case stopped != "":
+		d.giveUp()
+	case !d.member:
+	case s.calm:
+		if d.machine.Idle() && !d.atRest() {
+			d.final = d.send(0)
+		}
+	case len(pending) > 0 && s.oneIn(8):
+		d.void(pending[s.roll.UpTo(len(pending))])
+	case len(pending) > 0 && s.oneIn(2):
+		d.retryAll()
+	case s.oneIn(20):
+		d.takeOver()
+	case s.oneIn(12):
+		d.crash()
+	case s.oneIn(6):
+		d.dropConnections()
+		d.take(session.ServerDown{Server: d.machine.Server()}, nil) // it turns to another server, which may be of another cluster
+	case s.oneIn(3):
+		d.read()
+	default:
+		d.write()
+	}
+}
+
+// atRest says that the newest cluster has answered the device's last command, and nothing is pending.
+func (d *device) atRest() bool {
+	return d.final != nil && d.final.answeredBy == d.s.newest.history && d.machine.Idle() && d.machine.Stopped() == ""
+}
+
+func (d *device) read() {
+	if d.member {
+		d.lastID++
+		d.take(session.Ask{ID: d.lastID, Query: []byte{0}, Timeout: 5 * silence}, nil)
+	}
+}
+
+// write gives some commands at once, with or without a time limit.
+func (d *device) write() {
+	s := d.s
+	for range s.roll.LogUpTo(5) {
+		if d.member && d.machine.Stopped() == "" && len(d.machine.Outbox()) < fullOutbox {
+			d.send(time.Duration(s.roll.UpTo(2)) * s.roll.Between(0, 4*silence))
+		}
+	}
+}
+
+func (d *device) send(timeout time.Duration) *command {
+	return d.submit(session.Submit{Timeout: timeout}, func(text string) chat.Command { return chat.Send{To: d.name, Body: text} })
+}
+
+func (d *device) logIn() {
+	if d.login == 0 {
+		d.login = d.lastID + 1
+		d.submit(session.Submit{Ahead: true, Alone: true}, func(text string) chat.Command {
+			return chat.Login{Name: d.name, Token: chat.Token(d.token), Label: text, Takeover: true}
+		})
+	}
+}
+
+func (d *device) submit(in session.Submit, with func(text string) chat.Command) *command {
+	d.lastID++
+	c := &command{device: d, text: fmt.Sprintf("%v.%d", d, d.lastID), waiting: true}
+	if in.Timeout > 0 {
+		c.deadline = d.s.now + in.Timeout
+	}
+	in.ID, in.Persist, in.Command = d.lastID, true, chat.EncodeCommand(with(c.text))
+	d.s.commands[c.text], d.commands = c, append(d.commands, c)
+	d.s.say(d, "%v gives %s, with a time limit of %v", d, c.text, in.Timeout)
+	d.take(in, nil)
+	return c
+}
+
+func (d *device) void(l session.Line) {
+	if c := d.commandOf(l.Command); c != nil && !c.voided && !l.First && !l.Alone {
+		d.lastID++
+		d.s.say(d, "%v voids %s", d, c.text)
+		c.voided, c.voidID = true, d.lastID
+		d.take(session.Void{ID: d.lastID, DSeq: l.DSeq}, nil)
+	}
+}
+
+// retryAll asks after the commands for which nobody waits, with little patience.
+func (d *device) retryAll() {
+	for _, l := range d.machine.Outbox() {
+		if c := d.commandOf(l.Command); c != nil && !c.waiting && !c.voided && !l.First && !l.Alone {
+			d.lastID++
+			timeout := d.s.roll.Between(time.Millisecond, silence/2)
+			d.s.say(d, "%v asks after %s, with a time limit of %v", d, c.text, timeout)
+			c.waiting, c.deadline = true, d.s.now+timeout
+			d.take(session.Retry{ID: d.lastID, DSeq: l.DSeq, Timeout: timeout}, nil)
+		}
+	}
+}
+
+// crossed may crash the device, or cut it off, so that its commands time out before they reach the new cluster.
+func (d *device) crossed() {
+	switch s := d.s; s.roll.UpTo(4) {
+	case 0:
+		d.later(s.roll.Between(0, 20*time.Millisecond), d.crash)
+	case 1:
+		s.say(d, "%v is cut off", d)
+		d.cutUntil = s.now + silence
+		d.dropConnections()
+		d.later(0, d.retryAll)
+	}
+}
+
+// commandOf returns nil for a Void.
+func (d *device) commandOf(encoded []byte) *command {
+	c, _ := chat.DecodeCommand(encoded)
+	return d.s.commands[textOf(c)]
+}
+
+func (d *device) answered(c *connection, r *replica.Reply) {
+	sent, leader := c.attempts[r.ID], -1
+	d.sent = sent
+	if r.Leader != 0 {
+		leader = c.server.site*d.s.voters + int(r.Leader) - 1
+	}
+	if d.s.narrate {
+		d.s.say(d, "%v answers %s with %s at entry %d", c.server, request(sent.number), answer(r.Code, r.Expected), r.Pos.Index)
+	}
+	d.take(session.Answered{Server: c.address, Reply: session.Reply{ID: r.ID, DSeq: sent.number, Class: r.Class, Code: r.Code, Leader: leader,
+		Expected: r.Expected, AfterMs: r.AfterMs, Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)}, Replayed: r.Replayed, Check: r.Check}},
+		c.server.history)
+}
+
+// request and answer are words for the story.
+func request(number uint64) string {
+	switch number {
+	case 0:
+		return "a read"
+	case probeNumber:
+		return "the probe for a free number"
+	}
+	return fmt.Sprint("number ", number)
+}
+
+func answer(code string, expected uint64) string {
+	if expected != 0 {
+		return fmt.Sprintf("%s, expecting %d,", code, expected)
+	}
+	return cmp.Or(code, "done")
+}
+
+// take steps the machine and does what it asks for. from is the history that has answered, if the input is an answer.
+func (d *device) take(in session.ClientInput, from *history) {
+	s := d.s
+	if s.Failure != "" {
+		return
+	}
+	step := step{in: in, from: from, pending: d.machine.Outbox(), server: d.machine.Server(), epoch: d.machine.Pos().Epoch}
+	d.machine.Step(s.now, in, &step.out)
+	d.check(&step)
+	if step.out.Save != nil {
+		d.save(step.out.Save)
+	}
+	if slices.ContainsFunc(step.out.Notes, func(n session.ClientNote) bool { return n.Kind == session.Restored }) {
+		d.crossed()
+	}
+	for i := range step.out.Sends {
+		d.checkAttempt(&step.out.Sends[i])
+		d.attempt(&step.out.Sends[i])
+	}
+	for _, o := range step.out.Done {
+		if d.member = d.member || o.Reply.Class == session.Applied; o.ID == d.login && o.ID != 0 {
+			d.login, d.unknown = 0, o.Reply.Code == string(session.NoSession)
+			d.later(0, func() {
+				if o.Reply.Class == session.Applied && d.login == 0 && d.machine.Stopped() == string(chat.Fenced) {
+					d.take(session.Resume{}, nil)
+				}
+			})
+		}
+	}
+	if at := d.machine.Deadline(); at != d.tickAt && at != session.Never {
+		d.tickAt = at
+		d.later(max(at-s.now, 0)+s.roll.Between(0, 20*time.Millisecond), func() { // timers are late, so an answer may find a time-out due
+			if d.tickAt == at {
+				d.tickAt = -1
+				d.take(session.Tick{}, nil)
+			}
+		})
+	}
+}
+
+func (d *device) attempt(a *session.ClientSend) {
+	call := replica.Call{ID: a.ID, Device: d.id, Token: d.token, DSeq: a.DSeq, Through: a.Through,
+		Pos: replica.Pos{Epoch: a.MinPos.Epoch, Index: raft.Index(a.MinPos.Index)}, Anchor: a.Anchor}
+	if a.Command == nil {
+		call.Query = replica.Whoami{}
+	} else {
+		c, err := chat.DecodeCommand(a.Command)
+		d.s.must(err)
+		call.Command = c
+	}
+	conn := d.connect(a.Server)
+	if d.s.narrate && conn.server != nil {
+		d.s.say(d, "%v sends %s to %v, showing epoch %d, entry %d and an anchor at %d", d, strings.TrimSpace(request(a.DSeq)+" "+textOf(call.Command)),
+			conn.server, a.MinPos.Epoch, a.MinPos.Index, a.Anchor.Index)
+	}
+	conn.send(call)
+}
+
+// save does what an outbox file does.
+func (d *device) save(v *session.Save) {
+	box := d.box
+	box.Lines = slices.DeleteFunc(slices.Clone(box.Lines), func(l session.Line) bool {
+		return slices.Contains(v.Settle, l.DSeq) || slices.ContainsFunc(v.Add, func(a session.Line) bool { return a.DSeq == l.DSeq })
+	})
+	box.Lines = append(box.Lines, v.Add...)
+	slices.SortFunc(box.Lines, func(a, b session.Line) int { return cmp.Compare(a.DSeq, b.DSeq) })
+	box.NextDSeq, box.Through, box.Pos, box.History, box.Server = v.Next, v.Through, v.Pos, v.History, d.machine.Server()
+	d.checkSave(&box)
+	d.saving = &save{box, d.knows}
+	d.later(d.s.roll.Between(0, 15*time.Millisecond), func() {
+		d.store()
+		d.take(session.StoredOutbox{Seq: v.Seq}, nil)
+	})
+}
+
+func (d *device) store() { d.box, d.saved, d.saving = d.saving.box, d.saving.knows, nil }

@@ -1,0 +1,349 @@
+// Package restores simulates devices that live through several restores and rollbacks in a row.
+//
+// A world has one cluster and one log. Here there are several, because old servers still answer after a restore. The replicas and
+// the clients are the real machines; the clusters are tiny and have no other faults, so a scenario takes a few milliseconds.
+// Devices keep running while their cluster is replaced. They have full outboxes, time-outs, voids, late answers, fences and crashes.
+//
+// history.go has the truth: what each cluster has committed. check_servers.go and check_devices.go hold both sides to it.
+package restores
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/plan"
+)
+
+// Result is what a scenario came to.
+type Result struct {
+	Failure string      // the rule that was broken; empty: none
+	Story   []string    // with a failure: what happened to the clusters, and last to the device concerned
+	Marks   []plan.Mark // each once
+	Events  uint64
+}
+
+// Run plays the scenario of a seed.
+func Run(seed uint64) Result {
+	r := play(seed, false)
+	if r.Failure != "" {
+		r = play(seed, true)
+	}
+	return r
+}
+
+const (
+	devices     = 4
+	sites       = 3                 // groups of addresses; each has one cluster at most
+	firstDate   = 1_767_225_600_000 // in Unix milliseconds
+	storyLength = 30                // lines about the device
+	maxEvents   = 50_000
+)
+
+type scenario struct {
+	Result
+	roll    *plan.Roll
+	now     time.Duration
+	queue   []event       // the latest first
+	skipped time.Duration // by which wall clocks are ahead of now
+	voters  int
+	blind   bool  // devices and servers do not exchange anchors, as with servers of 0.2
+	level   uint8 // the feature level in force
+	keep    int   // entries behind the applied one
+
+	clusters  [sites]*cluster // nil: nothing answers there
+	newest    *cluster
+	histories []*history
+	trueEpoch uint64 // the highest that no wrong clock has made
+	backups   []*replica.Held
+	devices   []*device
+	accounts  []string // one for each device that there ever was
+	conns     replica.Conn
+	commands  map[string]*command // by text; looked up only
+	anchors   anchors
+	calm      bool // the last phase: no more faults
+
+	narrate bool
+	lines   []line
+}
+
+type event struct {
+	at time.Duration
+	do func()
+}
+
+// line is one of the story. who is nil if it concerns all.
+type line struct {
+	who  *device
+	text string
+}
+
+func play(seed uint64, narrate bool) (r Result) {
+	s := &scenario{roll: plan.Dice(seed).Roll(0, 0), narrate: narrate, commands: map[string]*command{}, anchors: newAnchors(), trueEpoch: 1}
+	defer func() {
+		switch broken := recover().(type) {
+		case nil:
+		case string:
+			s.fail(nil, "an invariant is broken: %s", broken)
+		default:
+			panic(broken)
+		}
+		r = s.Result
+	}()
+	s.voters, s.keep = []int{1, 1, 3}[s.roll.UpTo(3)], []int{1, 4, 1000}[s.roll.UpTo(3)]
+	s.blind = s.oneIn(8)
+	if s.level = chat.NewestLevel; s.oneIn(6) { // only the log tells of a rollback then, so it is not compacted
+		s.level, s.keep = chat.Teams-1, 1000
+	}
+	s.found()
+	for range devices {
+		s.devices = append(s.devices, s.newDevice())
+	}
+	s.probeLater()
+	s.run(150 * time.Millisecond)
+	for range 3 {
+		s.replaceCluster()
+	}
+	s.run(s.roll.Between(0, 400*time.Millisecond))
+	s.finish()
+	return
+}
+
+// after makes something happen. Events of one instant keep their order.
+func (s *scenario) after(d time.Duration, do func()) {
+	at, i := s.now+d, len(s.queue)
+	for i > 0 && s.queue[i-1].at <= at {
+		i--
+	}
+	s.queue = slices.Insert(s.queue, i, event{at, do})
+}
+
+func (s *scenario) run(d time.Duration) { s.runUntil(d, func() bool { return false }) }
+
+// runUntil says whether done came true in time.
+func (s *scenario) runUntil(limit time.Duration, done func() bool) bool {
+	for until := s.now + limit; s.Failure == ""; {
+		if done() {
+			return true
+		}
+		last := len(s.queue) - 1
+		if last < 0 || s.queue[last].at > until {
+			s.now = until
+			break
+		}
+		e := s.queue[last]
+		s.queue, s.now = s.queue[:last], e.at
+		if s.Events++; s.Events > maxEvents {
+			s.fail(nil, "there is no end after %d events", maxEvents)
+		}
+		e.do()
+	}
+	return false
+}
+
+func (s *scenario) date() int64 { return firstDate + (s.now + s.skipped).Milliseconds() }
+
+func (s *scenario) oneIn(n int) bool { return s.roll.UpTo(n) == 0 }
+
+// replaceCluster saves the newest cluster's state, lets it go on, and then loses what it has done since.
+func (s *scenario) replaceCluster() {
+	s.run(s.roll.Between(0, 400*time.Millisecond))
+	for _, d := range s.devices {
+		d.disturb() // so the backup has commands whose answers have not arrived
+	}
+	s.run(s.roll.Between(0, 80*time.Millisecond))
+	c := s.newest
+	if !s.runUntil(5*time.Second, c.allCommitted) {
+		s.fail(nil, "%v does not commit its log", c)
+		return
+	}
+	if s.oneIn(2) {
+		image := c.image(s.voters == 1 && s.oneIn(2))
+		s.runToLoss()
+		s.rollBack(image)
+		return
+	}
+	if s.runUntil(5*time.Second, func() bool { return c.servers[0].disk.Applied > 0 }) {
+		backup, err := c.servers[0].disk.Snapshot()
+		s.must(err)
+		s.backups = append(s.backups, backup)
+		s.runToLoss()
+		s.restore(s.backups[len(s.backups)-s.roll.LogUpTo(len(s.backups))])
+	}
+}
+
+// runToLoss lets happen what will be lost. Some of the last answers arrive only when the next cluster runs.
+func (s *scenario) runToLoss() {
+	s.run(s.roll.Between(0, 250*time.Millisecond))
+	for _, d := range s.devices {
+		if s.oneIn(3) {
+			d.slowUntil, d.slowAddress = s.now+silence, d.machine.Server()
+			d.read()
+		}
+	}
+	s.run(10 * time.Millisecond)
+}
+
+// restore makes a new cluster of a backup, at the old addresses or at others.
+func (s *scenario) restore(backup *replica.Held) {
+	old, site := s.newest, s.roll.UpTo(sites)
+	h := s.fork(backup.Of.Mark.Index)
+	h.chain[0]++
+	h.epoch, h.falseEpoch = max(s.trueEpoch+1, uint64(s.date())), false
+	hadFalse := slices.ContainsFunc(s.histories, func(h *history) bool { return h.falseEpoch })
+	switch {
+	case !hadFalse && s.oneIn(3):
+		h.epoch, h.falseEpoch = h.epoch+uint64(time.Hour.Milliseconds()), true
+	case s.oneIn(4): // a clock that is ahead by less than devices allow
+		h.epoch = max(h.epoch, uint64(s.date()+(5*time.Minute).Milliseconds()))
+		fallthrough
+	default:
+		s.trueEpoch = h.epoch
+	}
+	s.say(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)", h, site, len(h.log), h.epoch, h.falseEpoch)
+	s.stop(s.clusters[site])
+	// A device cannot tell the order of a false epoch and another one, unless it has left one for the other.
+	confusing := h.falseEpoch || old.falseEpoch
+	for _, c := range s.clusters {
+		if c != nil && (c.onlyLeavers || confusing && c != old || s.oneIn(5)) {
+			s.stop(c)
+		}
+	}
+	if old.onlyLeavers = confusing && old.epoch > 1; confusing || hadFalse { // nor may late answers of those that have stopped arrive
+		for _, d := range s.devices {
+			d.dropConnections()
+		}
+	}
+	s.begin(h, site, s.restoredDisks(h, backup), nil)
+	if old.falseEpoch && s.oneIn(2) {
+		s.say(nil, "two hours pass, so the false epoch is not in the future any more")
+		s.skipped += 2 * time.Hour
+		for _, d := range s.devices {
+			d.crash()
+		}
+	}
+}
+
+// rollBack puts the newest cluster back to its image.
+func (s *scenario) rollBack(m image) {
+	old := s.newest
+	h := s.fork(m.committed)
+	h.rolledBack = true
+	s.say(nil, "%v is %v put back to entry %d of %d (with its memory: %t)", h, old, m.committed, len(old.log), m.memory != nil)
+	s.stop(old)
+	if m.memory != nil {
+		s.skipped += time.Minute
+	}
+	site := old.site
+	if other := s.roll.UpTo(sites); s.clusters[other] == nil { // so its last answers may come after the first new ones
+		site = other
+	}
+	s.begin(h, site, m.disks, m.memory)
+}
+
+// fork begins a history with the first entries of the newest one. Later backups are of no use then: devices follow one line.
+func (s *scenario) fork(at raft.Index) *history {
+	h := s.newest.fork(at, len(s.histories))
+	s.histories = append(s.histories, h)
+	s.backups = slices.DeleteFunc(s.backups, func(b *replica.Held) bool { return b.Of.Mark.Index > at })
+	return h
+}
+
+// finish ends the faults and then the old clusters. Every device must come to rest with the newest.
+func (s *scenario) finish() {
+	s.say(nil, "the faults end, and the old clusters stop")
+	s.calm = true
+	for _, c := range s.clusters {
+		if c != s.newest {
+			s.stop(c)
+		}
+	}
+	s.keepWriting()
+	busy := func(d *device) bool { return !d.atRest() }
+	if !s.runUntil(20*time.Second, func() bool { return !slices.ContainsFunc(s.devices, busy) }) && s.Failure == "" {
+		d := s.devices[slices.IndexFunc(s.devices, busy)]
+		s.fail(d, "%v does not go on with %v: it has %d commands without an answer, and is stopped by %q", d, s.newest, len(d.machine.Outbox()), d.machine.Stopped())
+	}
+	for _, d := range s.devices {
+		d.checkNothingDropped()
+	}
+}
+
+// keepWriting lets the log grow. Without anchors a device notices a rollback only when the cluster has passed its position.
+func (s *scenario) keepWriting() {
+	if s.blind {
+		s.logInElsewhere("nobody")
+		s.after(20*time.Millisecond, s.keepWriting)
+	}
+}
+
+// logInElsewhere logs in on a device that does nothing else, which fences the account's own.
+func (s *scenario) logInElsewhere(name string) {
+	s.conns++
+	id := session.DeviceID{0xff, byte(s.conns), byte(s.conns >> 8)}
+	for _, v := range s.newest.servers { // one of them leads
+		v.take(replica.Calls{List: []replica.Call{{Conn: s.conns, ID: 1, Device: id, DSeq: 1, Date: s.date(), Command: chat.Login{Name: name, Takeover: true}}}})
+	}
+}
+
+func (s *scenario) say(who *device, format string, args ...any) {
+	if s.narrate && s.Failure == "" {
+		s.lines = append(s.lines, line{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
+	}
+}
+
+// fail keeps the first failure, with the story of the device that it is about. That may be nil.
+func (s *scenario) fail(who *device, format string, args ...any) {
+	if s.Failure != "" {
+		return
+	}
+	s.Failure = strings.TrimSpace(fmt.Sprintf(format, args...))
+	own := 0
+	for _, l := range slices.Backward(s.lines) {
+		if l.who == who {
+			own++
+		}
+		if l.who == nil || l.who == who && own <= storyLength {
+			s.Story = append(s.Story, l.text)
+		}
+	}
+	slices.Reverse(s.Story)
+}
+
+// must is for errors of the simulated disk, which refuses what no correct machine asks for.
+func (s *scenario) must(err error) {
+	if err != nil {
+		panic(err.Error())
+	}
+}
+
+func (s *scenario) markIf(so bool, m plan.Mark) {
+	if so && !slices.Contains(s.Marks, m) {
+		s.Marks = append(s.Marks, m)
+	}
+}
+
+// The situations that scenarios are to reach.
+const (
+	decidedBeforeCrossing plan.Mark = "device crosses with an unanswered command that the new history has"
+	renumberedByCrossing  plan.Mark = "device crosses with commands that get other numbers"
+	timeoutAfterCrossing  plan.Mark = "command times out after its device has crossed"
+	crashWhileCrossing    plan.Mark = "device crashes before its outbox knows of a crossing"
+	fencedCrossing        plan.Mark = "fenced device crosses"
+	oldServerAnswers      plan.Mark = "old server answers a device that has crossed"
+	leftFalseEpoch        plan.Mark = "device leaves an epoch from a wrong clock"
+	unknownAfterCrossing  plan.Mark = "new history does not know a device"
+	resumedAfterRollback  plan.Mark = "device that stopped at a rollback is resumed"
+	lostWithMemory        plan.Mark = "rollback with memory is noticed behind a compacted log"
+)
+
+// Marks returns all that a scenario may mark.
+func Marks() []plan.Mark {
+	return []plan.Mark{decidedBeforeCrossing, renumberedByCrossing, timeoutAfterCrossing, crashWhileCrossing, fencedCrossing, oldServerAnswers,
+		leftFalseEpoch, unknownAfterCrossing, resumedAfterRollback, lostWithMemory}
+}

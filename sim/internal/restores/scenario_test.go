@@ -1,0 +1,42 @@
+package restores
+
+import (
+	"flag"
+	"reflect"
+	"strings"
+	"testing"
+
+	"parley/sim/plan"
+)
+
+var scenarios = flag.Uint64("scenarios", 150, "how many TestScenarios plays")
+
+// Devices and servers keep their rules through restores and rollbacks, and the scenarios reach every situation that they mark.
+func TestScenarios(t *testing.T) {
+	t.Parallel()
+	met := map[plan.Mark]int{}
+	for seed := range *scenarios {
+		r := Run(seed)
+		if r.Failure != "" {
+			t.Fatalf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
+		}
+		for _, m := range r.Marks {
+			met[m]++
+		}
+	}
+	for _, m := range Marks() {
+		if t.Logf("%5d of %d: %s", met[m], *scenarios, m); met[m] == 0 {
+			t.Errorf("never: %s", m)
+		}
+	}
+}
+
+// Telling the story of a scenario does not change it.
+func TestStoryChangesNothing(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(5) {
+		if quiet, told := play(seed, false), play(seed, true); !reflect.DeepEqual(quiet, told) {
+			t.Errorf("seed %d: %+v, and with its story %+v", seed, quiet, told)
+		}
+	}
+}
