@@ -60,6 +60,7 @@ func (c *Client) saw(r Reply) {
 	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
 		c.foreign = r.Pos
 	case c.crossing != notCrossing:
+	case c.pos.Epoch != 0 && r.Pos.Epoch != c.pos.Epoch: // only Resume leads there. Servers say E_BUSY before they compare epochs
 	default:
 		if r.Pos.Epoch > c.pos.Epoch {
 			c.enter(r.Pos)
@@ -115,7 +116,7 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	if wentBack && !c.cfg.FollowRestore && r.DSeq == 0 { // a command stops the client when it is turned away
 		c.halt(otherHistory, out)
 	}
-	if !late && !c.cfg.FollowRestore {
+	if !late && !c.cfg.FollowRestore && (!wentBack || c.crossing != probing) { // after Resume it may find a second rollback
 		return false
 	}
 	if i := c.find(r.DSeq); i >= 0 && r.Code == otherHistory {

@@ -123,3 +123,31 @@ func TestClientCrossesARollback(t *testing.T) {
 		}
 	}
 }
+
+// A server says E_BUSY before it compares epochs. A client without FollowRestore does not take that for leave to go on there.
+func TestBusyRestoredClusterDoesNotMoveTheClient(t *testing.T) {
+	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4}, func(*ClientConfig) {})
+	r.do(quick(1, "a"))
+	r.do(r.answer(5, NotApplied, busy, func(r *Reply) { r.Pos = Pos{2, 30} }))
+	if shown, _ := r.c.Shown(); shown != (Pos{1, 500}) {
+		t.Errorf("the client shows %v, which the restored cluster does not refuse", shown)
+	}
+}
+
+// The cluster goes back once more before a client without FollowRestore is resumed. The client still finds its free number.
+func TestResumeAfterTwoRollbacks(t *testing.T) {
+	r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, History: History{Anchor: Anchor{500, 7}}}, func(*ClientConfig) {})
+	at := func(index uint64) func(*Reply) { return func(r *Reply) { r.Pos, r.Expected = Pos{1, index}, 3 } }
+	r.do(quick(1, "a"))
+	r.do(r.answer(5, NotApplied, otherHistory, at(400)))
+	r.do(Resume{})
+	r.do(r.answer(probeNumber, NotApplied, otherHistory, at(300)))
+	if r.c.crossing != probing {
+		t.Fatal("the client has stopped asking for its free number")
+	}
+	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), at(300)))
+	r.do(quick(2, "b"))
+	if lines := r.c.Outbox(); len(lines) == 0 || lines[0].DSeq != 3 {
+		t.Errorf("the outbox is %v, want it to begin with number 3", lines)
+	}
+}

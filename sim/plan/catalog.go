@@ -22,7 +22,7 @@ type FaultSpec struct {
 	Times    int                              // so many times as often as others
 	Chance   uint32                           // so many seeds in a million have it; 0: one half
 	Damage   bool                             // what it does is there to stay; plans that go beyond always have it
-	ByHand   bool                             // only plans written by hand have it: it is not survived, and not noticed either
+	ByHand   bool                             // seeds do not draw it: only plans written by hand have it, or a Mixer adds it
 	Lasting  int                              // one in eight lasts until all heals, if not 0
 	Aim      func(r *Roll, p *Plan, f *Fault) // draws the target and the argument
 	Once     bool                             // a plan has one at most

@@ -43,6 +43,7 @@ func Features() []world.Feature {
 		world.Repairs(),
 		certificatesFeature(),
 		teamSettingsFeature(),
+		world.RoughRestores(),
 	}
 }
 
