@@ -1,0 +1,297 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Account is an account, living or deleted.
+type Account struct {
+	UID       chat.UID
+	Name      string
+	Suspended bool
+	Devices   []*Device // open ones, by id
+
+	span
+	key       string // the name in lower case
+	admin     past[bool]
+	blocks    []*block
+	password  uint64 // the entry that set it
+	epoch     uint64
+	deletedOn int64 // the date of its end
+	recreated int64 // the date on which the last account of this name before it was deleted
+
+	feed
+	directs []*Conversation // by id
+	rooms   []*Membership   // present ones, by the room's id
+
+	daySince, dayBytes int64 // of the daily limit; no bytes: no day has begun
+}
+
+// Lives says that the account is not deleted.
+func (a *Account) Lives() bool { return a.until == 0 }
+
+// Admin says that the account is an administrator.
+func (a *Account) Admin() bool { return a.admin.now() }
+
+// shownName is what others read at a position.
+func (a *Account) shownName(pos uint64) string {
+	if a.until != 0 && a.until <= pos {
+		return a.Name + " (deleted)"
+	}
+	return a.Name
+}
+
+// Accounts lists all that ever were, by uid.
+func (m *Model) Accounts() []*Account { return m.accounts }
+
+// Account finds one by its uid, or gives nil.
+func (m *Model) Account(uid chat.UID) *Account {
+	if i, found := slices.BinarySearchFunc(m.accounts, uid, func(a *Account, uid chat.UID) int { return cmp.Compare(a.UID, uid) }); found {
+		return m.accounts[i]
+	}
+	return nil
+}
+
+// Named finds the account that has a name at a position, or gives nil.
+func (m *Model) Named(name string, pos uint64) *Account {
+	key := lower(name)
+	return first(m.accounts, func(a *Account) bool { return a.has(pos) && a.key == key })
+}
+
+// bearers lists the accounts that have or had a name.
+func (m *Model) bearers(name string) []*Account {
+	key := lower(name)
+	return filter(m.accounts, func(a *Account) bool { return a.key == key })
+}
+
+func lower(name string) string {
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r - 'A' + 'a'
+		}
+		return r
+	}, name)
+}
+
+const (
+	alphanumeric = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+	punctuation  = "._-"
+)
+
+func isName(name string) bool {
+	return len(name) >= 1 && len(name) <= 32 && strings.Trim(name, alphanumeric+punctuation) == "" &&
+		strings.Contains(alphanumeric, name[:1]) && lower(name) != "parley" && lower(name) != "system"
+}
+
+func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
+	invited, v := e.Evidence.Invite != chat.InviteHash{}, m.openInvite(e.Evidence.Invite)
+	switch {
+	case m.settings.registration == "closed":
+		return refusal(chat.RegistrationClosed)
+	case m.settings.registration == "invite" && !invited:
+		return refusal(chat.InviteNeeded)
+	case invited && v == nil:
+		m.observer.Met(coverage.InviteRefused)
+		return refusal(chat.NoSuchInvite)
+	case d != nil:
+		return refusal(chat.DeviceInUse)
+	case !isName(c.Name):
+		return refusal(chat.BadName)
+	case m.Named(c.Name, Now) != nil:
+		return refusal(chat.NameTaken)
+	}
+	a := &Account{UID: chat.UID(m.at.Index), Name: c.Name, key: lower(c.Name), span: span{since: m.at.Index}, password: m.at.Index, epoch: 1}
+	for _, earlier := range m.bearers(c.Name) {
+		a.recreated = earlier.deletedOn
+	}
+	m.accounts = append(m.accounts, a)
+	m.openDevice(a, e.Device, c.Label)
+	if invited {
+		m.observer.Met(coverage.InviteUsed)
+		v.uses.set(m.at.Index, v.uses.now()-1)
+		a.admin.set(m.at.Index, v.admin)
+	}
+	m.joinGeneral(a)
+	return chat.Result{UID: a.UID, Recreated: a.recreated}
+}
+
+// passwordChanged says that the leader has checked a password that the account does not have any more.
+func (m *Model) passwordChanged(e *Entry, a *Account) bool {
+	return m.settings.passwords && e.Evidence.Version != a.password
+}
+
+func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
+	if m.passwordChanged(e, d.Account) {
+		return refusal(chat.Retry)
+	}
+	m.newPassword(d.Account)
+	if c.CloseOthers {
+		m.closeDevices(d.Account, d, chat.DeviceClosed)
+	}
+	return chat.Result{}
+}
+
+func (m *Model) newPassword(a *Account) {
+	a.password = m.at.Index
+	if m.at.Level >= chat.Teams {
+		m.endInvitesOf(a)
+	}
+}
+
+// manage runs a command of an administrator or an operator about another account.
+func (m *Model) manage(by *Account, name string, do func(*Account)) chat.Result {
+	a := m.Named(name, Now)
+	switch {
+	case a == nil:
+		return refusal(chat.NoSuchUser)
+	case a == by:
+		return refusal(chat.Yourself)
+	}
+	do(a)
+	return chat.Result{UID: a.UID}
+}
+
+func (m *Model) setRole(a *Account, admin bool) {
+	if a.admin.set(m.at.Index, admin); !admin {
+		m.endInvitesOf(a)
+	}
+}
+
+func (m *Model) suspend(a *Account) {
+	a.Suspended = true
+	m.endInvitesOf(a)
+	m.closeDevices(a, nil, chat.DeviceClosed)
+}
+
+func (m *Model) resetPassword(a *Account) {
+	m.newPassword(a)
+	m.closeDevices(a, nil, chat.DeviceClosed)
+}
+
+// deleteUser can be repeated, and spares a namesake.
+func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
+	a := m.Named(c.Name, Now)
+	if a == nil || a.UID != c.UID {
+		if first(m.bearers(c.Name), func(a *Account) bool { return !a.Lives() }) == nil {
+			return refusal(chat.NoSuchUser)
+		}
+		return chat.Result{}
+	}
+	m.observer.Met(coverage.DeletedByOperator)
+	m.at.Date = c.Date
+	r := m.deleteAccount(a)
+	r.UID = a.UID
+	return r
+}
+
+func (m *Model) deleteAccount(a *Account) chat.Result {
+	m.setRole(a, false)
+	m.closeDevices(a, nil, chat.AccountDeleted)
+	a.until, a.deletedOn = m.at.Index, m.at.Date
+	for _, v := range a.directs {
+		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {
+			m.tell(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())
+		}
+	}
+	for _, member := range slices.Clone(a.rooms) {
+		m.endMembership(member)
+	}
+	m.archiveExcess(a)
+	return chat.Result{Discarded: a.Waiting()}
+}
+
+// A block also ends when one of the two accounts is deleted.
+type block struct {
+	span
+	other *Account
+}
+
+func (a *Account) blockOf(other *Account, pos uint64) *block {
+	return first(a.blocks, func(b *block) bool { return b.other == other && b.has(pos) && other.has(pos) && a.has(pos) })
+}
+
+// Blocks says that the account blocks another at a position.
+func (a *Account) Blocks(other *Account, pos uint64) bool { return a.blockOf(other, pos) != nil }
+
+func (m *Model) block(by *Account, c chat.Block) chat.Result {
+	other := m.Named(c.Name, Now)
+	switch {
+	case other == nil:
+		return refusal(chat.NoSuchUser)
+	case other == by:
+		return refusal(chat.Yourself)
+	case by.Blocks(other, Now):
+	case m.settings.reached("max-blocked", m.Usage("max-blocked", by, nil, nil)):
+		return refusal(chat.TooManyBlocked)
+	default:
+		by.blocks = append(by.blocks, &block{span{since: m.at.Index}, other})
+	}
+	return chat.Result{UID: other.UID}
+}
+
+func (m *Model) unblock(by *Account, c chat.Unblock) chat.Result {
+	other := m.Named(c.Name, Now)
+	switch {
+	case other == nil:
+		return refusal(chat.NoSuchUser)
+	case !by.Blocks(other, Now):
+		return refusal(chat.NotBlocked)
+	}
+	by.blockOf(other, Now).until = m.at.Index
+	return chat.Result{UID: other.UID}
+}
+
+// invite lets people sign up.
+type invite struct {
+	hash    chat.InviteHash
+	by      *Account // nil: an operator
+	admin   bool
+	expires int64        // cluster time
+	uses    past[uint64] // that are left; none once it has ended
+}
+
+func (v *invite) open(pos uint64, time int64) bool { return v.uses.at(pos) > 0 && time < v.expires }
+
+// RecentInvite gives the hash of one of the last two invites that were made, by a random number below n. It says false if there is none.
+func (m *Model) RecentInvite(upTo func(n int) int) (chat.InviteHash, bool) {
+	if len(m.invites) == 0 {
+		return chat.InviteHash{}, false
+	}
+	return m.invites[len(m.invites)-1-upTo(min(2, len(m.invites)))].hash, true
+}
+
+func (m *Model) openInvite(hash chat.InviteHash) *invite {
+	return first(m.invites, func(v *invite) bool { return v.hash == hash && v.open(Now, m.at.Time) })
+}
+
+func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
+	same := m.openInvite(c.Hash)
+	own := count(m.invites, func(v *invite) bool { return v.by == by && v.open(Now, m.at.Time) })
+	switch {
+	case m.settings.registration == "closed":
+		return refusal(chat.RegistrationClosed)
+	case c.Hash == chat.InviteHash{}, c.Uses < 1, c.Uses > 10_000, c.LifeNs < 1, c.LifeNs > 365*day, same != nil && same.by != by:
+		return refusal(chat.BadInvite)
+	case same != nil:
+	case by != nil && m.at.Level >= chat.Teams && m.settings.reached("max-invites", own):
+		return refusal(chat.TooManyOwnInvites)
+	default:
+		v := &invite{hash: c.Hash, by: by, admin: c.Admin, expires: m.at.Time + c.LifeNs}
+		v.uses.set(m.at.Index, c.Uses)
+		m.invites = append(m.invites, v)
+	}
+	return chat.Result{}
+}
+
+func (m *Model) endInvitesOf(a *Account) { m.endInvites(func(v *invite) bool { return v.by == a }) }
+
+func (m *Model) endInvites(ends func(*invite) bool) {
+	for _, v := range filter(m.invites, ends) {
+		v.uses.set(m.at.Index, 0)
+	}
+}

@@ -1,0 +1,95 @@
+package chatmodel
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// The log learns what devices have acknowledged: no more than that, and in the end all of it.
+
+// Acknowledgements are what each device has said to any server. They outlast a restore.
+type Acknowledgements map[chat.DeviceID]*acknowledged
+
+type acknowledged struct {
+	cursor uint64
+	marks  []chat.Mark
+}
+
+func (all Acknowledgements) of(id chat.DeviceID) *acknowledged {
+	if all[id] == nil {
+		all[id] = &acknowledged{}
+	}
+	return all[id]
+}
+
+func (a *acknowledged) add(cursor uint64, marks []chat.Mark) {
+	a.cursor = max(a.cursor, cursor)
+	for _, mark := range marks {
+		if i := slices.IndexFunc(a.marks, func(had chat.Mark) bool { return had.Conversation == mark.Conversation }); i >= 0 {
+			a.marks[i].Seq = max(a.marks[i].Seq, mark.Seq)
+		} else {
+			a.marks = append(a.marks, mark)
+		}
+	}
+}
+
+// Exceeded says in what a report to the log exceeds what its device has said, or nothing.
+func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
+	said := all.of(item.Device)
+	if item.Cursor > said.cursor {
+		return fmt.Sprintf("its feed up to event %d; of what it was sent, it has acknowledged %d", item.Cursor, said.cursor)
+	}
+	for _, mark := range item.Marks {
+		if !slices.ContainsFunc(said.marks, func(m chat.Mark) bool { return m.Conversation == mark.Conversation && m.Seq >= mark.Seq }) {
+			return fmt.Sprintf("conversation %d up to message %d, which it has never said", mark.Conversation, mark.Seq)
+		}
+	}
+	return ""
+}
+
+// acknowledged follows an Ack. A server must not believe it of events that it has not sent, and ignores conversations that it lacks.
+func (s *Server) acknowledged(in *replica.Ack) {
+	f := s.feed(in.Conn, in.Sub, true)
+	if f == nil {
+		return
+	}
+	s.acks.of(f.device.ID).add(min(in.N, f.pushed), in.Marks)
+	f.acked.add(min(in.N, f.pushed), nil)
+	for _, mark := range in.Marks {
+		if v := s.model.Conversation(mark.Conversation); v.readableBy(f.device.Account, s.before) && v.IsDirect() {
+			f.acked.add(0, []chat.Mark{{Conversation: v.ID, Seq: min(mark.Seq, v.lastAt(s.before))}})
+		}
+	}
+}
+
+// feedWindow is less than the number of events that a server sends ahead of the acknowledgements.
+const feedWindow = 32
+
+// Owed says what the server has yet to do for a feed, or nothing.
+func (s *Server) Owed() string {
+	m := s.model
+	for _, f := range s.feeds {
+		owes := func(format string, args ...any) string {
+			return fmt.Sprintf("%s %s\n  device:   %s", s.name, fmt.Sprintf(format, args...), m.deviceText(chat.DeviceID(f.Device)))
+		}
+		if f.device == nil {
+			return owes("has neither granted nor refused a feed")
+		}
+		a := f.device.Account
+		if next := m.Event(a.UID, f.pushed+1); next != nil && f.pushed < max(f.acked.cursor, f.After)+feedWindow {
+			return owes("has not pushed %s\n  entry:    %s", m.eventText(next), m.entryText(next.Index))
+		}
+		if cursor := m.cursorOf(f.device, Now); cursor < f.acked.cursor {
+			return owes("was told that a device has event %d, and the log has its cursor at %d", f.acked.cursor, cursor)
+		}
+		for _, mark := range f.acked.marks {
+			if delivered := m.Conversation(mark.Conversation).Member(a, Now).delivered; delivered < mark.Seq {
+				return owes("was told that a device has message %d of %s, and the log counts %d", mark.Seq, m.conversationText(mark.Conversation), delivered)
+			}
+		}
+	}
+	return ""
+}

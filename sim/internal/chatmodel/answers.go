@@ -1,0 +1,297 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// What an account may see at a position, for each query. An answer must be exactly that, so nothing forbidden is shown and nothing
+// due is missing.
+
+// answer is the content of a reply.
+type answer struct {
+	code     chat.Code
+	page     *replica.Page
+	thread   *replica.Thread
+	listing  *replica.Listing
+	identity *identity
+}
+
+type identity struct {
+	uid                   chat.UID
+	name, label           string
+	epoch, cursor, queued uint64
+	admin                 bool
+}
+
+// expected gives the answer to a query of a device that may read. It says false for a query that is checked in another way.
+func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bool) {
+	a := d.Account
+	switch q := query.(type) {
+	case replica.Whoami:
+		login, cursor := d.login.at(pos), m.cursorOf(d, pos)
+		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos)}}, true
+	case replica.List:
+		prefix, after := lower(q.Prefix), lower(q.After)
+		names := m.names(func(o *Account) bool { return o.has(pos) && strings.HasPrefix(o.key, prefix) && o.key > after })
+		names, more := pageOf(names, q.Limit, 100, m.settings.pageAccounts.at(pos))
+		return answer{page: &replica.Page{Names: names, More: more}}, true
+	case replica.ListBlocked:
+		return answer{page: &replica.Page{Names: m.names(func(o *Account) bool { return a.Blocks(o, pos) })}}, true
+	case replica.History:
+		return m.history(a, q, pos), true
+	case replica.ListConversations:
+		return m.listConversations(a, q, pos), true
+	case replica.ListRooms:
+		list := filter(m.rooms, func(v *Conversation) bool { return v.Active(pos) && v.readableBy(a, pos) && v.key > lower(q.After) })
+		slices.SortFunc(list, func(x, y *Conversation) int { return strings.Compare(x.key, y.key) })
+		return m.listing(a, list, q.Limit, pos), true
+	case replica.ListMembers:
+		return m.listMembers(a, q, pos), true
+	}
+	return answer{}, false
+}
+
+// names lists those of some accounts, in order.
+func (m *Model) names(fits func(*Account) bool) (names []string) {
+	list := filter(m.accounts, fits)
+	slices.SortFunc(list, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
+	for _, a := range list {
+		names = append(names, a.Name)
+	}
+	return names
+}
+
+func pageSize(asked, usual, most int) int { return min(cmp.Or(max(asked, 0), usual), most) }
+
+func pageOf[T any](list []T, asked, usual, most int) (page []T, more bool) {
+	n := min(len(list), pageSize(asked, usual, most))
+	return list[:n], n < len(list)
+}
+
+func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
+	s := chat.Summary{ID: v.ID, Name: v.Name, First: v.FirstFor(a, pos), Last: v.lastAt(pos), Topic: v.topic.at(pos), Private: v.Private}
+	if s.First <= s.Last {
+		s.LastIndex = v.Messages[s.Last-1].Index
+	}
+	if v.IsDirect() {
+		s.Name, s.Partner = v.Partner(a).shownName(pos), v.Partner(a).UID
+	} else {
+		s.Members, s.Archived = count(v.memberships, func(member *Membership) bool { return member.has(pos) }), !v.Active(pos)
+	}
+	if member := v.Member(a, pos); member != nil {
+		c := member.counts.at(pos)
+		s.Member, s.Owner, s.Read, s.Unread, s.Mentions = true, member.owner.at(pos), c.read, member.unread(pos), c.mentions
+	}
+	if s.Mentions > 0 {
+		m.observer.Met(coverage.MentionCounted)
+	}
+	return s
+}
+
+func (m *Model) listing(a *Account, list []*Conversation, limit int, pos uint64) answer {
+	l := &replica.Listing{}
+	list, l.More = pageOf(list, limit, 1000, 1000)
+	for _, v := range list {
+		l.Conversations = append(l.Conversations, m.summary(v, a, pos))
+	}
+	return answer{listing: l}
+}
+
+func (m *Model) listConversations(a *Account, q replica.ListConversations, pos uint64) answer {
+	if q.Only == (chat.Where{}) {
+		return m.listing(a, filter(m.conversations, func(v *Conversation) bool {
+			return v.ID > q.After && v.Member(a, pos) != nil && !(v.IsDirect() && a.Blocks(v.Partner(a), pos))
+		}), q.Limit, pos)
+	}
+	v, code := m.Find(a, q.Only, pos)
+	if code != chat.OK {
+		return answer{code: code}
+	}
+	return m.listing(a, []*Conversation{v}, 1, pos)
+}
+
+func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answer {
+	v := m.room(q.Room, pos)
+	if v == nil || !v.readableBy(a, pos) && !v.ManagedBy(a, pos) {
+		return answer{code: chat.NoSuchRoom}
+	}
+	want := m.listing(a, []*Conversation{v}, 1, pos)
+	list := filter(v.memberships, func(member *Membership) bool { return member.has(pos) })
+	slices.SortFunc(list, func(x, y *Membership) int { return strings.Compare(x.Account.key, y.Account.key) })
+	for _, member := range list {
+		want.listing.Members = append(want.listing.Members, chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos)})
+	}
+	return want
+}
+
+// history leaves out Authors and Namesake, which may be of other positions.
+func (m *Model) history(a *Account, q replica.History, pos uint64) answer {
+	if q.Conversation == 0 && !isRoomName(q.With) {
+		return m.directHistory(a, q, pos)
+	}
+	v, code := m.Find(a, chat.Where{Name: q.With, ID: q.Conversation}, pos)
+	switch {
+	case code != chat.OK && q.Conversation == 0:
+		return answer{code: code}
+	case code != chat.OK: // a catch-up that comes too late
+		return answer{thread: &replica.Thread{Conversation: q.Conversation}}
+	case v.IsDirect():
+		q.Members = v.pair()
+		return m.directHistory(a, q, pos)
+	}
+	t := &replica.Thread{Conversation: v.ID, Room: v.Name, First: v.FirstFor(a, pos), Last: v.lastAt(pos)}
+	if t.First > q.After+1 {
+		m.observer.Met(coverage.RoomPastHidden)
+	}
+	t.Messages = m.page(v.Messages[t.First-1:t.Last], q, pos)
+	return answer{thread: t}
+}
+
+func (m *Model) directHistory(a *Account, q replica.History, pos uint64) answer {
+	t := &replica.Thread{Members: q.Members}
+	if t.Members == ([2]chat.UID{}) {
+		partner := m.Named(q.With, pos)
+		if partner == nil {
+			return answer{code: chat.NoSuchUser}
+		}
+		t.Members = [2]chat.UID{min(a.UID, partner.UID), max(a.UID, partner.UID)}
+	}
+	i := slices.Index(t.Members[:], a.UID)
+	if i < 0 {
+		return answer{code: chat.NotMember}
+	}
+	t.Names = m.shownNames(t.Members, pos)
+	if v := direct(a, m.Account(t.Members[1-i]), pos); v != nil {
+		t.Conversation, t.Last = v.ID, v.lastAt(pos)
+		t.Messages = m.page(v.Messages[:t.Last], q, pos)
+	}
+	return answer{thread: t}
+}
+
+func (m *Model) shownNames(pair [2]chat.UID, pos uint64) (names [2]string) {
+	for i, uid := range pair {
+		if a := m.Account(uid); a != nil && a.since <= pos {
+			names[i] = a.shownName(pos)
+		}
+	}
+	return names
+}
+
+// authorName is the name beside a message.
+func (m *Model) authorName(uid chat.UID, pos uint64) string {
+	if a := m.Account(uid); a != nil {
+		return a.shownName(pos)
+	}
+	return "system"
+}
+
+// page takes what a History asks for from the messages that its reader may see.
+func (m *Model) page(readable []*Message, q replica.History, pos uint64) []chat.Message {
+	upTo := func(seq uint64) int {
+		if len(readable) == 0 || seq < readable[0].Seq {
+			return 0
+		}
+		return int(min(seq-readable[0].Seq+1, uint64(len(readable))))
+	}
+	size := pageSize(q.Limit, 50, m.settings.pageMessages.at(pos))
+	if q.Latest || q.Before != 0 {
+		readable = readable[:upTo(q.Before-1)] // without Before, that wraps around
+		readable = readable[max(0, len(readable)-size):]
+	} else {
+		readable = readable[upTo(q.After):]
+		readable = readable[:min(size, len(readable))]
+	}
+	page := make([]chat.Message, len(readable))
+	for i, msg := range readable {
+		page[i] = msg.At(pos)
+	}
+	return page
+}
+
+// warnsOf says whether date is the right warning of a namesake. Everybody who is older than the namesake is warned until they write
+// to it. Servers do not know who wrote the messages from before level Rooms.
+func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
+	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
+		return date == 0
+	}
+	v := direct(viewer, other, pos)
+	switch {
+	case v != nil && (v.beforeMarks || m.level.at(pos) < chat.Rooms):
+		return date == 0 || date == other.recreated
+	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool { return msg.Author == viewer.UID }) != nil:
+		return date == 0
+	}
+	m.observer.Met(coverage.NamesakeWarned)
+	return date == other.recreated
+}
+
+// openInvites lists the invites at a position and a cluster time, those that end first at the front.
+func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
+	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
+		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: when(v.admin, v.uses.at(pos)), LeftNs: v.expires - time}
+		if v.by != nil {
+			open.By = v.by.Name
+		}
+		list = append(list, open)
+	}
+	slices.SortFunc(list, func(x, y chat.OpenInvite) int {
+		return cmp.Or(cmp.Compare(x.LeftNs, y.LeftNs), slices.Compare(x.Hash[:], y.Hash[:]))
+	})
+	return list
+}
+
+// searchScope is where the index is to look for a search.
+func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywhere bool, spans []chat.Span, code chat.Code) {
+	list := filter(m.rooms, func(v *Conversation) bool { return v.Private && v.readableBy(a, pos) })
+	if q.In != "" {
+		v, code := m.Find(a, parseWhere(q.In), pos)
+		if code != chat.OK {
+			return false, nil, when(code != chat.NoSuchMessage, code) // two who have said nothing yet
+		}
+		list = []*Conversation{v}
+	}
+	for _, v := range list {
+		spans = append(spans, chat.Span{Conversation: v.ID, First: v.FirstFor(a, pos)})
+	}
+	return q.In == "", spans, chat.OK
+}
+
+// hits gives those messages of an index's answer that an account may see at a moment. The index knows the log up to indexed.
+func (m *Model) hits(a *Account, q replica.Search, entries []uint64, indexed uint64, at moment) (hits []replica.Hit) {
+	pos := at.pos
+	for _, index := range entries {
+		said := m.MessageOf(index)
+		if said == nil {
+			continue
+		}
+		v := m.Conversation(said.Conversation)
+		switch msg := at.text(v, said); {
+		case !v.readableBy(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
+		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):
+		default:
+			hits = append(hits, replica.Hit{Message: msg, In: v.NameFor(a, pos), Author: m.authorName(msg.Author, pos)})
+		}
+	}
+	return hits
+}
+
+// MessageOf gives the message that an entry has made, or nil.
+func (m *Model) MessageOf(index uint64) *Message {
+	if e := m.entry(index); e != nil {
+		return e.message
+	}
+	return nil
+}
+
+func (m *Model) entry(index uint64) *entry {
+	if index-1 < uint64(len(m.entries)) {
+		return m.entries[index-1]
+	}
+	return nil
+}

@@ -1,0 +1,283 @@
+package chatmodel
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"parley/core/chat"
+	"parley/core/checksum"
+	"parley/sim/internal/coverage"
+)
+
+// Conversation is a room or a direct conversation.
+type Conversation struct {
+	ID       chat.ConversationID
+	Name     string // empty: it is a direct conversation
+	Private  bool
+	Creator  *Account // against whom a room counts; nil: it is the cluster's, or its creator left below level Teams
+	Messages []*Message
+	Members  []*Membership // present ones, by uid. A direct conversation keeps deleted accounts
+
+	key         string // the name in lower case
+	archived    uint64 // by this entry
+	edited      uint64 // by this entry for the first time
+	topic       past[string]
+	memberships []*Membership // former ones too
+	beforeMarks bool          // it has messages from before level Rooms
+}
+
+// Membership is one account's part in a conversation, from a join to its end.
+type Membership struct {
+	Account *Account
+	In      *Conversation
+	Joined  uint64 // the last number at the join
+
+	span
+	owner past[bool]
+	maker *Account // who joined or invited at level Teams
+
+	announced bool   // the feed has the join, or needs no word of it
+	fed       uint64 // the feed has the messages up to here, or will never get them
+	delivered uint64 // of a direct conversation: the devices have the messages up to here
+	readMark
+}
+
+// Message is a message with its first text, and all later ones.
+type Message struct {
+	chat.Message
+	Edits []Edit
+}
+
+// Edit is an edit, or with an empty Body the taking back.
+type Edit struct {
+	Index uint64
+	Body  string
+}
+
+// At gives the message with the text that it has at a position.
+func (msg *Message) At(pos uint64) chat.Message {
+	shown := msg.Message
+	for _, e := range msg.Edits {
+		if e.Index <= pos {
+			shown.Body, shown.Edited = e.Body, e.Index
+		}
+	}
+	return shown
+}
+
+// Conversations lists all that ever were, by id.
+func (m *Model) Conversations() []*Conversation { return m.conversations }
+
+// Conversation finds one by its id, or gives nil.
+func (m *Model) Conversation(id chat.ConversationID) *Conversation {
+	if i, found := slices.BinarySearchFunc(m.conversations, id, func(v *Conversation, id chat.ConversationID) int { return cmp.Compare(v.ID, id) }); found {
+		return m.conversations[i]
+	}
+	return nil
+}
+
+// IsDirect says that the conversation is no room.
+func (v *Conversation) IsDirect() bool { return v.Name == "" }
+
+func (v *Conversation) exists(pos uint64) bool { return v != nil && uint64(v.ID) <= pos }
+
+// Last is the number of the last message.
+func (v *Conversation) Last() uint64 { return uint64(len(v.Messages)) }
+
+func (v *Conversation) lastAt(pos uint64) uint64 {
+	n := v.Last()
+	for n > 0 && v.Messages[n-1].Index > pos {
+		n--
+	}
+	return n
+}
+
+// Member gives the membership that an account has at a position, or nil.
+func (v *Conversation) Member(a *Account, pos uint64) *Membership {
+	return first(v.memberships, func(member *Membership) bool { return member.Account == a && member.has(pos) })
+}
+
+// WasMember says that an account is or has been a member.
+func (v *Conversation) WasMember(a *Account) bool {
+	return first(v.memberships, func(member *Membership) bool { return member.Account == a }) != nil
+}
+
+// Owner says that the member is an owner.
+func (member *Membership) Owner() bool { return member.owner.now() }
+
+// Partner is the other account in a direct conversation, or a itself if it talks to itself.
+func (v *Conversation) Partner(a *Account) *Account {
+	if v.Members[0].Account == a {
+		return v.Members[len(v.Members)-1].Account
+	}
+	return v.Members[0].Account
+}
+
+// pair gives the uids of a direct conversation.
+func (v *Conversation) pair() [2]chat.UID {
+	return [2]chat.UID{v.Members[0].Account.UID, v.Members[len(v.Members)-1].Account.UID}
+}
+
+// readableBy is the rule of who may see a conversation at all.
+func (v *Conversation) readableBy(a *Account, pos uint64) bool {
+	return v.exists(pos) && (!v.IsDirect() && !v.Private || v.Member(a, pos) != nil)
+}
+
+// FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join.
+func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
+	if !v.Private {
+		return 1
+	}
+	if member := v.Member(a, pos); member != nil {
+		return member.Joined + 1
+	}
+	return v.lastAt(pos) + 1
+}
+
+// direct finds the conversation of two accounts, or gives nil.
+func direct(a, b *Account, pos uint64) *Conversation {
+	return first(a.directs, func(v *Conversation) bool { return v.exists(pos) && v.Partner(a) == b })
+}
+
+// Find looks up a conversation for a reader. What it may not read is refused like what is not there.
+func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
+	if w.ID == 0 && !isRoomName(w.Name) {
+		partner := m.Named(w.Name, pos)
+		if partner == nil || reader == nil {
+			return nil, chat.NoSuchUser
+		}
+		v := direct(reader, partner, pos)
+		return v, when(v == nil, chat.NoSuchMessage)
+	}
+	v := m.Conversation(w.ID)
+	if w.ID == 0 {
+		v = m.room(w, pos)
+	}
+	if !v.readableBy(reader, pos) {
+		return nil, chat.NoSuchRoom
+	}
+	return v, chat.OK
+}
+
+// membership is Find for commands that only members may give.
+func (m *Model) membership(a *Account, w chat.Where) (*Membership, chat.Code) {
+	v, code := m.Find(a, w, Now)
+	if code != chat.OK {
+		return nil, code
+	}
+	member := v.Member(a, Now)
+	return member, when(member == nil, chat.NotMember)
+}
+
+func (m *Model) admit(v *Conversation, a *Account) *Membership {
+	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index}, announced: true, fed: v.Last()}
+	member.read = v.Last()
+	m.recount(member)
+	v.memberships, v.Members = append(v.memberships, member), append(slices.Clip(v.Members), member)
+	slices.SortFunc(v.Members, func(x, y *Membership) int { return cmp.Compare(x.Account.UID, y.Account.UID) })
+	if v.IsDirect() {
+		a.directs = append(a.directs, v)
+	} else {
+		a.rooms = append(a.rooms, member)
+		slices.SortFunc(a.rooms, func(x, y *Membership) int { return cmp.Compare(x.In.ID, y.In.ID) })
+	}
+	return member
+}
+
+// write appends a message, and gives the result of a send.
+func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Result {
+	if v.Last() > 0 {
+		msg.Chain = v.Messages[v.Last()-1].Chain
+	}
+	msg.Index, msg.Time, msg.Date = m.at.Index, m.at.Time, m.at.Date
+	msg.Conversation, msg.Seq, msg.Author = v.ID, v.Last()+1, by.UID
+	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
+	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
+	m.want.message = &Message{Message: msg}
+	v.Messages = append(v.Messages, m.want.message)
+	if member := v.Member(by, Now); member != nil && m.Level() >= chat.Rooms {
+		m.wrote(member)
+	}
+	m.countChanged(by, v.ID)
+	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: msg.Date, Chain: msg.Chain, Sent: true}
+}
+
+func isText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
+
+func (m *Model) refuseBody(body string) chat.Code {
+	return cmp.Or(when(body == "", chat.Empty), when(!isText(body), chat.BadText), when(len(body) > m.settings.maxBody, chat.TooLarge))
+}
+
+func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
+	to := m.Named(c.To, Now)
+	switch {
+	case to == nil:
+		return refusal(chat.NoSuchUser)
+	case c.ToUID != 0 && c.ToUID != to.UID:
+		return chat.Result{Code: chat.Recreated, Recreated: to.recreated}
+	case by.Blocks(to, Now):
+		return refusal(chat.Blocked)
+	case m.refuseBody(c.Body) != chat.OK:
+		return refusal(m.refuseBody(c.Body))
+	}
+	v := direct(by, to, Now)
+	switch {
+	case m.at.Level >= chat.InboxIsKept && c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last()):
+		return refusal(chat.NoSuchMessage)
+	case to.Waiting() >= m.placesFor(v, to):
+		return refusal(chat.QueueFull)
+	case v == nil:
+		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
+		m.conversations = append(m.conversations, v)
+		for _, a := range slices.Compact([]*Account{by, to}) {
+			m.admit(v, a)
+		}
+	}
+	r := m.write(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo})
+	m.tellDirect(v, by, to)
+	r.Members, r.Sent = v.pair(), to.leaseHolder() != nil
+	r.Recreated = when(r.Seq == 1, cmp.Or(to.recreated, by.recreated))
+	return r
+}
+
+// revise edits a message, or takes it back. The leader has read it as evidence.
+func (m *Model) revise(by *Account, c chat.Edit, unsend bool, evidence *chat.Message) chat.Result {
+	member, code := m.membership(by, c.In)
+	if code != chat.OK {
+		return refusal(code)
+	}
+	v := member.In
+	switch {
+	case !unsend && v.archived != 0:
+		return refusal(chat.NoSuchRoom)
+	case !unsend && v.IsDirect() && by.Blocks(v.Partner(by), Now):
+		return refusal(chat.Blocked)
+	case !unsend && m.refuseBody(c.Body) != chat.OK:
+		return refusal(m.refuseBody(c.Body))
+	case c.Seq < v.FirstFor(by, Now) || c.Seq > v.Last():
+		return refusal(chat.NoSuchMessage)
+	}
+	msg := v.Messages[c.Seq-1]
+	switch {
+	case evidence == nil || evidence.Conversation != v.ID || evidence.Seq != c.Seq:
+		m.want.knowable = max(msg.Index, member.since)
+		return refusal(chat.Retry)
+	case msg.Author != by.UID || msg.Notice:
+		return refusal(chat.NotAllowed)
+	case m.at.Time-msg.Time >= day:
+		m.observer.Met(coverage.EditTooLate)
+		return refusal(chat.TooLate)
+	case msg.At(Now).Body == "":
+		m.observer.Met(coverage.EditOfUnsent)
+		return refusal(chat.Unsent)
+	}
+	msg.Edits, v.edited = append(msg.Edits, Edit{m.at.Index, c.Body}), cmp.Or(v.edited, m.at.Index)
+	if !v.IsDirect() && (unsend || m.at.Level >= chat.Teams) {
+		m.countMentions(v, by, msg.Seq, c.Body)
+	}
+	m.tellEdit(v, by, msg)
+	return chat.Result{Conversation: v.ID, Seq: c.Seq, Date: m.at.Date}
+}

@@ -1,0 +1,200 @@
+package chatmodel
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Spans of cluster time.
+const (
+	hour = int64(time.Hour)
+	day  = 24 * hour
+)
+
+// Device is a device that has been open.
+type Device struct {
+	ID      chat.DeviceID
+	Account *Account
+
+	span
+	login    past[login]
+	fenced   past[bool]
+	cursor   past[uint64] // under the policy multi
+	endings  []version[chat.Ending]
+	seen     int64 // cluster time of its last use, exact to an hour
+	leased   bool
+	leaseEnd int64
+}
+
+// login is what the last login has made of a device.
+type login struct {
+	epoch uint64
+	label string
+	date  int64
+}
+
+// Device finds an open device, or gives nil.
+func (m *Model) Device(id chat.DeviceID) *Device {
+	if d := m.devices[id]; d != nil && d.until == 0 {
+		return d
+	}
+	return nil
+}
+
+// MayRead says that the device is open and not fenced at a position. It may be nil.
+func (d *Device) MayRead(pos uint64) bool { return d != nil && d.has(pos) && !d.fenced.at(pos) }
+
+// cursorOf is how far a device has acknowledged. Under the policy exclusive all devices have the account's cursor.
+func (m *Model) cursorOf(d *Device, pos uint64) uint64 {
+	if m.settings.multi.at(pos) {
+		return d.cursor.at(pos)
+	}
+	return d.Account.cursor.at(pos)
+}
+
+func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
+	a := m.Named(c.Name, Now)
+	switch {
+	case a == nil:
+		return refusal(chat.NoSuchUser)
+	case d != nil && d.Account != a:
+		return refusal(chat.DeviceInUse)
+	case m.passwordChanged(e, a):
+		return refusal(chat.Retry)
+	case a.Suspended:
+		m.observer.Met(coverage.LoginSuspended)
+		return refusal(chat.Suspended)
+	}
+	full := d == nil && len(a.Devices) >= m.settings.maxDevices
+	if full {
+		m.observer.Met(coverage.DeviceLimitMet)
+	}
+	if m.settings.multi.now() {
+		if full && !m.replaceUnused(a) {
+			return refusal(chat.TooManyDevices)
+		}
+	} else {
+		if holder := a.leaseHolder(); holder != nil && holder != d && !c.Takeover {
+			return chat.Result{Code: chat.LoggedInElsewhere, Label: holder.login.now().label, Since: holder.login.now().date}
+		}
+		if m.fence(a, d, c.Label); full {
+			m.closeDevice(slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.login.now().epoch, y.login.now().epoch) }), 0)
+		}
+	}
+	if d == nil {
+		m.openDevice(a, e.Device, c.Label)
+	} else {
+		d.login.set(m.at.Index, login{a.epoch, c.Label, m.at.Date})
+		d.fenced.set(m.at.Index, false)
+	}
+	return chat.Result{UID: a.UID, Epoch: a.epoch, Cursor: a.cursor.now(), Queued: a.Waiting()}
+}
+
+// replaceUnused closes the device that is unused the longest, if that is 30 days.
+func (m *Model) replaceUnused(a *Account) bool {
+	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.seen, y.seen) })
+	if m.at.Level < chat.Rooms || m.at.Time-d.seen < 30*day {
+		return false
+	}
+	m.observer.Met(coverage.UnusedDeviceReplaced)
+	m.closeDevice(d, chat.DeviceClosed)
+	return true
+}
+
+func (a *Account) leaseHolder() *Device {
+	return first(a.Devices, func(d *Device) bool { return d.leased })
+}
+
+// fence ends the feeds and leases of all devices but one, which may be nil.
+func (m *Model) fence(a *Account, but *Device, by string) {
+	a.epoch++
+	for _, d := range a.Devices {
+		if d != but {
+			m.endFeed(d, chat.TakenOver, by)
+			d.fenced.set(m.at.Index, true)
+			d.leased = false
+		}
+	}
+}
+
+func (m *Model) endFeed(d *Device, why chat.EndReason, by string) {
+	if !d.fenced.now() {
+		end := chat.Ending{Device: d.ID, Reason: why, By: by}
+		m.want.endings, d.endings = append(m.want.endings, end), append(d.endings, version[chat.Ending]{m.at.Index, end})
+	}
+}
+
+func (m *Model) openDevice(a *Account, id chat.DeviceID, label string) {
+	d := &Device{ID: id, Account: a, span: span{since: m.at.Index}, seen: m.at.Time}
+	d.login.set(m.at.Index, login{a.epoch, label, m.at.Date})
+	d.cursor.set(m.at.Index, a.cursor.now())
+	m.devices[id], a.Devices = d, append(a.Devices, d)
+	slices.SortFunc(a.Devices, func(x, y *Device) int { return bytes.Compare(x.ID[:], y.ID[:]) })
+}
+
+func (m *Model) closeDevice(d *Device, why chat.EndReason) {
+	m.endFeed(d, why, "")
+	d.until, d.leased = m.at.Index, false
+	d.Account.Devices = filter(d.Account.Devices, func(other *Device) bool { return other != d })
+	m.want.closed = append(m.want.closed, d.ID)
+	m.dropAcknowledged(d.Account)
+}
+
+// closeDevices closes all but one, which may be nil.
+func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
+	for _, d := range a.Devices {
+		if d != but {
+			m.closeDevice(d, why)
+		}
+	}
+}
+
+// renew notes that a device is in use.
+func (m *Model) renew(d *Device) {
+	if d.leaseEnd = m.at.Time + m.settings.lease; m.at.Time-d.seen >= hour {
+		d.seen = m.at.Time
+	}
+}
+
+func (m *Model) expire(c chat.Expire) {
+	for _, l := range c.Leases {
+		if d := m.Device(l.Device); d != nil && d.login.now().epoch == l.Epoch && d.leased && d.leaseEnd <= m.at.Time {
+			d.leased, m.want.lapsed = false, append(m.want.lapsed, d.ID)
+		}
+	}
+}
+
+func (m *Model) closeIdle(c chat.CloseIdle) {
+	for _, id := range c.Devices {
+		if d := m.Device(id); d != nil && m.at.Time-d.seen >= 90*day+hour {
+			m.observer.Met(coverage.IdleDeviceClosed)
+			m.closeDevice(d, chat.DeviceClosed)
+		}
+	}
+}
+
+// setPolicy changes the login policy. A device that was fenced must not come back without the password. Of several devices, none
+// is preferred.
+func (m *Model) setPolicy(multi bool) {
+	if multi == m.settings.multi.now() {
+		return
+	}
+	m.settings.multi.set(m.at.Index, multi)
+	for _, a := range m.accounts {
+		if !multi && len(a.Devices) > 1 {
+			m.fence(a, nil, "a change of the login policy")
+		}
+		for _, d := range a.Devices {
+			if multi && d.fenced.now() {
+				m.closeDevice(d, 0)
+			} else if multi {
+				d.cursor.set(m.at.Index, a.cursor.now())
+			}
+		}
+	}
+}

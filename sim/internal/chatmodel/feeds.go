@@ -1,0 +1,174 @@
+package chatmodel
+
+import (
+	"sort"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// feed is all events that an account ever had.
+type feed struct {
+	events  []chat.Event
+	cursor  past[uint64] // the furthest that a device has acknowledged
+	dropped past[uint64] // servers keep only the events after this one
+}
+
+// Waiting counts the events that no device has acknowledged.
+func (f *feed) Waiting() uint64 { return uint64(len(f.events)) - f.cursor.now() }
+
+// Length is the number of the last event at a position.
+func (f *feed) Length(pos uint64) uint64 {
+	return uint64(sort.Search(len(f.events), func(i int) bool { return f.events[i].Index > pos }))
+}
+
+// hasSpace says that a feed is not long: rooms and edits write into it.
+func (m *Model) hasSpace(a *Account) bool {
+	return a.Waiting() < 256 && 2*a.Waiting() < uint64(m.settings.maxQueue)
+}
+
+func (member *Membership) upToDate() bool { return member.announced && member.fed == member.In.Last() }
+
+func (m *Model) tell(a *Account, v *Conversation, kind chat.EventKind, from, to uint64) {
+	e := chat.Event{Account: a.UID, N: uint64(len(a.events)) + 1, Kind: kind, Index: m.at.Index, Conversation: v.ID, From: from, To: to}
+	if kind == chat.EditEvent {
+		e.Said = v.Messages[from-1].Index
+	}
+	a.events, m.want.events = append(a.events, e), append(m.want.events, e)
+}
+
+// placesFor is how much of the queue of an account a direct message in v may use. v is nil for the first message.
+func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
+	places := uint64(m.settings.maxQueue)
+	if v == nil || m.at.Level < chat.InboxIsKept {
+		return places
+	}
+	undelivered, share := v.Last()-v.Member(to, Now).delivered, max(places/2, 1000)
+	if undelivered > places/1000 {
+		places -= places / 10
+	}
+	if m.at.Level >= chat.Teams && m.settings.sendRate != 0 && undelivered >= share {
+		return min(places, share)
+	}
+	return places
+}
+
+// tellDirect tells both accounts of the last message. The author's own full queue holds it back, and a block drops it.
+func (m *Model) tellDirect(v *Conversation, by, to *Account) {
+	seq, author := v.Last(), v.Member(by, Now)
+	if m.at.Level >= chat.OwnIsDelivered && author.delivered == seq-1 {
+		author.delivered = seq
+	}
+	if by.Waiting() < uint64(m.settings.maxQueue) {
+		author.fed = seq
+		m.tell(by, v, chat.MessageEvent, seq, seq)
+	}
+	if to == by {
+		return
+	}
+	if v.Member(to, Now).fed = seq; !to.Blocks(by, Now) {
+		m.tell(to, v, chat.MessageEvent, seq, seq)
+	}
+}
+
+// tellEdit tells those who may read the message, unless their feed is long or they block its author in a direct conversation.
+func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
+	for _, member := range v.Members {
+		a := member.Account
+		due := member.upToDate() && msg.Seq >= v.FirstFor(a, Now)
+		if v.IsDirect() {
+			due = a.Lives() && !a.Blocks(by, Now)
+		}
+		if due && m.hasSpace(a) {
+			m.tell(a, v, chat.EditEvent, msg.Seq, msg.Seq)
+		}
+	}
+}
+
+// tellHeldBack gives a feed the join and the messages that it lacks.
+func (m *Model) tellHeldBack(member *Membership) {
+	a, v := member.Account, member.In
+	if !member.announced {
+		if member.since < m.at.Index {
+			m.observer.Met(coverage.RoomJoinDeferred)
+		}
+		m.tell(a, v, chat.JoinedEvent, member.Joined, member.Joined)
+	}
+	if member.fed < v.Last() {
+		if !v.IsDirect() {
+			m.observer.Met(coverage.RoomCatchUp)
+		}
+		m.tell(a, v, chat.CatchUpEvent, member.fed+1, v.Last())
+	}
+	member.announced, member.fed = true, v.Last()
+}
+
+// catchUp tells what was held back, as far as there is space: direct conversations first, older ones first.
+func (m *Model) catchUp(a *Account) {
+	for _, v := range a.directs {
+		if a.Waiting() < uint64(m.settings.maxQueue) {
+			m.tellHeldBack(v.Member(a, Now))
+		}
+	}
+	for _, member := range a.rooms {
+		if m.hasSpace(a) {
+			m.tellHeldBack(member)
+		}
+	}
+}
+
+// hear takes acknowledgements. It ignores those of a device that was fenced or has logged in since, and what does not exist.
+func (m *Model) hear(c chat.Heard) {
+	for _, item := range c.Items {
+		d := m.Device(item.Device)
+		if !d.MayRead(Now) || d.login.now().epoch != item.Epoch {
+			continue
+		}
+		a := d.Account
+		for _, mark := range item.Marks {
+			if v := m.Conversation(mark.Conversation); v.readableBy(a, Now) && v.IsDirect() {
+				member := v.Member(a, Now)
+				member.delivered = max(member.delivered, min(mark.Seq, v.Last()))
+			}
+		}
+		if n := min(item.Cursor, a.Length(Now)); n > m.cursorOf(d, Now) {
+			d.cursor.set(m.at.Index, n)
+			a.cursor.set(m.at.Index, max(n, a.cursor.now()))
+			m.dropAcknowledged(a)
+			m.catchUp(a)
+		}
+		m.renew(d)
+	}
+}
+
+// dropAcknowledged drops the events that all open devices have, 256 at a time.
+func (m *Model) dropAcknowledged(a *Account) {
+	all := a.cursor.now()
+	for _, d := range a.Devices {
+		all = min(all, m.cursorOf(d, Now))
+	}
+	a.dropped.set(m.at.Index, max(all/256*256, a.dropped.now()))
+}
+
+// Stored looks at an event that a server is about to store.
+func (m *Model) Stored(server string, e *chat.Event) {
+	if want := m.Event(e.Account, e.N); want == nil || *want != *e {
+		m.wrongEvent(server+" stores an event that the log has not made", e, want)
+	}
+}
+
+// Event gives one of a feed, or nil.
+func (m *Model) Event(uid chat.UID, n uint64) *chat.Event {
+	if a := m.Account(uid); a != nil && n-1 < uint64(len(a.events)) {
+		return &a.events[n-1]
+	}
+	return nil
+}
+
+func (m *Model) wrongEvent(rule string, got, want *chat.Event) {
+	expected, cause := "no event of that number", got.Index
+	if want != nil {
+		expected, cause = m.eventText(want), want.Index
+	}
+	m.broken(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got), "expected", expected)
+}

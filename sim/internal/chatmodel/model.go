@@ -1,0 +1,354 @@
+// Package chatmodel is the simulator's own idea of the chat, written from docs/chat.md, room-rules.md and limits.md. From core it
+// takes only types, and the checksum function.
+//
+// A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It
+// forgets nothing, so it can also say what an account may see at any position, and a Server holds each answer and event to that.
+//
+// To add a command, give it a case in execute. To add a query, give it a case in Model.expected.
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"parley/core/chat"
+	"parley/sim/plan"
+)
+
+// Now stands for the newest position.
+const Now = math.MaxUint64
+
+// Model is the chat at every position of one log.
+type Model struct {
+	observer Observer
+
+	level    past[uint8]
+	settings settings
+
+	accounts      []*Account // deleted ones too, by uid
+	devices       map[chat.DeviceID]*Device
+	invites       []*invite
+	conversations []*Conversation // by id
+	rooms         []*Conversation // those of them that are rooms
+	olderRooms    bool            // below level Teams somebody joined a room, or a creator left
+	commandLevel  uint8           // of the last command of a device: none of a lower level can follow
+	operatorSeq   uint64
+	warnings      map[string]string // the texts of open ones, by topic
+
+	entries []*entry // by index, from 1; nil: it has no command
+
+	// While an entry is applied:
+	at   chat.Stamp
+	want outcome
+}
+
+// An Observer hears what the model finds.
+type Observer interface {
+	// Broken says that a rule is broken. The first line of the text names the rule, and the others give the details.
+	Broken(checker, text string)
+	Met(plan.Mark)
+}
+
+// The names under which the model fails.
+const (
+	ofAccounts = "accounts" // the result of a command
+	ofFeed     = "feed"
+	ofAnswers  = "answers"
+)
+
+// New makes the model of a cluster that is founded with these settings.
+func New(founded chat.Settings, o Observer) *Model {
+	m := &Model{observer: o, settings: newSettings(founded), devices: map[chat.DeviceID]*Device{}, warnings: map[string]string{}}
+	m.level.set(0, chat.FirstLevel)
+	if founded.InviteOnly {
+		m.level.set(0, chat.Administrators)
+	}
+	return m
+}
+
+// Entry is a command of the committed log that is to run.
+type Entry struct {
+	chat.Stamp
+	Command  chat.Command
+	Numbered bool // it comes from Device; otherwise from the leader
+	Device   chat.DeviceID
+	Evidence chat.Evidence
+}
+
+// entry is what the model keeps of an Entry.
+type entry struct {
+	command chat.Command
+	caller  *Account // nil: the leader, or a stranger
+	result  chat.Result
+	message *Message // that it made
+	changed []counter
+	// knowable is set if the result is E_RETRY for lack of evidence. A leader that had applied this entry could have had it.
+	knowable uint64
+}
+
+// counter names the unread count of an account in a conversation.
+type counter struct {
+	account      *Account
+	conversation chat.ConversationID
+}
+
+// outcome is what an entry must come to.
+type outcome struct {
+	*entry
+	events  []chat.Event
+	endings []chat.Ending
+	closed  []chat.DeviceID
+	lapsed  []chat.DeviceID
+}
+
+// Apply takes the next entry that runs, and what core has made of it.
+func (m *Model) Apply(e *Entry, got *chat.Outcome) {
+	w := &m.want
+	m.at, *w = e.Stamp, outcome{&entry{command: e.Command}, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0]}
+	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
+	if e.Numbered {
+		m.commandLevel = e.Level
+		w.result = m.fromDevice(e, got)
+	} else {
+		w.result = m.execute(e, nil, e.Command, got)
+	}
+	for i := range w.events {
+		m.countChanged(m.Account(w.events[i].Account), w.events[i].Conversation)
+	}
+	m.compare(got)
+}
+
+// fromDevice is steps 5 to 7 of the preamble.
+func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
+	d := m.Device(e.Device)
+	_, login := e.Command.(chat.Login)
+	_, logout := e.Command.(chat.Logout)
+	if d != nil {
+		m.want.caller = d.Account
+	}
+	switch {
+	case d != nil && d.fenced.now() && !login && !logout:
+		return refusal(chat.Fenced)
+	case forAdministrators(e.Command) && !d.Account.Admin():
+		r = refusal(chat.NotAdmin)
+	default:
+		r = m.withinDay(d, e.Command, func() chat.Result { return m.execute(e, d, e.Command, got) })
+	}
+	if d = m.Device(e.Device); d != nil && !d.fenced.now() && (!login || r.Code == chat.OK) {
+		d.leased = true
+		m.renew(d)
+	}
+	return r
+}
+
+func forAdministrators(cmd chat.Command) bool {
+	switch cmd.(type) {
+	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms:
+		return true
+	}
+	return false
+}
+
+// execute runs a command of a device. d is nil for a first contact, an operator and the leader.
+func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome) chat.Result {
+	by := m.want.caller
+	switch c := cmd.(type) {
+	case chat.Void:
+	case chat.Signup:
+		return m.signup(e, d, c)
+	case chat.Login:
+		return m.login(e, d, c)
+	case chat.Logout:
+		m.closeDevice(d, chat.LoggedOut)
+	case chat.Passwd:
+		return m.passwd(e, d, c)
+	case chat.DeleteAccount:
+		if m.passwordChanged(e, by) {
+			return refusal(chat.Retry)
+		}
+		return m.deleteAccount(by)
+	case chat.Send:
+		if m.at.Level >= chat.Rooms && isRoomName(c.To) {
+			return m.sendToRoom(by, c)
+		}
+		return m.sendDirect(by, c)
+	case chat.Block:
+		return m.block(by, c)
+	case chat.Unblock:
+		return m.unblock(by, c)
+	case chat.ChangeRoom:
+		return m.changeRoom(by, c)
+	case chat.Edit:
+		return m.revise(by, c, false, e.Evidence.Message)
+	case chat.Unsend:
+		return m.revise(by, chat.Edit{In: c.In, Seq: c.Seq}, true, e.Evidence.Message)
+	case chat.MarkRead:
+		return m.markRead(by, c, e.Evidence.Own, got.Result.Code == chat.Retry)
+	case chat.CleanRooms:
+		return m.cleanRooms(c)
+	case chat.LeaveRooms:
+		return m.leaveRooms(by, c)
+	case chat.CreateInvite:
+		return m.createInvite(by, c)
+	case chat.RevokeInvite:
+		m.endInvites(func(v *invite) bool { return v.hash == c.Hash })
+	case chat.SetRole:
+		return m.manage(by, c.Name, func(a *Account) { m.setRole(a, c.Admin) })
+	case chat.Suspend:
+		return m.manage(by, c.Name, m.suspend)
+	case chat.Resume:
+		return m.manage(by, c.Name, func(a *Account) { a.Suspended = false })
+	case chat.ResetPassword:
+		return m.manage(by, c.Name, m.resetPassword)
+	case chat.SetPassword:
+		return m.manage(by, c.Name, m.resetPassword)
+	case chat.DeleteUser:
+		return m.deleteUser(c)
+	case chat.Set:
+		return m.set(c)
+	case chat.Warn:
+		return m.warn(c)
+	case chat.SetDomain, chat.BeginOrder, chat.UpdateOrder, chat.RenewCertificates: // the checker "certificates" has their rules
+		return got.Result
+	case chat.ByOperator:
+		if c.Seq != m.operatorSeq+1 {
+			return refusal(chat.Retry)
+		}
+		m.operatorSeq++
+		return m.execute(e, nil, c.Command, got)
+	case chat.Raise:
+		m.raise(c.Level)
+	case chat.Heard:
+		m.hear(c)
+	case chat.Expire:
+		m.expire(c)
+	case chat.CloseIdle:
+		m.closeIdle(c)
+	default:
+		m.observer.Broken(ofAccounts, fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/model.go", cmd))
+	}
+	return chat.Result{}
+}
+
+func refusal(code chat.Code) chat.Result { return chat.Result{Code: code} }
+
+// Level is the feature level in force.
+func (m *Model) Level() uint8 { return m.level.now() }
+
+func (m *Model) raise(level uint8) {
+	if m.Level() < chat.Rooms && level >= chat.Rooms {
+		m.beginRooms()
+	}
+	m.level.set(m.at.Index, max(level, m.Level()))
+}
+
+// compare demands that core has come to the same outcome.
+func (m *Model) compare(got *chat.Outcome) {
+	w := &m.want
+	differs := func(checker string, rule, is, want string) {
+		m.broken(checker, rule, "entry", m.entryText(m.at.Index), "got", is, "expected", want)
+	}
+	var message chat.Message
+	if w.message != nil {
+		message = w.message.Message
+	}
+	switch said := cmp.Or(got.Message, &chat.Message{}); {
+	case got.Result.Code != w.result.Code:
+		differs(ofAccounts, "a command is refused or allowed against the rules", m.resultText(got.Result), m.resultText(w.result))
+	case *said != message:
+		differs(ofFeed, "an entry writes another message than it should", m.messageText(said), m.messageText(&message))
+	case got.Result != w.result:
+		differs(ofAccounts, "a command has a wrong result", m.resultText(got.Result), m.resultText(w.result))
+	case !sameItems(got.Closed, w.closed) || !sameItems(got.Lapsed, w.lapsed) || !sameItems(got.Endings, w.endings):
+		differs(ofAccounts, "an entry ends other devices, leases or feeds than it should",
+			m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings))
+	case !slices.Equal(got.Events, w.events):
+		m.compareEvents(got.Events)
+	}
+}
+
+func sameItems[T comparable](a, b []T) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(b, func(item T) bool { return !slices.Contains(a, item) })
+}
+
+// compareEvents looks at each feed alone: the order between feeds is free.
+func (m *Model) compareEvents(got []chat.Event) {
+	for _, e := range slices.Concat(m.want.events, got) {
+		ofOthers := func(other chat.Event) bool { return other.Account != e.Account }
+		is, want := slices.DeleteFunc(slices.Clone(got), ofOthers), slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
+		if !slices.Equal(is, want) {
+			m.broken(ofFeed, "an entry gives a feed other events than it should", "entry", m.entryText(m.at.Index),
+				"feed", m.feedText(e.Account), "got", m.eventsText(is), "expected", m.eventsText(want))
+			return
+		}
+	}
+}
+
+// past is a value with all that it has been.
+type past[T comparable] []version[T]
+
+type version[T comparable] struct {
+	since uint64
+	value T
+}
+
+// at gives the value when the log is applied up to pos: the zero value before the first set.
+func (p past[T]) at(pos uint64) (value T) {
+	for i := len(p) - 1; i >= 0; i-- {
+		if p[i].since <= pos {
+			return p[i].value
+		}
+	}
+	return value
+}
+
+func (p past[T]) now() T { return p.at(Now) }
+
+func (p *past[T]) set(pos uint64, value T) {
+	if p.now() != value {
+		*p = append(*p, version[T]{pos, value})
+	}
+}
+
+// changed is the position of the last change.
+func (p past[T]) changed() uint64 {
+	if len(p) == 0 {
+		return 0
+	}
+	return p[len(p)-1].since
+}
+
+// span is from which entry to which something exists.
+type span struct {
+	since uint64
+	until uint64 // 0: it still does
+}
+
+func (s span) has(pos uint64) bool { return s.since <= pos && (s.until == 0 || pos < s.until) }
+
+func first[T any](list []*T, fits func(*T) bool) *T {
+	if i := slices.IndexFunc(list, fits); i >= 0 {
+		return list[i]
+	}
+	return nil
+}
+
+func filter[T any](list []*T, fits func(*T) bool) (kept []*T) {
+	for _, item := range list {
+		if fits(item) {
+			kept = append(kept, item)
+		}
+	}
+	return kept
+}
+
+func count[T any](list []T, fits func(T) bool) (n int) {
+	for _, item := range list {
+		if fits(item) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,102 @@
+package chatmodel_test
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/plan"
+)
+
+// log runs commands on core and on the model, and keeps the first failure.
+type log struct {
+	state   *chat.State
+	model   *chatmodel.Model
+	last    uint64
+	said    chat.Message // the last message
+	failure string
+}
+
+func (l *log) Broken(_, text string) { l.failure = cmp.Or(l.failure, text) }
+func (l *log) Met(plan.Mark)         {}
+
+var ann, bob, ops = chat.DeviceID{1}, chat.DeviceID{2}, chat.Where{Name: "#ops"}
+
+// run lets spoil, unless it is nil, change what core has made of the command.
+func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome)) {
+	l.last++
+	e := chatmodel.Entry{Stamp: chat.Stamp{Index: l.last, Level: chat.Teams}, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
+	var out chat.Outcome
+	if e.Evidence.Message = &l.said; e.Numbered {
+		l.state.Apply(e.Stamp, by, cmd, e.Evidence, &out)
+	} else {
+		l.state.ApplyInternal(e.Stamp, cmd, &out)
+	}
+	if l.said = *cmp.Or(out.Message, &l.said); spoil != nil {
+		spoil(&out)
+	}
+	l.model.Apply(&e, &out)
+}
+
+// inPrivateRoom has ann write "first" to bob in a private room, as message 2 and entry 6.
+func inPrivateRoom() *log {
+	l := &log{state: chat.New(chat.DefaultSettings())}
+	l.model = chatmodel.New(chat.DefaultSettings(), l)
+	l.run(chat.DeviceID{}, chat.Raise{Level: chat.Teams}, nil)
+	l.run(ann, chat.Signup{Name: "ann"}, nil)
+	l.run(bob, chat.Signup{Name: "bob"}, nil)
+	l.run(ann, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, nil)
+	l.run(ann, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, nil)
+	l.run(ann, chat.Send{To: "#ops", Body: "first"}, nil)
+	return l
+}
+
+func (l *log) want(t *testing.T, words ...string) {
+	t.Helper()
+	if len(words) == 0 && l.failure != "" {
+		t.Errorf("a false alarm: %s", l.failure)
+	}
+	for _, w := range words {
+		if !strings.Contains(l.failure, w) {
+			t.Errorf("want %q in the failure:\n%s", w, l.failure)
+		}
+	}
+}
+
+// A missing event is reported with the command of its entry, and with the event in words.
+func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
+	l := inPrivateRoom()
+	l.run(bob, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}, func(out *chat.Outcome) { out.Events = nil })
+	l.want(t, `7 by bob (account 3) at level 7: leave "#ops"`, "got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
+}
+
+// A member's feed must have the present text of a message, and a former member's the first one.
+func TestFeedShowsEditsToMembersOnly(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		for _, showsEdit := range []bool{false, true} {
+			l := inPrivateRoom()
+			if removed {
+				l.run(ann, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, nil)
+			}
+			l.run(ann, chat.Edit{In: ops, Seq: 2, Body: "second"}, nil)
+			if showsEdit {
+				l.said.Body, l.said.Edited = "second", l.last
+			}
+			out := replica.Output{
+				Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 1, Pos: replica.Pos{Index: 6}}},
+				Pushes:   []replica.Push{{Event: *l.model.Event(3, 2), Pos: replica.Pos{Index: 6}, Message: &l.said, Room: "#ops", Author: "ann"}},
+			}
+			server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 1, Rooms: true}, &out, l.last)
+			if removed == showsEdit {
+				l.want(t, "n1 shows an account another event or text than it may see", `change message 2 of "#ops" to "second"`)
+			} else {
+				l.want(t)
+			}
+		}
+	}
+}

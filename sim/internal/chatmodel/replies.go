@@ -1,0 +1,254 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/coverage"
+)
+
+// Call is a call as it came to a server.
+type Call struct {
+	*replica.Call
+	Applied uint64 // by that server then
+	Told    uint64 // the latest entry of which anybody had heard by then
+	Only    bool   // no other attempt can have brought its command into the log
+}
+
+// Replied looks at a reply of the present step.
+func (s *Server) Replied(c Call, r *replica.Reply) {
+	switch {
+	case r.Class != session.Applied && r.Class != session.Rejected:
+	case c.Command != nil:
+		s.result(c, r)
+	case c.Device != session.DeviceID{}:
+		s.answer(c, r)
+	}
+}
+
+// result demands the result of the entry that a reply names. That it names the right one is for the checker of sessions.
+func (s *Server) result(c Call, r *replica.Reply) {
+	m, index := s.model, uint64(r.Pos.Index)
+	e := m.entry(index)
+	if e == nil || r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
+		return
+	}
+	wrong := func(rule, got, want string) {
+		m.broken(ofAnswers, s.name+" "+rule, "entry", m.entryText(index), "got", got, "expected", want)
+	}
+	// The first message has a warning about the partner. Only an older server, or one that does not know the device any more, repeats
+	// a recorded one about the sender.
+	want := e.result
+	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; want.Recreated != 0 && want.Seq != 0 && !s.older &&
+		(d.has(s.applied) || r.Result != want) {
+		want.Recreated = warning(v, e.caller)
+	}
+	name := func(pos uint64) string { return when(r.Code == "" || r.Name != "", m.respelled(c.Command, pos)) }
+	switch {
+	case r.Result != want:
+		wrong("answers a command with another result than its entry has", m.resultText(r.Result), m.resultText(want))
+	case e.knowable != 0 && e.knowable <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
+		wrong("asks for a retry, though it knew all that it needed when the call came", r.Code, "a result")
+	case !s.sometime(0, func(pos uint64) bool { return r.Name == name(pos) }):
+		wrong("tells a wrong spelling of a name", fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied)))
+	}
+}
+
+// warning is the date of which the first message of a direct conversation warns an account.
+func warning(v *Conversation, a *Account) int64 {
+	return when(v.Partner(a) != a, v.Partner(a).recreated)
+}
+
+// respelled is the name of the account that a command names, if the command spells it otherwise.
+func (m *Model) respelled(cmd chat.Command, pos uint64) string {
+	asked := ""
+	switch c := cmd.(type) {
+	case chat.Send:
+		asked = c.To
+	case chat.Login:
+		asked = c.Name
+	}
+	if a := m.Named(asked, pos); a != nil && a.Name != asked {
+		return a.Name
+	}
+	return ""
+}
+
+// answer demands exactly what the device may see at the position that the reply names.
+func (s *Server) answer(c Call, r *replica.Reply) {
+	m, pos := s.model, uint64(r.Pos.Index)
+	d := m.devices[chat.DeviceID(c.Device)]
+	wrong := func(rule, got, want string) {
+		m.broken(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
+	}
+	switch c.Query.(type) {
+	case replica.Barrier, replica.Require, replica.Operate, replica.Change: // they need no device
+		return
+	}
+	if !d.MayRead(pos) {
+		if r.Code != string(chat.Fenced) || d == nil || !d.has(pos) {
+			wrong("serves a device that is closed or fenced", cmp.Or(r.Code, "an answer"), "a refusal of the device")
+		}
+		return
+	}
+	want, known := m.expected(d, c.Query, pos)
+	switch q := c.Query.(type) {
+	case replica.Search:
+		_, _, want.code = m.searchScope(d.Account, q, pos)
+	case replica.ListInvites:
+		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
+	default:
+		if !known {
+			m.observer.Broken(ofAnswers, fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/answers.go", q))
+		}
+	}
+	if r.Code != string(want.code) {
+		wrong("refuses or answers a query against the rules", cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer"))
+	} else if diff := s.difference(d, c, r, &want); diff != nil {
+		wrong("shows an account something else than it may see", diff.got, diff.want)
+	}
+}
+
+// A difference is the first thing in which an answer is wrong.
+type difference struct{ got, want string }
+
+func differ[T comparable](got, want T, text func(*T) string) *difference {
+	if got == want {
+		return nil
+	}
+	a, b := got, want // only now do they go to the heap
+	return &difference{text(&a), text(&b)}
+}
+
+func listsDiffer[T comparable](got, want []T, text func(*T) string) *difference {
+	i := 0
+	for i < len(got) && i < len(want) && got[i] == want[i] {
+		i++
+	}
+	item := func(list []T) string {
+		if i == len(list) {
+			return fmt.Sprintf("the end, after %d items", i)
+		}
+		return fmt.Sprintf("item %d of %d: %s", i+1, len(list), text(&list[i]))
+	}
+	if i == len(got) && i == len(want) {
+		return nil
+	}
+	return &difference{item(got), item(want)}
+}
+
+func fields[T any](v *T) string { return fmt.Sprintf("%+v", *v) }
+
+func moreText(more *bool) string { return fmt.Sprint("more follows: ", *more) }
+
+func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *difference {
+	m := s.model
+	_, searches := c.Query.(replica.Search)
+	_, invites := c.Query.(replica.ListInvites)
+	switch granted := want.code == chat.OK; {
+	case (r.Class == session.Applied) != granted, (r.Found != nil) != (searches && granted), (r.Invites != nil) != (invites && granted),
+		(r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
+		(r.Listing == nil) != (want.listing == nil), (r.Identity == nil) != (want.identity == nil):
+		return &difference{"another kind of answer", "the one that belongs to the query"}
+	case r.Page != nil:
+		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
+	case r.Identity != nil:
+		i := r.Identity
+		return differ(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin}, *want.identity, fields)
+	case r.Listing != nil:
+		return cmp.Or(listsDiffer(r.Listing.Conversations, want.listing.Conversations, m.summaryText),
+			listsDiffer(r.Listing.Members, want.listing.Members, fields), differ(r.Listing.More, want.listing.More, moreText))
+	case r.Thread != nil:
+		return s.threadDifference(d.Account, c, r, want.thread)
+	case r.Found != nil:
+		return s.foundDifference(d, c.Query.(replica.Search), r)
+	case r.Invites != nil:
+		return m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index))
+	}
+	return nil
+}
+
+func (s *Server) threadDifference(a *Account, c Call, r *replica.Reply, want *replica.Thread) *difference {
+	type head struct {
+		Conversation chat.ConversationID
+		Members      [2]chat.UID
+		Names        [2]string
+		Room         string
+		First, Last  uint64
+	}
+	headOf := func(t *replica.Thread) head { return head{t.Conversation, t.Members, t.Names, t.Room, t.First, t.Last} }
+	m, t, pos := s.model, r.Thread, uint64(r.Pos.Index)
+	if diff := cmp.Or(listsDiffer(t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields)); diff != nil {
+		return diff
+	}
+	// Names are added when the messages have been read.
+	diff := s.leastDifference(pos, func(pos uint64) *difference {
+		var authors []string
+		for _, msg := range when(t.Room != "", t.Messages) {
+			authors = append(authors, m.authorName(msg.Author, pos))
+		}
+		return listsDiffer(t.Authors, authors, fields)
+	})
+	// A page that an edit overtakes moves to a later position, and keeps its warning.
+	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
+	for at := pos; !m.warnsOf(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
+		if !overtaken || at <= c.Applied {
+			return &difference{fmt.Sprintf("a warning of a namesake: %t", t.Namesake != 0), "a warning exactly until the older account writes"}
+		}
+	}
+	return diff
+}
+
+// invitesDifference takes the server's cluster time from the list: it runs on between entries. An empty list can only be
+// compared with the invites that outlast the longest leap of a clock.
+func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64) *difference {
+	time := m.at.Time + 100*day
+	for _, v := range m.invites {
+		if len(got) > 0 && v.hash == got[0].Hash && v.uses.at(pos) > 0 {
+			time = v.expires - got[0].LeftNs
+		}
+	}
+	return listsDiffer(got, m.openInvites(pos, time), fields)
+}
+
+// search is one that has asked the index. Searches are told apart by their words.
+type search struct {
+	replica.Match
+	replica.Matched
+}
+
+// foundDifference compares the hits with the messages that the index has named and that the account may see when the reply leaves.
+func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) *difference {
+	m, pos := s.model, uint64(r.Pos.Index)
+	i := slices.IndexFunc(s.searches, func(x *search) bool { return x.Words == q.Words })
+	if i < 0 {
+		return &difference{"hits", "a question to the index first"}
+	}
+	x := s.searches[i]
+	s.searches = slices.Delete(s.searches, i, i+1)
+	type scope struct {
+		Account                chat.UID
+		Before, Next, UpToDate uint64
+	}
+	everywhere, spans, _ := m.searchScope(d.Account, q, pos)
+	entries, more := pageOf(x.Entries, q.Limit, 20, 100)
+	want := scope{Account: when(everywhere, d.Account.UID), Before: min(cmp.Or(q.Before, Now), pos+1), UpToDate: min(uint64(x.Indexed), pos)}
+	if more {
+		want.Next = entries[len(entries)-1]
+	}
+	if len(r.Found.Hits) > 0 {
+		m.observer.Met(coverage.SearchHit)
+	}
+	return cmp.Or(listsDiffer(x.Spans, spans, fields), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
+		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields),
+		s.atSomeMoment(pos, func(at moment) *difference {
+			if !d.MayRead(at.pos) {
+				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}
+			}
+			return listsDiffer(r.Found.Hits, m.hits(d.Account, q, entries, uint64(x.Indexed), at), m.hitText)
+		}))
+}

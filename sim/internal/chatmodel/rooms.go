@@ -1,0 +1,341 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+const general = "#general"
+
+// The notices that tell who made a room whose creator is not stored.
+const (
+	createdNotice  = "created the room"
+	archivedNotice = "archived the room"
+)
+
+func isRoomName(name string) bool { return strings.HasPrefix(name, "#") }
+
+// IsGeneral says that the room has the name of the one that new accounts join.
+func (v *Conversation) IsGeneral() bool { return v.key == general }
+
+// ofCluster says that the room counts against no account.
+func (v *Conversation) ofCluster() bool { return v.IsGeneral() || v.key == warningRoom }
+
+// Active says that the conversation is a room, and not archived at a position.
+func (v *Conversation) Active(pos uint64) bool {
+	return !v.IsDirect() && span{uint64(v.ID), v.archived}.has(pos)
+}
+
+// ManagedBy says that an account is an owner at a position, or an administrator while the room has no owner.
+func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
+	owners := filter(v.memberships, func(member *Membership) bool { return member.has(pos) && member.owner.at(pos) })
+	return len(owners) == 0 && a.admin.at(pos) || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
+}
+
+// KnowsMakers says that servers know who made each room and membership, now and from now on. Below level Teams they do not.
+func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.olderRooms }
+
+// inviter is who made the membership for its member, or nil if nobody is known to have.
+func (member *Membership) inviter() *Account {
+	return when(member.maker != member.Account, member.maker)
+}
+
+// room finds a room at a position, whoever may see it. Only an active one has a name.
+func (m *Model) room(w chat.Where, pos uint64) *Conversation {
+	if w.ID != 0 {
+		v := m.Conversation(w.ID)
+		return when(v.exists(pos) && !v.IsDirect(), v)
+	}
+	key := lower(w.Name)
+	return first(m.rooms, func(v *Conversation) bool { return v.key == key && v.Active(pos) })
+}
+
+func (m *Model) openRoom(name string, private bool) *Conversation {
+	v := &Conversation{ID: chat.ConversationID(m.at.Index), Name: name, key: lower(name), Private: private}
+	m.conversations, m.rooms = append(m.conversations, v), append(m.rooms, v)
+	return v
+}
+
+// beginRooms puts level Rooms in force. What was said so far counts as read.
+func (m *Model) beginRooms() {
+	for _, v := range m.conversations {
+		v.beforeMarks = true
+		for _, member := range v.Members {
+			member.read = v.Last()
+			m.recount(member)
+		}
+	}
+	m.openRoom(general, false)
+	for _, a := range filter(m.accounts, (*Account).Lives) {
+		m.joinGeneral(a)
+	}
+}
+
+func (m *Model) joinGeneral(a *Account) {
+	v := m.room(chat.Where{Name: general}, Now)
+	full := func(limit string) bool { return m.settings.reached(limit, m.Usage(limit, a, a, v)) }
+	if v != nil && !v.Private && !full("max-members") && !full("cluster-memberships") {
+		m.admit(v, a)
+	}
+}
+
+func (m *Model) sendToRoom(by *Account, c chat.Send) chat.Result {
+	v := m.room(chat.Where{Name: c.To}, Now)
+	switch {
+	case !v.readableBy(by, Now), c.ToUID != 0 && uint64(c.ToUID) != uint64(v.ID):
+		return refusal(chat.NoSuchRoom)
+	case v.Member(by, Now) == nil:
+		return refusal(chat.NotMember)
+	case m.refuseBody(c.Body) != chat.OK:
+		return refusal(m.refuseBody(c.Body))
+	case c.ReplyTo != 0 && (c.ReplyTo < v.FirstFor(by, Now) || c.ReplyTo > v.Last()):
+		return refusal(chat.NoSuchMessage)
+	}
+	r := m.post(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo})
+	m.countMentions(v, by, r.Seq, c.Body)
+	return r
+}
+
+func (m *Model) post(v *Conversation, by *Account, msg chat.Message) chat.Result {
+	r := m.write(v, by, msg)
+	for _, member := range v.Members {
+		if member.announced && member.fed == r.Seq-1 && m.hasSpace(member.Account) {
+			member.fed = r.Seq
+			m.tell(member.Account, v, chat.MessageEvent, r.Seq, r.Seq)
+		}
+	}
+	return r
+}
+
+func (m *Model) notice(v *Conversation, by *Account, text string) chat.Result {
+	return m.post(v, by, chat.Message{Body: text, Notice: true})
+}
+
+func refuseTopic(topic string) chat.Code {
+	return cmp.Or(when(!isText(topic), chat.BadText), when(len(topic) > 512, chat.TooLarge))
+}
+
+func (m *Model) createRoom(by *Account, c chat.ChangeRoom) chat.Result {
+	switch name := c.Room.Name; {
+	case !isRoomName(name) || !isName(name[1:]):
+		return refusal(chat.BadName)
+	case m.room(chat.Where{Name: name}, Now) != nil:
+		return refusal(chat.NameTaken)
+	case lower(name) == general && !by.Admin():
+		return refusal(chat.NotAllowed)
+	}
+	if r := cmp.Or(m.roomLimit(by, by, nil), refusal(refuseTopic(c.Topic))); r.Code != chat.OK {
+		return r
+	}
+	v := m.openRoom(c.Room.Name, c.Private)
+	v.Creator = when(!v.IsGeneral(), by)
+	v.topic.set(m.at.Index, c.Topic)
+	m.admit(v, by).owner.set(m.at.Index, true)
+	return m.notice(v, by, createdNotice)
+}
+
+func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
+	if c.Op == chat.CreateRoom {
+		return m.createRoom(by, c)
+	}
+	v, user := m.room(c.Room, Now), by
+	if c.Op == chat.InviteMember || c.Op == chat.RemoveMember || c.Op == chat.SetMemberRole {
+		user = m.Named(c.User, Now)
+	}
+	if code := m.refuseChange(v, by, user, c.Op); code != chat.OK {
+		return refusal(code)
+	}
+	switch c.Op {
+	case chat.SetTopic:
+		if code := refuseTopic(c.Topic); code != chat.OK {
+			return refusal(code)
+		}
+		v.topic.set(m.at.Index, c.Topic)
+		return m.notice(v, by, cmp.Or(when(c.Topic == "", "removed the topic"), "set the topic: "+c.Topic))
+	case chat.ArchiveRoom:
+		v.archived = m.at.Index
+		return m.notice(v, by, archivedNotice)
+	}
+	return m.changeMember(v, by, user, c)
+}
+
+// refuseChange has the order of docs/room-rules.md. An outsider cannot tell a private room from none.
+func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
+	if v == nil || v.archived != 0 && op != chat.LeaveRoom {
+		return chat.NoSuchRoom
+	}
+	forManagers := op != chat.JoinRoom && op != chat.LeaveRoom && op != chat.InviteMember
+	manages := forManagers && v.ManagedBy(by, Now)
+	switch {
+	case !manages && !v.readableBy(by, Now):
+		return chat.NoSuchRoom
+	case user == nil:
+		return chat.NoSuchUser
+	case !manages && op != chat.JoinRoom && v.Member(by, Now) == nil:
+		return chat.NotMember
+	case (op == chat.RemoveMember || op == chat.SetMemberRole) && v.Member(user, Now) == nil:
+		return chat.NotMember
+	case forManagers && !manages:
+		return chat.NotAllowed
+	}
+	if member := v.Member(by, Now); manages && (member == nil || !member.owner.now()) {
+		m.observer.Met(coverage.RoomAdministered)
+	}
+	return chat.OK
+}
+
+func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRoom) chat.Result {
+	r, member, notice := chat.Result{Conversation: v.ID, UID: user.UID, Seq: v.Last()}, v.Member(user, Now), ""
+	switch {
+	case c.Op == chat.SetMemberRole:
+		m.setOwner(member, c.Owner)
+	case c.Op == chat.LeaveRoom || c.Op == chat.RemoveMember:
+		m.dismiss(member, user != by)
+		notice = cmp.Or(when(user == by, "left the room"), "removed "+user.Name)
+	case member == nil:
+		if refused := m.roomLimit(by, user, v); refused.Code != chat.OK {
+			return refused
+		}
+		if m.olderRooms = m.olderRooms || m.at.Level < chat.Teams; !user.Blocks(by, Now) {
+			m.addMember(v, user, when(m.at.Level >= chat.Teams, by))
+			notice = "added " + user.Name
+		}
+	}
+	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
+	if notice != "" && m.at.Level >= chat.Teams && v.Private && v.Active(Now) && third != nil {
+		m.announce(v, by, notice)
+		r.Date = m.at.Date
+	}
+	return r
+}
+
+// announce tells a private room of a change of members. That alone makes it unread for nobody.
+func (m *Model) announce(v *Conversation, by *Account, text string) {
+	m.observer.Met(coverage.MembersAnnounced)
+	for _, member := range v.Members {
+		if member.unread(Now) == 0 {
+			member.read, member.older = v.Last()+1, 0
+			m.recount(member)
+		}
+	}
+	m.notice(v, by, text)
+}
+
+func (m *Model) addMember(v *Conversation, a, maker *Account) {
+	member := m.admit(v, a)
+	member.announced, member.maker = false, maker
+	if m.hasSpace(a) {
+		m.tellHeldBack(member)
+	}
+}
+
+func (m *Model) setOwner(member *Membership, owner bool) {
+	v := member.In
+	if member.owner.now() != owner && member.upToDate() && m.hasSpace(member.Account) {
+		m.tell(member.Account, v, cmp.Or(when(owner, chat.OwnerEvent), chat.MemberEvent), v.Last(), v.Last())
+	}
+	member.owner.set(m.at.Index, owner)
+}
+
+// dismiss ends a membership, and tells the feed if that has the join.
+func (m *Model) dismiss(member *Membership, removed bool) {
+	if v := member.In; member.announced {
+		if !member.upToDate() {
+			m.observer.Met(coverage.RoomLeftBehind)
+		}
+		m.tellHeldBack(member)
+		m.tell(member.Account, v, cmp.Or(when(removed, chat.RemovedEvent), chat.LeftEvent), v.Last(), v.Last())
+	} else {
+		m.observer.Met(coverage.MembershipUntold)
+	}
+	m.endMembership(member)
+}
+
+func (m *Model) endMembership(member *Membership) {
+	v, a := member.In, member.Account
+	others := func(other *Membership) bool { return other != member }
+	member.until, v.Members, a.rooms = m.at.Index, filter(v.Members, others), filter(a.rooms, others)
+	if v.Creator == a && m.at.Level < chat.Teams {
+		v.Creator, m.olderRooms = nil, true
+	}
+	if v.Private && v.Active(Now) && len(v.Members) == 0 {
+		v.archived = m.at.Index
+	}
+}
+
+// Cleaning up. No world has the thousand rooms at which one command stops.
+
+func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
+	if c.Name == "" {
+		r.Seq = m.archiveAll(func(v *Conversation) bool {
+			return len(v.Members) == 0 && !v.IsGeneral() && (v.Creator == nil || !v.Creator.Lives())
+		})
+		return r
+	}
+	wantsLiving := m.Named(c.Name, Now) != nil && !c.Deleted
+	meant := filter(m.bearers(c.Name), func(a *Account) bool { return a.Lives() == wantsLiving })
+	if len(meant) == 0 {
+		return refusal(chat.NoSuchUser)
+	}
+	theirs := func(v *Conversation) bool { return v.createdBy(meant) }
+	r.Seq = m.archiveAll(theirs)
+	for _, v := range filter(m.rooms, theirs) {
+		r.Discarded += m.dismissSilent(v.Members, true, func(member *Membership) bool { return member.invitedBy(meant) })
+	}
+	return r
+}
+
+func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
+	meant := m.bearers(c.InvitedBy)
+	if c.InvitedBy != "" && len(meant) == 0 {
+		return refusal(chat.NoSuchUser)
+	}
+	return chat.Result{Discarded: m.dismissSilent(by.rooms, false, func(member *Membership) bool {
+		return member.invitedBy(meant) || c.InvitedBy == "" && !member.In.Active(Now)
+	})}
+}
+
+// createdBy says that one of the accounts is known to have created a room. If the creator left below level Teams, that is known
+// only of a room that has nothing but the creator's notices of its creation and its end.
+func (v *Conversation) createdBy(accounts []*Account) bool {
+	if v.Creator != nil || v.ofCluster() {
+		return slices.Contains(accounts, v.Creator)
+	}
+	founder, end := v.memberships[0].Account, v.Messages[v.Last()-1]
+	return slices.Contains(accounts, founder) && (v.Last() == 1 || v.Last() == 2 && end.Author == founder.UID && end.Body == archivedNotice)
+}
+
+// invitedBy takes the room's creator for the inviter where nobody is known to have made the membership.
+func (member *Membership) invitedBy(accounts []*Account) bool {
+	return slices.Contains(accounts, member.inviter()) || member.maker == nil && member.In.createdBy(accounts)
+}
+
+// dismissSilent ends those memberships that are due and have no message, and counts them.
+func (m *Model) dismissSilent(list []*Membership, removed bool, due func(*Membership) bool) uint64 {
+	list = filter(list, func(member *Membership) bool { return due(member) && !member.hasWritten() })
+	for _, member := range list {
+		m.observer.Met(coverage.InvitationUndone)
+		m.dismiss(member, removed)
+	}
+	return uint64(len(list))
+}
+
+func (m *Model) archiveAll(due func(*Conversation) bool) uint64 {
+	list := filter(m.rooms, func(v *Conversation) bool { return v.Active(Now) && due(v) })
+	for _, v := range list {
+		m.observer.Met(coverage.RoomsCleaned)
+		v.archived = m.at.Index
+	}
+	return uint64(len(list))
+}
+
+// archiveExcess follows the deletion of an account that has more active rooms than the limit, also where that is off.
+func (m *Model) archiveExcess(a *Account) {
+	if m.at.Level >= chat.Teams && m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
+		m.archiveAll(func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
+	}
+}

@@ -1,0 +1,346 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// Server watches one life of a server, and checks what it shows to clients at the moment at which it leaves. One step may apply many
+// entries, so what has no position of its own must be right at some position of its step.
+type Server struct {
+	model           *Model
+	older           bool // it is the version before
+	acks            Acknowledgements
+	name            string
+	before, applied uint64 // where the present step began and ended
+	feeds           []*subscription
+	searches        []*search
+	fetches         []fetch // that the store has not answered
+	fetched         fetch   // that the present step answers; otherwise zero
+}
+
+// fetch is a question to the store, with the positions of the step that asked.
+type fetch struct{ id, before, applied uint64 }
+
+// A moment is when a server shows a message. It reads the edits of only those conversations that have any when it asks its store. So
+// it misses the first edit of a conversation if that comes while the store works, as if it had shown the message a little earlier.
+type moment struct{ pos, asked uint64 }
+
+func (at moment) text(v *Conversation, said *Message) chat.Message {
+	if v.edited > at.asked {
+		return said.Message
+	}
+	return said.At(at.pos)
+}
+
+// atSomeMoment is leastDifference for what shows texts.
+func (s *Server) atSomeMoment(since uint64, at func(moment) *difference) *difference {
+	return s.leastDifference(since, func(pos uint64) *difference {
+		diff := at(moment{pos, pos})
+		for asked := max(since, s.fetched.before); diff != nil && asked <= s.fetched.applied; asked++ {
+			diff = when(at(moment{pos, asked}) != nil, diff)
+		}
+		return diff
+	})
+}
+
+// subscription is a feed that a client has asked for.
+type subscription struct {
+	replica.Attach
+	device  *Device      // nil: it is not granted yet
+	granted uint64       // at this position
+	pushed  uint64       // the number of the last event
+	acked   acknowledged // what the log is to learn
+}
+
+// Watch begins to watch a life of the server of that name.
+func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
+	return &Server{model: m, name: name, older: older, acks: acks, applied: Now}
+}
+
+// Stepped looks at a step after which the server has applied the log up to a position. Its replies come next: see Replied.
+func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) {
+	s.before, s.applied = min(s.applied, applied), applied
+	s.took(in)
+	for i := range out.Fetches {
+		s.fetches = append(s.fetches, fetch{out.Fetches[i].ID, s.before, applied})
+	}
+	for _, match := range out.Matches {
+		s.searches = append(filter(s.searches, func(x *search) bool { return x.Words != match.Words }), &search{Match: match})
+	}
+	for i := range out.Attached {
+		s.attached(&out.Attached[i])
+	}
+	for i := range out.Pushes {
+		s.pushed(&out.Pushes[i])
+	}
+	for i := range out.Closings {
+		s.closed(&out.Closings[i])
+	}
+	if applied > s.before {
+		for _, f := range s.feeds {
+			s.goesOn(f, out)
+		}
+	}
+}
+
+func (s *Server) took(in replica.Input) {
+	s.fetched = fetch{}
+	switch in := in.(type) {
+	case replica.Fetched:
+		if i := slices.IndexFunc(s.fetches, func(f fetch) bool { return f.id == in.ID }); i >= 0 {
+			s.fetched = s.fetches[i]
+			s.fetches = slices.Delete(s.fetches, i, i+1)
+		}
+	case replica.Attach:
+		s.feeds = append(s.feeds, &subscription{Attach: in})
+	case replica.Ack:
+		s.acknowledged(&in)
+	case replica.Detach:
+		s.feeds = slices.DeleteFunc(s.feeds, func(f *subscription) bool { return f.Conn == in.Conn && f.Sub == in.Sub })
+	case replica.Hangup:
+		s.feeds = slices.DeleteFunc(s.feeds, func(f *subscription) bool { return f.Conn == in.Conn })
+	case replica.Matched:
+		if x := first(s.searches, func(x *search) bool { return x.Match.ID == in.ID }); x != nil {
+			x.Matched = in
+		}
+	}
+}
+
+// leastDifference is nil if there is no difference at some position of the step, from since on.
+func (s *Server) leastDifference(since uint64, at func(pos uint64) *difference) (diff *difference) {
+	for pos := max(since, s.before); pos <= max(since, s.applied); pos++ {
+		if diff = at(pos); diff == nil {
+			break
+		}
+	}
+	return diff
+}
+
+func (s *Server) sometime(since uint64, holds func(pos uint64) bool) bool {
+	return s.leastDifference(since, func(pos uint64) *difference { return when(!holds(pos), &difference{}) }) == nil
+}
+
+func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *subscription {
+	return first(s.feeds, func(f *subscription) bool { return f.Conn == conn && f.Sub == sub && (f.device != nil) == granted })
+}
+
+func (s *Server) wrongFeed(f *subscription, rule string, pos uint64, got, want string) {
+	m := s.model
+	m.broken(ofFeed, s.name+" "+rule, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)), "got", got, "expected", want)
+}
+
+// attached demands that a feed begins where it was asked to, unless the servers have dropped those events.
+func (s *Server) attached(a *replica.Attached) {
+	m, f, pos := s.model, s.feed(a.Conn, a.Sub, false), uint64(a.Pos.Index)
+	if f == nil {
+		m.observer.Broken(ofFeed, s.name+" grants a feed that nobody has asked for")
+		return
+	}
+	d := m.devices[chat.DeviceID(f.Device)]
+	if !d.MayRead(pos) {
+		s.wrongFeed(f, "grants a feed to a device that is closed or fenced", pos, "a feed", "a refusal")
+		return
+	}
+	type grant struct {
+		UID          chat.UID
+		Epoch, After uint64
+	}
+	want := grant{d.Account.UID, d.login.at(pos).epoch, f.After}
+	if f.FromCursor {
+		want.After = m.cursorOf(d, pos)
+	}
+	want.After = max(want.After, d.Account.dropped.at(pos))
+	if diff := differ(grant{a.UID, a.Epoch, a.After}, want, fields); diff != nil {
+		s.wrongFeed(f, "begins a feed at the wrong place", pos, diff.got, diff.want)
+	}
+	f.device, f.granted, f.pushed = d, pos, a.After
+	s.acks.of(d.ID).add(a.After, nil) // a feed that begins there says as much
+}
+
+// ending gives the first entry that ends a granted feed, and why. It is 0 if none does.
+func (f *subscription) ending() (uint64, chat.Ending) {
+	for _, end := range f.device.endings {
+		if end.since > f.granted {
+			return end.since, end.value
+		}
+	}
+	return 0, chat.Ending{}
+}
+
+// closed demands that a feed is told the true reason for its end. A server may always send it elsewhere.
+func (s *Server) closed(c *replica.Closing) {
+	f, pos := cmp.Or(s.feed(c.Conn, c.Sub, true), s.feed(c.Conn, c.Sub, false)), uint64(c.Pos.Index)
+	s.feeds = slices.DeleteFunc(s.feeds, func(other *subscription) bool { return other == f })
+	switch {
+	case f == nil, c.Why == replica.Resume, c.Why == replica.OtherHistory, c.Why == replica.NoSession:
+	case f.device == nil:
+		if s.model.devices[chat.DeviceID(f.Device)].MayRead(pos) {
+			s.wrongFeed(f, "refuses a feed to a device that may read", pos, "a refusal", "a feed")
+		}
+	default:
+		reasons := [...]replica.Why{chat.LoggedOut: replica.LoggedOut, chat.TakenOver: replica.TakenOver,
+			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed}
+		if at, end := f.ending(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
+			s.wrongFeed(f, "ends a feed for a reason that is not true", pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
+				endText(when(at == pos, end.Reason), end.By))
+		}
+	}
+}
+
+// goesOn looks at a feed that goes on after a step that has applied entries. It must not have ended, and it has all new counts.
+func (s *Server) goesOn(f *subscription, out *replica.Output) {
+	if f.device == nil {
+		return
+	}
+	if at, end := f.ending(); at != 0 && at <= s.applied {
+		s.wrongFeed(f, "keeps a feed open that has ended", at, endText(0, ""), endText(end.Reason, end.By))
+	}
+	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
+		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changed {
+			tells := func(p replica.Push) bool {
+				return p.Read != nil && p.Read.ID == c.conversation && uint64(p.Pos.Index) == pos && p.Conn == f.Conn && p.Sub == f.Sub
+			}
+			if c.account == f.device.Account && !slices.ContainsFunc(out.Pushes, tells) {
+				s.wrongFeed(f, "does not tell a device a new unread count", pos, "nothing", "the count of "+s.model.conversationText(c.conversation))
+			}
+		}
+	}
+}
+
+func (s *Server) pushed(p *replica.Push) {
+	m, f, pos := s.model, s.feed(p.Conn, p.Sub, true), uint64(p.Pos.Index)
+	if f == nil {
+		m.observer.Broken(ofFeed, s.name+" pushes to a feed that is not open")
+		return
+	}
+	a := f.device.Account
+	if at, _ := f.ending(); at != 0 && at < pos {
+		s.wrongFeed(f, "pushes to a feed that has ended", at, fmt.Sprint("news of entry ", pos), "nothing")
+	}
+	if p.Read != nil {
+		want := chat.Summary{ID: p.Read.ID} // and nothing else, of a private room that the account has left
+		if v, code := m.Find(a, chat.Where{ID: want.ID}, pos); code == chat.OK {
+			want = m.summary(v, a, pos)
+		}
+		if !f.Reads || !slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
+			s.wrongFeed(f, "tells a device of a conversation unasked", pos, m.summaryText(p.Read), "nothing")
+		} else if *p.Read != want {
+			s.wrongFeed(f, "tells a device a wrong state of a conversation", pos, m.summaryText(p.Read), m.summaryText(&want))
+		}
+		return
+	}
+	f.pushed++
+	e := m.Event(a.UID, f.pushed)
+	if e == nil || e.Index > s.applied || e.Index != pos || p.Event.N != e.N {
+		m.wrongEvent(s.name+" pushes an event that is not the next of its feed", &p.Event, e)
+		return
+	}
+	got := shownBy(p)
+	if diff := s.atSomeMoment(e.Index, func(at moment) *difference { return differ(got, s.shown(f, e, at), m.shownText) }); diff != nil {
+		m.broken(ofFeed, s.name+" shows an account another event or text than it may see", "entry", m.entryText(e.Index),
+			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied), "got", diff.got, "expected", diff.want)
+	}
+}
+
+// shown is what a client reads of a push.
+type shown struct {
+	event        chat.Event
+	message      chat.Message
+	members      [2]chat.UID
+	names        [2]string
+	room, author string
+	recreated    int64
+}
+
+func shownBy(p *replica.Push) shown {
+	got := shown{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author, recreated: p.Recreated}
+	if p.Message != nil {
+		got.message = *p.Message
+	}
+	if p.Event.Conversation == 0 && got.message.Time == 0 { // the substitute of an event without a message has the server's date
+		got.message.Date = 0
+	}
+	return got
+}
+
+// shown is an event as a feed is to get it at a moment.
+func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
+	m, a, v, pos := s.model, f.device.Account, s.model.Conversation(e.Conversation), at.pos
+	want := shown{event: *e, room: v.Name}
+	if e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent {
+		want.message = m.textInFeed(a, v, e, at)
+		want.author = when(!v.IsDirect(), m.authorName(want.message.Author, pos))
+	}
+	if v.IsDirect() {
+		want.members, want.names = v.pair(), m.shownNames(v.pair(), pos)
+		if e.Kind == chat.MessageEvent && e.From == 1 {
+			want.recreated = cmp.Or(warning(v, a), when(s.older, a.recreated))
+		}
+	}
+	if knowsRooms := f.Rooms || f.Level >= chat.Rooms; !knowsRooms && (!v.IsDirect() || e.Kind == chat.EditEvent) {
+		return m.substitute(a, &want, pos)
+	}
+	return want
+}
+
+// textInFeed is "Which text is shown" in docs/chat.md. A feed has the present text. But it withholds one that is newer than the event
+// from who may not read the message any more, and from who blocks its author or cannot block it any more. Taking back always shows.
+func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
+	said, pos := v.Messages[e.From-1], at.pos
+	present, author := at.text(v, said), m.Account(said.Author)
+	switch {
+	case present.Edited == 0:
+	case present.Edited <= e.Index || present.Body == "":
+		m.observer.Met(coverage.EditShown)
+	case !v.readableBy(a, pos):
+		m.observer.Met(coverage.EditHiddenAfterLeaving)
+		return said.Message
+	case said.Seq < v.FirstFor(a, pos):
+		m.observer.Met(coverage.EditHiddenAfterRejoining)
+		return said.Message
+	case v.IsDirect() && a.Blocks(author, pos):
+		m.observer.Met(coverage.BlockedEditHidden)
+		return said.Message
+	case v.IsDirect() && !author.has(pos):
+		m.observer.Met(coverage.DeletedEditHidden)
+		return said.Message
+	}
+	return present
+}
+
+// substitute is the direct message that a client without rooms gets in place of an event.
+func (m *Model) substitute(a *Account, of *shown, pos uint64) shown {
+	e, msg := &of.event, &of.message
+	from, author := chat.UID(e.Conversation), m.authorName(msg.Author, pos)
+	words := author + ": " + msg.Body
+	switch {
+	case e.Kind == chat.CatchUpEvent:
+		words = fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
+	case msg.Index == 0:
+		words = [...]string{chat.JoinedEvent: "you are a member now", chat.LeftEvent: "you are no longer a member",
+			chat.RemovedEvent: "you are no longer a member", chat.OwnerEvent: "you are an owner now", chat.MemberEvent: "you are no longer an owner"}[e.Kind]
+	case msg.Body == "":
+		words = author + " took back a message"
+	case e.Kind == chat.EditEvent:
+		words = author + " edited a message" + when(msg.Edited != 0, ": "+msg.Body)
+	case msg.Notice:
+		words = author + " " + msg.Body
+	}
+	old := shown{
+		event: chat.Event{Account: a.UID, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
+		message: chat.Message{Index: e.Index, Seq: e.N, Author: cmp.Or(when(msg.Author == a.UID, a.UID), from),
+			Time: msg.Time, Date: when(msg.Time != 0, msg.Date), Body: words + " [upgrade parley to use rooms and edits]"},
+		members: [2]chat.UID{from, a.UID}, names: [2]string{cmp.Or(of.room, "system"), a.shownName(pos)},
+	}
+	if from > a.UID {
+		slices.Reverse(old.members[:])
+		slices.Reverse(old.names[:])
+	}
+	return old
+}

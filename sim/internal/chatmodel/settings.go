@@ -1,0 +1,207 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// settings are those that a rule of the model reads.
+type settings struct {
+	passwords    bool
+	registration string
+	multi        past[bool]
+	pageAccounts past[int]
+	pageMessages past[int]
+
+	sendRate, maxBody, maxQueue, maxDevices int
+	lease                                   int64
+
+	limits map[string]int // those of docs/limits.md; looked up only
+}
+
+func newSettings(founded chat.Settings) settings {
+	s := settings{
+		passwords: !founded.OpenAuth, registration: "open", lease: founded.LeaseNs,
+		sendRate: founded.SendPerSec, maxBody: founded.MaxBody, maxQueue: founded.MaxQueue, maxDevices: founded.MaxDevices,
+		limits: map[string]int{
+			"daily-bytes": 64 << 20, "max-rooms": 1000, "max-created": 10_000, "max-joined": 1000, "max-added": 100_000,
+			"max-added-person": 1000, "max-added-room": 500, "max-members": 1000, "max-invites": 200, "max-blocked": 1000,
+			"max-logins": 1000, "cluster-rooms": 100_000, "cluster-memberships": 1_000_000,
+		},
+	}
+	s.multi.set(0, founded.MultiLogin)
+	s.pageAccounts.set(0, founded.PageAccounts)
+	s.pageMessages.set(0, founded.PageMessages)
+	if founded.InviteOnly {
+		s.registration = "invite"
+	} else if founded.ClosedRegistration {
+		s.registration = "closed"
+	}
+	return s
+}
+
+// set takes every value for allowed: the workloads draw no others.
+func (m *Model) set(c chat.Set) chat.Result {
+	s := &m.settings
+	n, _ := strconv.Atoi(c.Value)
+	switch c.Name {
+	case "auth":
+		return refusal(chat.BadSetting)
+	case "login-policy":
+		m.setPolicy(c.Value == "multi")
+	case "registration":
+		s.registration = c.Value
+	case "send-rate":
+		s.sendRate = n
+	case "max-body":
+		s.maxBody = n
+	case "max-devices":
+		s.maxDevices = n
+	case "page-accounts":
+		s.pageAccounts.set(m.at.Index, n)
+	case "page-messages":
+		s.pageMessages.set(m.at.Index, n)
+	case "max-queue":
+		s.maxQueue = n
+		for _, a := range filter(m.accounts, (*Account).Lives) {
+			m.catchUp(a)
+		}
+	case "lease":
+		s.lease = int64(n) * int64(time.Second)
+		for _, a := range m.accounts {
+			for _, d := range a.Devices {
+				d.leaseEnd = min(d.leaseEnd, m.at.Time+s.lease)
+			}
+		}
+	default:
+		s.limits[c.Name] = n
+	}
+	return chat.Result{}
+}
+
+// reached says that a limit is in force, and that who has so many may have no more.
+func (s *settings) reached(limit string, have int) bool {
+	onWriting := []string{"daily-bytes", "max-rooms", "max-created", "max-added", "max-added-room", "max-invites"}
+	return have >= s.limits[limit] && (s.sendRate != 0 || !slices.Contains(onWriting, limit))
+}
+
+// refusalBy names the limit, and its value.
+func (s *settings) refusalBy(limit string, code chat.Code) chat.Result {
+	return chat.Result{Code: code, Label: fmt.Sprintf("%s=%d", limit, s.limits[limit])}
+}
+
+// withinDay runs a command of a device, unless it would exceed the daily limit.
+func (m *Model) withinDay(d *Device, cmd chat.Command, run func() chat.Result) chat.Result {
+	if d == nil || m.at.Level < chat.Teams || m.settings.sendRate == 0 {
+		return run()
+	}
+	a, cost := d.Account, m.dailyCost(d.Account, cmd)
+	if cost == 0 {
+		return run()
+	}
+	since, bytes := a.daySince, a.dayBytes+cost
+	if a.dayBytes == 0 || m.at.Time-since >= day {
+		since, bytes = m.at.Time, cost
+	}
+	if m.settings.reached("daily-bytes", int(bytes-1)) {
+		m.observer.Met(coverage.DailyLimitReached)
+		return m.settings.refusalBy("daily-bytes", chat.DailyLimit)
+	}
+	r := run()
+	if r.Code == chat.OK {
+		a.daySince, a.dayBytes = since, bytes+10*int64(len(m.want.events))
+	}
+	return r
+}
+
+func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
+	const perMessage = 128
+	text := ""
+	switch c := cmd.(type) {
+	case chat.Send:
+		text = c.Body
+	case chat.Edit:
+		text = c.Body
+	case chat.ChangeRoom:
+		if c.Op == chat.SetTopic || c.Topic != "" {
+			return int64(len(c.Topic)) + perMessage
+		}
+		if v := m.room(c.Room, Now); c.Op == chat.InviteMember && v != nil && v.Private && v.Member(by, Now) != nil {
+			return 2 * perMessage
+		}
+	}
+	if text == "" {
+		return 0
+	}
+	return int64(len(text)) + perMessage
+}
+
+// roomLimit refuses a membership that by makes for user in v, if a limit forbids it. v is nil for a new room.
+func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
+	if m.at.Level < chat.Teams { // no world reaches those limits
+		return chat.Result{}
+	}
+	order := []string{"max-members", "max-added-person", "max-added-room", "max-added"}
+	switch {
+	case v == nil:
+		order = []string{"max-rooms", "max-created", "cluster-rooms", "max-joined"}
+	case by == user:
+		order = []string{"max-members", "max-joined"}
+	}
+	for _, limit := range append(order, "cluster-memberships") {
+		if m.settings.reached(limit, m.Usage(limit, by, user, v)) {
+			m.observer.Met(coverage.RoomLimitReached)
+			return m.settings.refusalBy(limit, cmp.Or(when(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
+		}
+	}
+	return chat.Result{}
+}
+
+// when gives the value if the condition holds, and the zero value if not.
+func when[T any](holds bool, value T) (zero T) {
+	if holds {
+		return value
+	}
+	return zero
+}
+
+// Usage counts what stands against a limit when by puts user into v.
+func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) {
+	invited := func(member *Membership) bool { return member.inviter() == by }
+	switch limit {
+	case "max-rooms":
+		return count(m.rooms, func(v *Conversation) bool { return v.Creator == by && v.Active(Now) })
+	case "max-created":
+		return count(m.rooms, func(v *Conversation) bool { return v.Creator == by })
+	case "cluster-rooms":
+		return count(m.rooms, func(v *Conversation) bool { return v.Active(Now) })
+	case "daily-bytes":
+		return int(by.dayBytes)
+	case "max-blocked":
+		return count(m.accounts, func(a *Account) bool { return by.Blocks(a, Now) })
+	case "max-members":
+		return len(v.Members)
+	case "max-joined":
+		return count(user.rooms, (*Membership).chosen)
+	case "max-added-person":
+		return count(user.rooms, invited)
+	case "max-added-room":
+		return when(!v.ManagedBy(by, Now), count(v.Members, invited))
+	}
+	for _, room := range m.rooms {
+		n += count(room.Members, func(member *Membership) bool { return limit == "cluster-memberships" || invited(member) })
+	}
+	return n
+}
+
+// chosen says that a membership counts against the member's own limit.
+func (member *Membership) chosen() bool {
+	v := member.In
+	return v.Active(Now) && (member.maker == member.Account || member.maker == nil && !v.ofCluster() && member.hasWritten())
+}

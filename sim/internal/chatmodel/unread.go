@@ -1,0 +1,140 @@
+package chatmodel
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// What docs/room-rules.md says that a read mark keeps.
+const (
+	keptOwn      = 32
+	keptMentions = 128 // from level Teams on; below, keptOwn
+)
+
+// readMark is how far a member has read.
+type readMark struct {
+	read     uint64
+	own      []uint64 // the last own messages of this membership
+	older    uint64   // own messages behind the mark that are not among those
+	mentions []uint64
+	counts   past[counts]
+}
+
+// counts are the mark, and what stands behind it.
+type counts struct{ read, own, mentions uint64 }
+
+func (member *Membership) hasWritten() bool { return len(member.own) > 0 }
+
+// CountsOlder says that own messages stand behind the mark whose numbers it does not keep.
+func (member *Membership) CountsOlder() bool { return member.older > 0 }
+
+// KeepsOwn says that the read mark has the number of an own message.
+func (member *Membership) KeepsOwn(seq uint64) bool { return slices.Contains(member.own, seq) }
+
+// unread counts the messages of others behind the mark.
+func (member *Membership) unread(pos uint64) uint64 {
+	c := member.counts.at(pos)
+	return member.In.lastAt(pos) - c.read - c.own
+}
+
+// recount follows each change of a readMark.
+func (m *Model) recount(member *Membership) {
+	behind := func(list []uint64) uint64 {
+		i, _ := slices.BinarySearch(list, member.read+1)
+		return uint64(len(list) - i)
+	}
+	member.counts.set(m.at.Index, counts{member.read, behind(member.own) + member.older, behind(member.mentions)})
+}
+
+// countChanged notes that devices which ask for it are to be told a count anew.
+func (m *Model) countChanged(a *Account, id chat.ConversationID) {
+	if c := (counter{a, id}); m.Level() >= chat.Rooms && !slices.Contains(m.want.changed, c) {
+		m.want.changed = append(m.want.changed, c)
+	}
+}
+
+// wrote notes that the last message is the member's own.
+func (m *Model) wrote(member *Membership) {
+	if member.own = append(member.own, member.In.Last()); len(member.own) > keptOwn {
+		switch dropped := member.own[0]; {
+		case member.older > 0:
+			member.older++
+		case dropped > member.read:
+			m.observer.Met(coverage.MarkPushedOn)
+			member.read = dropped
+		}
+		member.own = member.own[1:]
+	}
+	m.recount(member)
+}
+
+// markRead moves a mark. gaveUp says that core has answered E_RETRY, which it may if the leader's count is of no use.
+func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, gaveUp bool) chat.Result {
+	member, code := m.membership(by, c.In)
+	if code != chat.OK {
+		return refusal(code)
+	}
+	v := member.In
+	seq := min(max(c.Seq, v.FirstFor(by, Now)-1), v.Last())
+	if seq != member.read && c.Back == (seq < member.read) {
+		if m.at.Level >= chat.Teams && (c.Back || member.older > 0) {
+			if gaveUp && !member.suffices(evidence, seq) {
+				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), m.level.changed())
+				return refusal(chat.Retry)
+			}
+			member.older = uint64(count(v.Messages[seq:], func(msg *Message) bool { return msg.Author == by.UID && !member.KeepsOwn(msg.Seq) }))
+			if member.older > 0 {
+				m.observer.Met(coverage.OlderOwnCounted)
+			}
+		}
+		member.read = seq
+		m.recount(member)
+	}
+	m.countChanged(by, v.ID)
+	return chat.Result{Conversation: v.ID, Seq: member.read}
+}
+
+// suffices says that the leader has counted from seq on, and that the mark keeps all own messages that came later.
+func (member *Membership) suffices(counted chat.OwnCount, seq uint64) bool {
+	overtaken := len(member.own) == keptOwn && member.own[0] > counted.To
+	return counted.Conversation == member.In.ID && counted.After == seq && counted.To >= member.Joined && !overtaken
+}
+
+// countMentions counts a message for the members whom its text names, and for no others.
+func (m *Model) countMentions(v *Conversation, by *Account, seq uint64, body string) {
+	kept, names := keptMentions, mentioned(body)
+	if m.at.Level < chat.Teams {
+		kept = keptOwn
+	}
+	for _, member := range v.Members {
+		named := member.Account != by && slices.Contains(names, member.Account.key)
+		switch i, counted := slices.BinarySearch(member.mentions, seq); {
+		case counted && !named:
+			member.mentions = slices.Delete(member.mentions, i, i+1)
+		case !counted && named && seq > member.Joined && !member.Account.Blocks(by, Now):
+			member.mentions = slices.Insert(member.mentions, i, seq)
+			member.mentions = member.mentions[max(0, len(member.mentions)-kept):]
+		default:
+			continue
+		}
+		m.recount(member)
+	}
+}
+
+// mentioned lists the names behind an '@' that is not inside a word. Punctuation at the end may belong to the name or to the sentence.
+func mentioned(body string) (names []string) {
+	for {
+		before, after, found := strings.Cut(body, "@")
+		if !found {
+			return names
+		}
+		name := lower(strings.TrimSuffix(after, strings.TrimLeft(after, alphanumeric+punctuation)))
+		if strings.TrimRight(before, alphanumeric) == before {
+			names = append(names, name, strings.TrimRight(name, punctuation))
+		}
+		body = after
+	}
+}

@@ -1,0 +1,222 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/describe"
+)
+
+// Failures in plain words.
+
+// broken reports a rule, and a line for each label and text that follow it.
+func (m *Model) broken(checker string, rule string, details ...string) {
+	for pair := range slices.Chunk(details, 2) {
+		rule += when(pair[1] != "", fmt.Sprintf("\n  %-9s %s", pair[0]+":", pair[1]))
+	}
+	m.observer.Broken(checker, rule)
+}
+
+// NameFor is what an account calls a conversation at a position: the partner, "#ops", or "#ops:57" once the name is free.
+func (v *Conversation) NameFor(a *Account, pos uint64) string {
+	switch {
+	case v.IsDirect():
+		return v.Partner(a).shownName(pos)
+	case !v.Active(pos):
+		return fmt.Sprintf("%s:%d", v.Name, v.ID)
+	}
+	return v.Name
+}
+
+// parseWhere reads what NameFor writes.
+func parseWhere(name string) chat.Where {
+	_, number, _ := strings.Cut(name, ":")
+	id, _ := strconv.ParseUint(number, 10, 64)
+	return chat.Where{Name: name, ID: chat.ConversationID(id)}
+}
+
+func (m *Model) accountText(uid chat.UID) string {
+	if a := m.Account(uid); a != nil {
+		return fmt.Sprintf("%s (account %d)", a.Name, uid)
+	}
+	return fmt.Sprint("account ", uid)
+}
+
+func (m *Model) deviceText(id chat.DeviceID) string {
+	if d := m.devices[id]; d != nil {
+		return fmt.Sprintf("device %q of %s", d.login.now().label, m.accountText(d.Account.UID))
+	}
+	return "a device that never was open"
+}
+
+func (m *Model) feedText(uid chat.UID) string {
+	if a := m.Account(uid); a != nil {
+		return fmt.Sprintf("of %s, where %d events wait; max-queue is %d", m.accountText(uid), a.Waiting(), m.settings.maxQueue)
+	}
+	return "of " + m.accountText(uid)
+}
+
+func (m *Model) conversationText(id chat.ConversationID) string {
+	switch v := m.Conversation(id); {
+	case v == nil:
+		return fmt.Sprint("conversation ", id)
+	case v.IsDirect():
+		return fmt.Sprintf("the conversation of %s and %s (%d)", m.Account(v.pair()[0]).Name, m.Account(v.pair()[1]).Name, id)
+	default:
+		return fmt.Sprintf("%s%s (%d)", when(v.Private, "private "), v.Name, id)
+	}
+}
+
+// entryText says who gave which command.
+func (m *Model) entryText(index uint64) string {
+	e := m.entry(index)
+	if e == nil {
+		return fmt.Sprintf("%d, without a command", index)
+	}
+	by := ""
+	if e.caller != nil {
+		by = " by " + m.accountText(e.caller.UID)
+	}
+	return fmt.Sprintf("%d%s at level %d: %s", index, by, m.level.at(index-1), describe.Command(e.command))
+}
+
+// EntriesText has a line for each entry from one index to another.
+func (m *Model) EntriesText(from, to uint64) (text string) {
+	for index := from; index <= to; index++ {
+		text += "\n  " + m.entryText(index)
+	}
+	return text
+}
+
+// sinceText lists what has happened to the message of an event up to a position, and to its reader's right to see it.
+func (m *Model) sinceText(e *chat.Event, pos uint64) string {
+	v, a := m.Conversation(e.Conversation), m.Account(e.Account)
+	var entries []uint64
+	if e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent {
+		said := v.Messages[e.From-1]
+		for _, edit := range said.Edits {
+			entries = append(entries, edit.Index)
+		}
+		for _, b := range filter(a.blocks, func(b *block) bool { return b.other.UID == said.Author }) {
+			entries = append(entries, b.since, b.until)
+		}
+		entries = append(entries, cmp.Or(m.Account(said.Author), a).until)
+	}
+	for _, member := range filter(v.memberships, func(member *Membership) bool { return member.Account == a }) {
+		entries = append(entries, member.since, member.until)
+	}
+	var lines []string
+	for _, index := range slices.Compact(slices.Sorted(slices.Values(entries))) {
+		if e.Index < index && index <= pos {
+			lines = append(lines, m.entryText(index))
+		}
+	}
+	return strings.Join(lines, "\n            ")
+}
+
+func (m *Model) queryText(d *Device, q replica.Query, pos uint64) string {
+	text := fmt.Sprintf("%s%+v at entry %d", strings.TrimPrefix(fmt.Sprintf("%T", q), "replica."), q, pos)
+	if d != nil {
+		text += ", from " + m.deviceText(d.ID)
+	}
+	return text
+}
+
+func (m *Model) eventText(e *chat.Event) string {
+	in := m.conversationText(e.Conversation)
+	what := fmt.Sprint("unknown kind ", e.Kind)
+	switch e.Kind {
+	case chat.MessageEvent:
+		what = fmt.Sprintf("message %d of %s", e.From, in)
+	case chat.EditEvent:
+		what = fmt.Sprintf("an edit of message %d (entry %d) of %s", e.From, e.Said, in)
+	case chat.CatchUpEvent:
+		what = fmt.Sprintf("a catch-up of messages %d to %d of %s", e.From, e.To, in)
+	case chat.UndeliverableEvent:
+		what = fmt.Sprintf("messages %d to %d of %s were not delivered", e.From, e.To, in)
+	case chat.JoinedEvent, chat.LeftEvent, chat.RemovedEvent, chat.OwnerEvent, chat.MemberEvent:
+		did := [...]string{"joined", "left", "was removed from", "became an owner of", "became a plain member of"}[e.Kind-chat.JoinedEvent]
+		what = fmt.Sprintf("%s %s after message %d", did, in, e.From)
+	}
+	return fmt.Sprintf("event %d of entry %d: %s", e.N, e.Index, what)
+}
+
+func (m *Model) eventsText(list []chat.Event) string {
+	var texts []string
+	for i := range list {
+		texts = append(texts, m.eventText(&list[i]))
+	}
+	return cmp.Or(strings.Join(texts, "; "), "no event")
+}
+
+// join lists the texts that are not empty.
+func join(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ", ")
+}
+
+// unlessZero formats a value, unless it is the zero value.
+func unlessZero[T comparable](format string, value T) string {
+	var zero T
+	return when(value != zero, fmt.Sprintf(format, value))
+}
+
+func (m *Model) messageText(msg *chat.Message) string {
+	if msg.Index == 0 {
+		return "no message"
+	}
+	return join(cmp.Or(unlessZero("%q", msg.Body), "no text"), unlessZero("as changed by entry %d", msg.Edited),
+		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq, m.conversationText(msg.Conversation), m.accountText(msg.Author)),
+		unlessZero("a reply to %d", msg.ReplyTo), fmt.Sprintf("from entry %d (time %d, date %d, chain %x)", msg.Index, msg.Time, msg.Date, msg.Chain[:2]))
+}
+
+func (m *Model) shownText(s *shown) string {
+	return join(m.eventText(&s.event), when(s.message.Index != 0, "with "+m.messageText(&s.message)), unlessZero("in room %q", s.room),
+		unlessZero("author %q", s.author), unlessZero("between %d", s.members), unlessZero("called %q", s.names),
+		unlessZero("a warning of a name that was deleted at %d", s.recreated))
+}
+
+func (m *Model) hitText(h *replica.Hit) string {
+	return fmt.Sprintf("%s, shown in %q by %q", m.messageText(&h.Message), h.In, h.Author)
+}
+
+func (m *Model) summaryText(s *chat.Summary) string {
+	if *s == (chat.Summary{ID: s.ID}) {
+		return "nothing but the id of " + m.conversationText(s.ID)
+	}
+	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), when(s.Private, "private"), when(s.Archived, "archived"),
+		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), when(s.Member, "a member"), when(s.Owner, "an owner"),
+		fmt.Sprintf("messages %d to %d (entry %d), read up to %d, %d unread, %d mentions", s.First, s.Last, s.LastIndex, s.Read, s.Unread, s.Mentions))
+}
+
+func (m *Model) resultText(r chat.Result) string {
+	return join(cmp.Or(string(r.Code), "done"), unlessZero("%q", r.Label), when(r.UID != 0, "for "+m.accountText(r.UID)),
+		when(r.Conversation != 0, "in "+m.conversationText(r.Conversation)), unlessZero("between %d", r.Members), unlessZero("number %d", r.Seq),
+		unlessZero("date %d", r.Date), unlessZero("chain %x", r.Chain), when(r.Sent, "sent"), unlessZero("name deleted at %d", r.Recreated),
+		unlessZero("epoch %d", r.Epoch), unlessZero("cursor %d", r.Cursor), unlessZero("%d queued", r.Queued), unlessZero("since %d", r.Since),
+		unlessZero("%d discarded", r.Discarded))
+}
+
+func endText(why chat.EndReason, by string) string {
+	reasons := [...]string{"the feed goes on", chat.LoggedOut: "logged out", chat.TakenOver: "taken over", chat.AccountDeleted: "account deleted",
+		chat.DeviceClosed: "device closed", "another reason"}
+	return reasons[min(int(why), len(reasons)-1)] + unlessZero(" by %q", by)
+}
+
+func (m *Model) endsText(closed, lapsed []chat.DeviceID, endings []chat.Ending) string {
+	var texts []string
+	for _, id := range closed {
+		texts = append(texts, "closes "+m.deviceText(id))
+	}
+	for _, id := range lapsed {
+		texts = append(texts, "ends the lease of "+m.deviceText(id))
+	}
+	for _, e := range endings {
+		texts = append(texts, fmt.Sprintf("ends the feed of %s: %s", m.deviceText(e.Device), endText(e.Reason, e.By)))
+	}
+	return cmp.Or(strings.Join(texts, "; "), "ends nothing")
+}
