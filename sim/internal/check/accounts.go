@@ -9,14 +9,12 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
-	"parley/sim/plan"
 )
 
-// The checker "accounts": a password opens an account exactly while it is in force. An account has no more devices than it
-// may. A device is refused or evicted only at that limit, and closed as idle only after 90 days.
+// The checker "accounts": each command has the result that package chatmodel works out. A password opens an account exactly while
+// it is in force, and a device that nobody uses is closed after 90 days.
 //
 // Every Signup and Passwd sets a password that no other does. People learn it when it is committed, so attempts that are
 // under way then carry the old one.
@@ -26,10 +24,9 @@ const ofAccounts = "accounts"
 func accountsChecker() Checker {
 	return Checker{
 		Name:   ofAccounts,
-		Demand: "only the password in force opens an account; devices are limited, evicted and closed as promised; invites and roles count as they were given",
-		Marks:  []plan.Mark{RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone},
+		Demand: "each command is allowed or refused as the rules say, and only the password in force opens an account",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Answered: func(a Answer) { k.operatorAnswered(a.Server, a.Call, a.Reply) }}
+			return Hooks{Applied: k.settingChanged, Answered: func(a Answer) { k.operatorAnswered(a.Server, a.Call, a.Reply) }}
 		},
 	}
 }
@@ -60,9 +57,6 @@ func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
 // authorized looks at a command that has just run.
 func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 	l := &k.Ledger
-	if login, ok := req.Command.(chat.Login); ok {
-		k.withinLimit(login.Name, at)
-	}
 	if !k.w.Plan().Password || !NeedsSecret(req.Command) || l.outcome.Result.Code != chat.OK {
 		return
 	}
@@ -89,42 +83,6 @@ func (k *Checks) wrongPassword(s *view.Server, c *OpenCall) {
 	if list := k.Ledger.PasswordsFor(&c.Call); len(list) > 0 {
 		if right := list[len(list)-1]; right.Text == c.password && right.since <= c.committed {
 			k.fail(ofAccounts, "n%d refuses the password that entry %d has set, and no entry has changed since", s.ID, right.since)
-		}
-	}
-}
-
-// withinLimit counts the devices of an account after a login.
-func (k *Checks) withinLimit(name string, at raft.Index) {
-	l := &k.Ledger
-	uid, ok := l.Chat.Lookup(name)
-	if !ok {
-		return
-	}
-	k.Looked(ofAccounts)
-	n, limit := len(l.Open(uid))-len(l.outcome.Closed), l.Chat.Settings().MaxDevices
-	met := l.outcome.Result.Code == chat.TooManyDevices || len(l.outcome.Closed) > 0
-	k.markIf(met, coverage.DeviceLimitMet)
-	switch {
-	case n > limit && l.outcome.Opened && !met: // a limit that was lowered closes nobody
-		k.fail(ofAccounts, "with entry %d %q has %d devices, and may have %d", at, name, n, limit)
-	case n < limit && met:
-		k.fail(ofAccounts, "entry %d refuses or evicts a device of %q, who is left with %d and may have %d", at, name, n, limit)
-	}
-}
-
-// closing looks at a device that a command closes.
-func (k *Checks) closing(d *Device, by chat.Command, at raft.Index) {
-	switch by.(type) {
-	case chat.Login:
-		for _, o := range k.Ledger.Open(d.UID) {
-			if o.login < d.login {
-				k.fail(ofAccounts, "entry %d evicts the device that logged in with entry %d, and keeps that of entry %d", at, d.login, o.login)
-			}
-		}
-	case chat.CloseIdle:
-		k.mark(coverage.IdleDeviceClosed)
-		if idle := k.between(d.used, at); idle < devicesKept {
-			k.fail(ofAccounts, "entry %d closes device %s as idle, %v after its last command", at, describe.Device(d.ID), idle.Round(time.Second))
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
@@ -18,7 +19,8 @@ import (
 
 // The checker "answers" compares every answer with the ledger, when it leaves its server and whether or not anybody waits for
 // it. "Left no trace" is true if the attempt never takes effect. "Forgotten" is true if the device has confirmed the answer, or
-// has been closed for a week. A result is the one in the log, and a page holds the messages that the log has made.
+// has been closed for a week. A result is the one in the log, and a query gets exactly what package chatmodel says
+// that its account may see.
 
 const ofAnswers = "answers"
 
@@ -27,7 +29,7 @@ func answersChecker() Checker {
 		Name:   ofAnswers,
 		Demand: "every answer agrees with the committed log, also \"left no trace\" and \"forgotten\"",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Replying: func(step view.Step) { k.exchanged(step.Server) }}
+			return Hooks{Replying: func(step view.Step) { k.exchanged(step.Server, step.In) }}
 		},
 	}
 }
@@ -39,6 +41,7 @@ type OpenCall struct {
 	password  string
 	committed raft.Index // when it came
 	told      raft.Index // the latest entry of which anybody had heard by then
+	applied   raft.Index // by its server then
 	came      time.Duration
 	since     time.Duration // nothing has excused the server since: see latency.go
 }
@@ -68,7 +71,10 @@ func (a attempts) calls() (n int) {
 }
 
 // exchanged looks at what a step of a server tells clients.
-func (k *Checks) exchanged(s *view.Server) {
+func (k *Checks) exchanged(s *view.Server, in replica.Input) {
+	if int(s.Status.Applied) <= len(k.Log) && !k.found.Failed() {
+		k.watch(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
+	}
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
 		at := slices.IndexFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == r.Conn && c.ID == r.ID })
@@ -79,7 +85,6 @@ func (k *Checks) exchanged(s *view.Server) {
 			k.Calls[s.ID] = slices.Delete(k.Calls[s.ID], at, at+1)
 		}
 	}
-
 }
 
 // Calling notes the calls that a server is about to take.
@@ -89,7 +94,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 		k.Calls[s.ID] = slices.DeleteFunc(k.Calls[s.ID], func(c *OpenCall) bool { return c.Conn == in.Conn && c.Command == nil })
 	case replica.Calls:
 		for i := range in.List {
-			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, came: k.w.Now(), since: k.w.Now()}
+			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
 			if q, ok := c.Query.(replica.Operate); ok {
 				k.operatorGave(q.Command, 1)
@@ -127,17 +132,13 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 		}
 	case r.Code == string(replica.BadPassword):
 		k.wrongPassword(s, c)
-	case r.Found != nil:
-		k.hits(s, d, r.Found)
 	case r.Identity != nil:
 		k.OwnerTold(c.Device, r.Identity.UID, "whoami")
-	case r.Thread != nil:
-		k.page(s, c.Query.(replica.History), r, d.account())
-	case r.Listing != nil:
-		k.listed(d.account(), c.Query, r)
 	case r.Class != session.NotApplied && c.Command != nil:
 		k.result(s, c, r, d)
-		k.toldToRetry(s, c, r, d.account())
+	}
+	if !k.found.Failed() {
+		k.watch(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told), Only: k.attempts[c.command].calls() <= 1}, r)
 	}
 }
 
@@ -191,32 +192,6 @@ func (k *Checks) result(s *view.Server, c *OpenCall, r *replica.Reply, d *Device
 	case k.expired(d, min(c.committed, s.Status.Applied)):
 		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed", s.ID, describe.Device(d.ID),
 			k.between(d.Closed, s.Status.Applied).Round(time.Second))
-	}
-}
-
-// page demands that a page of a conversation begins and ends where it was asked to, and has no hole.
-func (k *Checks) page(s *view.Server, q replica.History, r *replica.Reply, reader chat.UID) {
-	t, hidden := r.Thread, uint64(0)
-	if t.Last > 0 {
-		hidden = k.hiddenFrom(reader, t.Conversation, r.Pos.Index)
-	}
-	k.markOn(hidden > q.After, coverage.RoomPastHidden, s.Name)
-	q.After = max(q.After, hidden)
-	limit, all := uint64(q.Limit), k.Ledger.threads[t.Conversation]
-	from, to := min(q.After, t.Last), min(q.After+limit, t.Last)
-	if q.Latest || q.Before != 0 {
-		to = min(t.Last, q.Before-1) // without Before, that wraps around
-		from = max(to-min(to, limit), min(to, hidden))
-	}
-	if t.Last > uint64(len(all)) || uint64(len(t.Messages)) != to-from {
-		k.fail(ofAnswers, "n%d shows %d messages of a conversation of %d, where those after %d up to %d were asked for", s.ID, len(t.Messages), t.Last, from, to)
-		return
-	}
-	for i := range t.Messages {
-		m, n := &t.Messages[i], from+uint64(i)
-		if text := k.textAt(all[n], uint64(r.Pos.Index)); m.Seq != n+1 || m.Index != all[n] || m.Body != text.Body || m.Edited != text.Index {
-			k.fail(ofAnswers, "n%d shows %q as message %d, where message %d belongs: %q", s.ID, m.Body, m.Seq, n+1, text.Body)
-		}
 	}
 }
 

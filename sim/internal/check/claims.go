@@ -24,22 +24,13 @@ func claimsChecker() Checker {
 	}
 }
 
-// reported demands that the log counts nothing as received that no device of the account was shown.
+// reported demands that the log counts nothing as received that its device was not sent, or has not acknowledged.
 func (k *Checks) reported(e *raft.Entry, cmd chat.Command) {
 	heard, _ := cmd.(chat.Heard)
-	for _, item := range heard.Items {
-		d := k.Ledger.Devices[session.DeviceID(item.Device)]
-		if d == nil {
-			continue
-		}
+	for i := range heard.Items {
 		k.Looked(ofClaims)
-		if shown := k.feed.shown[d.UID]; item.Cursor > shown {
-			k.fail(ofClaims, "entry %d says that device %s has its feed up to event %d; its account was shown %d", e.Index, describe.Device(d.ID), item.Cursor, shown)
-		}
-		for _, m := range item.Marks {
-			if has, are := k.Ledger.Chat.Delivered(d.UID, m.Conversation), len(k.Ledger.threads[m.Conversation]); has > uint64(are) {
-				k.fail(ofClaims, "with entry %d, %d messages count as delivered to device %s, of a conversation of %d", e.Index, has, describe.Device(d.ID), are)
-			}
+		if what := k.feed.shown.Exceeded(&heard.Items[i]); what != "" {
+			k.fail(ofClaims, "entry %d says that device %s has %s", e.Index, describe.Device(session.DeviceID(heard.Items[i].Device)), what)
 		}
 	}
 }

@@ -7,21 +7,24 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/sim/internal/timing"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/plan"
 )
 
 // Ledger is what the committed log has decided. It has its own idea of sessions and of how long they are kept, and forgets
-// nothing: so it can tell whether a replica that says "forgotten" is right. What a command comes to it asks a chat.State that
-// no fault reaches; the checker "accounts" and the judge look at that.
+// nothing: so it can tell whether a replica that says "forgotten" is right. Each command runs on a chat.State that no
+// fault reaches, and on the model, which compares the two.
 type Ledger struct {
 	Chat      *chat.State
+	Model     *chatmodel.Model
 	outcome   chat.Outcome // reused
 	Devices   map[session.DeviceID]*Device
-	All       []*Device // in the order of their first contact
+	All       []*Device         // in the order of their first contact
+	Settings  map[string]string // those that were set
 	passwords map[chat.UID][]Password
-	threads   map[chat.ConversationID][]uint64 // the entries that made the messages
-	bodies    map[uint64]string                // of messages, by entry
-	Rights    Rights
+	operated  []operatedRecord
+	watched   [plan.MaxMachines + 1]watched
+	flushed   flushedRows
 }
 
 // What docs/chat.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
@@ -39,7 +42,7 @@ type Device struct {
 	Decisions []Decision // of its numbers, from 1 on
 	through   uint64     // it has confirmed the answers up to here
 
-	login, used, Closed raft.Index // the entries of its last login, its last command and its end; 0: none
+	used, Closed raft.Index // the entries of its last command and of its end; 0: none
 }
 
 // Decision is what became of a number.
@@ -49,9 +52,10 @@ type Decision struct {
 	Code        chat.Code
 }
 
-func newLedger(settings chat.Settings) Ledger {
-	return Ledger{Chat: chat.New(settings), Devices: map[session.DeviceID]*Device{}, passwords: map[chat.UID][]Password{},
-		threads: map[chat.ConversationID][]uint64{}, bodies: map[uint64]string{}, Rights: Rights{Admins: map[chat.UID]bool{}}}
+func newLedger(k *Checks) Ledger {
+	settings := k.w.Plan().Settings()
+	return Ledger{Chat: chat.New(settings), Model: chatmodel.New(settings, modelObserver{k}), Devices: map[session.DeviceID]*Device{},
+		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
 }
 
 // Decided gives what became of a number, or nil. The device may be nil, too.
@@ -92,35 +96,41 @@ func (k *Checks) decide(e *raft.Entry) {
 	if e.Index > 1 && k.between(e.Index-1, e.Index) < 0 {
 		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.between(e.Index, e.Index-1), e.Index)
 	}
+	l := &k.Ledger
+	l.outcome.Reset()
 	if e.Kind == raft.Configuration {
-		k.Ledger.Chat.ApplyInternal(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: e.Data[0]}, chat.Raise{Level: e.Data[0]}, &k.Ledger.outcome)
+		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: chat.Raise{Level: e.Data[0]}})
 	}
 	req, ok := k.RequestAt(e.Index)
 	if !ok {
 		return
 	}
-	l, at := &k.Ledger, chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: timing.WallClockStart, Level: req.Level}
-	l.outcome.Reset()
 	if !req.Numbered {
-		l.Chat.ApplyInternal(at, req.Command, &l.outcome)
-
+		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
 		k.operatorEntry(e, req.Command)
-		k.followRooms(e.Index, 0, req.Command)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executes(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
-		l.Chat.Apply(at, chat.DeviceID(d.ID), req.Command, evidence, &l.outcome)
+		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID), Evidence: evidence})
 		l.record(d, &req, e.Index)
 		k.executed(e, &req)
 		k.authorized(d, &req, e.Index)
-		k.permitted(e, d, &req, evidence.Invite)
-		k.followRooms(e.Index, d.UID, req.Command)
 		k.applied(Applied{Entry: e, Command: req.Command, By: d, Outcome: &l.outcome})
 	}
 	for _, id := range l.outcome.Closed {
-		d := l.Devices[session.DeviceID(id)]
-		k.closing(d, req.Command, e.Index)
-		d.Closed = e.Index
+		l.Devices[session.DeviceID(id)].Closed = e.Index
+	}
+}
+
+func (k *Checks) run(e *chatmodel.Entry) {
+	l := &k.Ledger
+	if e.Numbered {
+		l.Chat.Apply(e.Stamp, e.Device, e.Command, e.Evidence, &l.outcome)
+	} else {
+		l.Chat.ApplyInternal(e.Stamp, e.Command, &l.outcome)
+	}
+	if k.Looked(ofAccounts); !k.found.Failed() { // after a difference the model may lack a device or an account
+		l.Model.Apply(e, &l.outcome)
 	}
 }
 
@@ -156,20 +166,8 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	}
 	d.used = at
 	if IsLogin(req.Command) {
-		d.UID, d.login = result.UID, at
+		d.UID = result.UID
 	}
-	if m := l.outcome.Message; m != nil {
-		l.threads[m.Conversation] = append(l.threads[m.Conversation], m.Index)
-		l.bodies[m.Index] = m.Body
-	}
-}
-
-// account is whose the device is, or 0. The device may be nil.
-func (d *Device) account() chat.UID {
-	if d == nil {
-		return 0
-	}
-	return d.UID
 }
 
 // RequestAt gives what the committed log has at an index.

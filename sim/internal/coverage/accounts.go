@@ -4,16 +4,19 @@ import "parley/sim/plan"
 
 // The marks of administration.
 const (
-	OperatedOnFollower plan.Mark = "operator's command done through a follower"
-	OperatorInDoubt    plan.Mark = "operator's command left in doubt"
-	OperatorCopyLate   plan.Mark = "late copy of an operator's command"
-	InviteUsed         plan.Mark = "signed up with an invite"
-	InviteRefused      plan.Mark = "invite refused"
-	LoginSuspended     plan.Mark = "login of a suspended account"
-	PasswordReset      plan.Mark = "password reset by an administrator"
+	OperatedOnFollower   plan.Mark = "operator's command done through a follower"
+	OperatorInDoubt      plan.Mark = "operator's command left in doubt"
+	OperatorCopyLate     plan.Mark = "late copy of an operator's command"
+	InviteUsed           plan.Mark = "signed up with an invite"
+	InviteRefused        plan.Mark = "invite refused"
+	LoginSuspended       plan.Mark = "login of a suspended account"
+	PasswordReset        plan.Mark = "password reset by an administrator"
+	AdministratorsWarned plan.Mark = "administrators warned in their room"
+	NamesakeWarned       plan.Mark = "history warns of a namesake"
+	UnusedDeviceReplaced plan.Mark = "device replaced after 30 unused days"
 )
 
-// Their marks.
+// The marks of settings and of what operators do to accounts.
 const (
 	SettingChanged    plan.Mark = "setting changed"
 	PolicyEndedDevice plan.Mark = "device fenced or closed by a new login policy"
@@ -25,5 +28,6 @@ const SearchHit plan.Mark = "message found by a search"
 
 var accountMarks = []plan.Mark{
 	OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended,
-	PasswordReset, SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit,
+	PasswordReset, AdministratorsWarned, NamesakeWarned, UnusedDeviceReplaced,
+	SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit,
 }

@@ -7,6 +7,7 @@ const (
 	RoomCatchUp      plan.Mark = "catch-up event of a room"
 	RoomJoinDeferred plan.Mark = "event of a join deferred"
 	RoomLeftBehind   plan.Mark = "room left with messages deferred"
+	MembershipUntold plan.Mark = "membership ended while its join was deferred"
 	RoomPastHidden   plan.Mark = "private room read by a newcomer"
 	RoomAdministered plan.Mark = "room without an owner managed by an administrator"
 	MembersAnnounced plan.Mark = "change of members announced in a private room"
@@ -20,12 +21,24 @@ const (
 
 // The marks of texts and counts.
 const (
-	BlockedEditHidden plan.Mark = "feed shows a message without its edit from after a block"
-	OlderOwnCounted   plan.Mark = "read mark put before own messages that are not kept"
+	BlockedEditHidden        plan.Mark = "feed shows a message without its edit from after a block"
+	DeletedEditHidden        plan.Mark = "feed shows a message without the edit of a deleted partner"
+	EditHiddenAfterLeaving   plan.Mark = "feed of a former member shows a message without its edit"
+	EditHiddenAfterRejoining plan.Mark = "feed shows a message of an earlier membership without its edit"
+	OlderOwnCounted          plan.Mark = "read mark put before own messages that are not kept"
+)
+
+// The marks of limits.
+const (
+	RoomLimitReached  plan.Mark = "room or membership refused by a limit"
+	DailyLimitReached plan.Mark = "text refused by the daily limit"
+	RoomsCleaned      plan.Mark = "room archived by cleaning up"
+	InvitationUndone  plan.Mark = "membership ended by cleaning up"
 )
 
 var roomMarks = []plan.Mark{
-	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, RoomPastHidden, RoomAdministered, MembersAnnounced,
+	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, MembershipUntold, RoomPastHidden, RoomAdministered, MembersAnnounced,
 	RoomOnOldDevice, EditShown, EditTooLate, EditOfUnsent, MentionCounted, MarkPushedOn,
-	BlockedEditHidden, OlderOwnCounted,
+	BlockedEditHidden, DeletedEditHidden, EditHiddenAfterLeaving, EditHiddenAfterRejoining, OlderOwnCounted,
+	RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone,
 }

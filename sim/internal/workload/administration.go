@@ -72,11 +72,11 @@ func drawInvite(r *plan.Roll) chat.CreateInvite {
 
 // inviteOrRevoke mostly makes an invite. Otherwise it revokes one of those that guests try, or one that never was.
 func inviteOrRevoke(w *world.World, r *plan.Roll) chat.Command {
-	switch made := w.Checks.Ledger.Rights.Invites; {
-	case r.UpTo(3) > 0:
+	if r.UpTo(3) > 0 {
 		return drawInvite(r)
-	case len(made) > 0:
-		return chat.RevokeInvite{Hash: made[len(made)-1-r.UpTo(min(2, len(made)))].Hash}
+	}
+	if hash, made := w.Checks.Ledger.Model.RecentInvite(r.UpTo); made {
+		return chat.RevokeInvite{Hash: hash}
 	}
 	return chat.RevokeInvite{Hash: drawInvite(r).Hash}
 }
@@ -133,11 +133,11 @@ func inviteAsThief(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // joinAsGuest begins a visit as a guest. While nobody has made an invite, it sometimes tries a code all the same.
 func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
-	switch made := c.World.Checks.Ledger.Rights.Invites; {
+	switch hash, made := c.World.Checks.Ledger.Model.RecentInvite(r.UpTo); {
 	case c.Account != c.Number:
 		return
-	case len(made) > 0:
-		c.Invite = made[len(made)-1-r.UpTo(min(2, len(made)))].Hash
+	case made:
+		c.Invite = hash
 	case r.UpTo(4) == 0:
 		c.Invite = drawInvite(r).Hash
 	default:

@@ -7,7 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/sim/internal/check"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -46,8 +46,8 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	// The judge takes the maker of each room and membership for known, and servers may not know those of an earlier level.
-	known := k.Rooms.AtTeams && !k.Rooms.OlderRooms
-	if len(k.Ledger.Rights.Settings) < 4 || r.UpTo(4) == 0 {
+	known := k.Ledger.Model.KnowsMakers()
+	if len(k.Ledger.Settings) < 4 || r.UpTo(4) == 0 {
 		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]}, drawLimit(r, known)}
 		if r.UpTo(3) == 0 { // for a moment: the judge has no model of it
 			sets = append(sets, chat.Set{Name: "daily-bytes", Value: fmt.Sprint(130 * r.LogUpTo(16))}, drawLimit(r, known),
@@ -57,17 +57,17 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 			c.World.After(time.Duration(i+1)*50*time.Millisecond, "limit", uint64(c.Number), func() { askServer(c.World, r, set) })
 		}
 	}
-	made := slices.DeleteFunc(slices.Clone(k.Rooms.Conversations), func(v *check.Conversation) bool { return v.Creator == 0 })
+	made := slices.DeleteFunc(slices.Clone(k.Ledger.Model.Conversations()), func(v *chatmodel.Conversation) bool { return v.Creator == nil })
 	whom := []string{world.AccountName(op.To), ""}[r.UpTo(2)]
 	if len(made) > 0 && r.UpTo(4) > 0 {
-		whom = k.Rooms.Names[made[r.UpTo(len(made))].Creator]
+		whom = made[r.UpTo(len(made))].Creator.Name
 	}
 	switch kind := r.UpTo(4); {
 	case kind > 1 || !known || len(made) == 0:
 		gather(c, r, op)
 	case kind == 0:
 		c.Send(chat.LeaveRooms{InvitedBy: whom})
-	case k.Ledger.Rights.Admins[c.UID()]:
+	case isAdmin(c):
 		c.Send(chat.CleanRooms{Name: whom})
 	default:
 		askServer(c.World, r, chat.CleanRooms{Name: whom, Deleted: r.UpTo(6) == 0})

@@ -6,7 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/sim/internal/check"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -47,38 +47,47 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 	addLimits(p, r)
 }
 
+func conversations(c *world.Client) []*chatmodel.Conversation {
+	return c.World.Checks.Ledger.Model.Conversations()
+}
+
+// account is that of the client's device, or nil.
+func account(c *world.Client) *chatmodel.Account { return c.World.Checks.Ledger.Model.Account(c.UID()) }
+
+func member(c *world.Client, v *chatmodel.Conversation) *chatmodel.Membership {
+	return v.Member(account(c), chatmodel.Now)
+}
+
 func drawRoomName(r *plan.Roll) string {
 	return []string{"#a", "#A", "#b", "#c", "#d", chat.General}[r.UpTo(6)]
 }
 
 // someConversation is mostly one of the person's live rooms, or direct conversations if these are wanted. Before the cluster has
 // any, it is made up.
-func someConversation(c *world.Client, r *plan.Roll, direct bool) *check.Conversation {
+func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
 	anyRoom := r.UpTo(6) == 0
-	list := slices.DeleteFunc(slices.Clone(c.World.Checks.Rooms.Conversations), func(v *check.Conversation) bool {
-		return v.IsDirect() != direct || !anyRoom && (v.Archived || v.Member(c.UID()) == nil)
+	list := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
+		return v.IsDirect() != direct || !anyRoom && (!direct && !v.Active(chatmodel.Now) || member(c, v) == nil)
 	})
 	if len(list) == 0 {
-		return &check.Conversation{Name: drawRoomName(r)}
+		return &chatmodel.Conversation{Name: drawRoomName(r)}
 	}
 	return list[max(r.UpTo(len(list)), r.UpTo(len(list)))]
 }
 
 // where names a conversation by its id or by a name.
-func where(c *world.Client, r *plan.Roll, v *check.Conversation) chat.Where {
+func where(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	switch {
 	case v.ID != 0 && r.UpTo(3) == 0:
 		return chat.Where{ID: v.ID}
 	case !v.IsDirect():
 		return chat.Where{Name: v.Name}
-	case v.Members[0].UID == c.UID():
-		return chat.Where{Name: v.Members[len(v.Members)-1].Name}
 	}
-	return chat.Where{Name: v.Members[0].Name}
+	return chat.Where{Name: v.Partner(account(c)).Name}
 }
 
 func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
-	if op.Kind == plan.DoRoomSend && aroundBlock(c, r, op) {
+	if op.Kind == plan.DoRoomSend && aroundLeave(c, r, op) {
 		return
 	}
 	v := someConversation(c, r, false)
@@ -103,9 +112,9 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	switch guided := r.UpTo(3) > 0; { // even a short world is to see members come and go
 	case guided && v.Name == chat.General:
 		cmd.Op = chat.CreateRoom
-	case guided && len(v.Present()) == 1:
+	case guided && len(v.Members) == 1:
 		cmd.Op, op.To = chat.InviteMember, r.UpTo(c.World.Plan.Clients)
-	case guided && v.Member(c.UID()) != nil && v.Member(c.UID()).Owner:
+	case guided && member(c, v) != nil && member(c, v).Owner():
 		cmd.Op = chat.RemoveMember
 	}
 	switch cmd.Op {
@@ -118,7 +127,7 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
 		cmd.User, cmd.Owner = world.AccountName(op.To), cmd.Op == chat.SetMemberRole && r.UpTo(3) > 0
 		if cmd.Op != chat.InviteMember && len(v.Members) > 0 {
-			cmd.User = v.Members[len(v.Members)-r.LogUpTo(len(v.Members))].Name
+			cmd.User = v.Members[len(v.Members)-r.LogUpTo(len(v.Members))].Account.Name
 		}
 	}
 	c.Send(cmd)
@@ -129,7 +138,7 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // edit changes one message once or twice: mostly the person's last one before some number.
 func edit(c *world.Client, r *plan.Roll, op plan.Op) {
-	if aroundBlock(c, r, op) {
+	if aroundLeave(c, r, op) {
 		return
 	}
 	v := someConversation(c, r, r.UpTo(3) == 0)
@@ -192,8 +201,11 @@ func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // everyRoom lists the reads that show all rooms that the person has been in, and all unread counts.
 func everyRoom(c *world.Client) (list []replica.Query) {
-	for _, v := range c.World.Checks.Rooms.Conversations {
-		if !v.IsDirect() && slices.ContainsFunc(v.Members, func(m *check.Member) bool { return m.UID == c.UID() }) {
+	if !c.World.Plan.HasRooms() {
+		return nil
+	}
+	for _, v := range conversations(c) {
+		if !v.IsDirect() && v.WasMember(account(c)) {
 			list = append(list, replica.History{Conversation: v.ID, Limit: 500}, replica.ListConversations{Only: chat.Where{ID: v.ID}})
 		}
 	}
@@ -203,48 +215,59 @@ func everyRoom(c *world.Client) (list []replica.Query) {
 	return list
 }
 
-// aroundBlock takes the next step of a story that chance would rarely tell: somebody blocks a partner, the partner edits, and the
-// first one reads the feed again. It says false if there is none to take.
-func aroundBlock(c *world.Client, r *plan.Roll, op plan.Op) bool {
-	k, me := c.World.Checks, c.UID()
-	for _, v := range k.Rooms.Conversations {
-		if !v.IsDirect() || v.Member(me) == nil || len(v.Present()) != 2 {
+// aroundLeave takes the next step of a story that chance would rarely tell while faults strike: a text changes behind a block or after
+// a member has left, and the reader goes through the feed again. It says false if the operation is still to be done.
+func aroundLeave(c *world.Client, r *plan.Roll, op plan.Op) bool {
+	me := account(c)
+	if me == nil || r.UpTo(2) == 0 {
+		return false
+	}
+	for _, v := range slices.Backward(conversations(c)) {
+		if !v.IsDirect() && !v.Private || !v.WasMember(me) {
 			continue
 		}
-		mine, other := v.Member(me), v.Members[slices.IndexFunc(v.Members, func(m *check.Member) bool { return m.UID != me })]
-		said := func(uid chat.UID) int {
-			return slices.IndexFunc(v.Messages, func(m check.Message) bool { return m.Author == uid })
-		}
-		editedBehind := func(author, reader chat.UID) bool {
-			return said(author) >= 0 && slices.ContainsFunc(k.Rooms.Edits[uint64(v.Messages[said(author)].At)],
-				func(r chat.Revision) bool { return r.Body == "" || k.HiddenByBlock(r.Index, reader) })
-		}
-		switch {
-		case other.Blocks[me] && said(me) >= 0 && !editedBehind(me, other.UID):
-			c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: uint64(said(me)) + 1, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
-			return true
-		case mine.Blocks[other.UID] && editedBehind(other.UID, me) && c.Placed:
-			c.EndSecondFeed()
-			c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), 0)
-			return false
-		case op.Kind == plan.DoEdit && len(mine.Blocks) == 0 && said(other.UID) >= 0 && r.UpTo(6) == 0:
-			c.Send(chat.Block{Name: other.Name})
-			return true
+		for _, said := range v.Messages[max(0, len(v.Messages)-8):] {
+			author := c.World.Checks.Ledger.Model.Account(said.Author)
+			switch {
+			case said.Notice || author == nil:
+			case author == me && len(said.Edits) == 0 && hasLostReader(c, v, said):
+				c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: said.Seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
+				return true
+			case len(said.Edits) > 0 && hasLost(me, author, v, said) && c.Placed:
+				c.EndSecondFeed()
+				c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), max(me.Length(said.Index), 1)-1)
+				return false
+			case author != me && v.IsDirect() && op.Kind == plan.DoEdit && r.UpTo(32) == 0:
+				c.Send(chat.Block{Name: author.Name})
+				return true
+			}
 		}
 	}
 	return false
 }
 
+// hasLost says that a reader has got a message, and may not see its edits now.
+func hasLost(reader, author *chatmodel.Account, v *chatmodel.Conversation, said *chatmodel.Message) bool {
+	if v.Member(reader, said.Index) == nil || !reader.Lives() {
+		return false
+	}
+	return said.Seq < v.FirstFor(reader, chatmodel.Now) || v.IsDirect() && reader.Blocks(author, chatmodel.Now)
+}
+
+func hasLostReader(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {
+	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool { return hasLost(a, account(c), v, said) })
+}
+
 // markBeforeOwn has somebody mark a conversation as unread before own messages that are not kept, if there is one.
 func markBeforeOwn(c *world.Client, r *plan.Roll) bool {
-	for _, v := range c.World.Checks.Rooms.Conversations {
-		m := v.Member(c.UID())
-		if m == nil || m.Older > 0 {
+	for _, v := range conversations(c) {
+		m := member(c, v)
+		if m == nil || m.CountsOlder() {
 			continue
 		}
-		first := slices.IndexFunc(v.Messages, func(said check.Message) bool { return said.Author == m.UID })
-		if first >= int(m.Hidden) && !slices.Contains(m.Own, uint64(first)+1) {
-			c.Send(chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: uint64(r.UpTo(first + 1)), Back: true})
+		first := uint64(1 + slices.IndexFunc(v.Messages, func(said *chatmodel.Message) bool { return said.Author == c.UID() }))
+		if first >= v.FirstFor(m.Account, chatmodel.Now) && !m.KeepsOwn(first) {
+			c.Send(chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: r.Next() % first, Back: true})
 			return true
 		}
 	}

@@ -56,7 +56,6 @@ func (c *Client) attach() {
 
 func (c *Client) attached(t *stream, a replica.Attached) {
 	f := &c.feed
-	c.World.Checks.FeedGranted(&a)
 	if a.Sub == falseSub {
 		c.World.fail("claims", "n%d attaches c%d, which claims a cursor or a position that does not exist, or a device without its token", t.server.ID, c.Number)
 	}
@@ -109,7 +108,6 @@ func (c *Client) pushed(t *stream, p replica.Push) {
 		c.World.fail("feed", "c%d attached as a released device, and is shown what that cannot read", c.Number)
 	}
 	if p.Read != nil {
-		c.World.Checks.CountsShown(c.UID(), p.Read, p.Pos.Index)
 		return
 	}
 	c.World.tape.heard(c, t, &p)

@@ -1,0 +1,97 @@
+package check
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/row"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The rules of the chat are in package chatmodel. It fails under the names "accounts", "feed" and "answers".
+
+// modelObserver passes on what the model finds.
+type modelObserver struct{ k *Checks }
+
+func (o modelObserver) Broken(checker, text string) { o.k.fail(checker, "%s", text) }
+func (o modelObserver) Met(m plan.Mark)             { o.k.mark(m) }
+
+// watched is the model's view of one life of a server.
+type watched struct {
+	life int
+	*chatmodel.Server
+}
+
+func (k *Checks) watch(s *view.Server) *chatmodel.Server {
+	w := &k.Ledger.watched[s.ID]
+	if w.Server == nil || w.life != s.Life {
+		*w = watched{s.Life, k.Ledger.Model.Watch(string(s.Name), s.Older, k.feed.shown)}
+	}
+	return w.Server
+}
+
+// Owed says what a running server has yet to do for its clients, or nothing.
+func (k *Checks) Owed(s *view.Server) string {
+	if calls := k.Calls[s.ID]; len(calls) > 0 {
+		return string(s.Name) + " has not answered " + calls[0].String()
+	}
+	return k.watch(s).Owed()
+}
+
+// stampOf reads the date from where core/replica/entry.go puts it.
+func stampOf(e *raft.Entry) chat.Stamp {
+	at := chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: e.Data[0]}
+	if e.Kind == raft.Command {
+		at.Date = int64(binary.BigEndian.Uint64(e.Data[2:]))
+	}
+	return at
+}
+
+// flushedRows are the hot rows that the ledger's chat.State has asked to store.
+type flushedRows struct {
+	rows   map[flushedKey]row.Row
+	digest row.Digest
+	upTo   int // entries
+}
+
+type flushedKey struct {
+	table *row.Table
+	key   [2]row.Value
+}
+
+func (f *flushedRows) apply(e row.Effect) {
+	key := flushedKey{table: e.Row.Table}
+	copy(key.key[:], e.Row.Key())
+	if old, there := f.rows[key]; there {
+		f.digest.Remove(old)
+	}
+	if delete(f.rows, key); e.Op != row.Delete {
+		f.rows[key] = row.Row{Table: e.Row.Table, Values: slices.Clone(e.Row.Values)}
+		f.digest.Add(e.Row)
+	}
+}
+
+// AllFlushed demands that each change of the chat's memory since the last call is among the rows to store. A restart finds a
+// forgotten row only if it comes before the next change of that row.
+func (k *Checks) AllFlushed() {
+	l := &k.Ledger
+	if l.flushed.rows == nil {
+		l.flushed.rows = map[flushedKey]row.Row{}
+		for _, r := range chat.Genesis(k.w.Plan().Settings()) {
+			l.flushed.apply(row.Effect{Op: row.Put, Row: r})
+		}
+	}
+	k.Looked(ofDigest)
+	for _, e := range l.Chat.Flush(nil) {
+		l.flushed.apply(e)
+	}
+	if l.flushed.digest[0] != l.Chat.Hash() {
+		k.fail(ofDigest, "an entry changes the chat's memory, and not the rows that it stores\nit is among the last of these:%s",
+			l.Model.EntriesText(uint64(max(l.flushed.upTo, len(k.Log)-20)+1), uint64(len(k.Log))))
+	}
+	l.flushed.upTo = len(k.Log)
+}
