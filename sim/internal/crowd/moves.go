@@ -1,0 +1,333 @@
+package crowd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// Single commands and queries. Each argument is mostly one that makes sense, and now and then one that must be refused.
+
+// mingle is a round of so many random commands. People look at the conversations that these change, meanwhile and afterwards.
+func (c *crowd) mingle(commands int) {
+	for range commands {
+		c.move(c.somebody())
+	}
+	for range 3 {
+		c.ask(c.somebody(), c.query(c.somebody()))
+	}
+	c.commit()
+	reader := c.somebody()
+	c.ask(reader, replica.ListConversations{})
+	if c.acknowledge(c.somebody()); c.oneIn(3) {
+		c.attach(reader)
+	}
+}
+
+func (c *crowd) somebody() string { return pick(c, c.names...) }
+
+// two are different people.
+func (c *crowd) two() (a, b string) {
+	i := c.upTo(len(c.names))
+	return c.names[i], c.names[(i+1+c.upTo(len(c.names)-1))%len(c.names)]
+}
+
+// spell writes a name in another case, now and then.
+func (c *crowd) spell(name string) string {
+	b := []byte(name)
+	if i := c.upTo(4 * len(b)); i < len(b) && 'a' <= b[i]|0x20 && b[i]|0x20 <= 'z' {
+		b[i] ^= 0x20
+	}
+	return string(b)
+}
+
+// whom is the name of somebody, or seldom of nobody.
+func (c *crowd) whom() string {
+	if c.oneIn(20) {
+		return "nobody"
+	}
+	return c.spell(c.somebody())
+}
+
+// text is unique, and half of the time has something like a mention.
+func (c *crowd) text() string {
+	text := fmt.Sprint("c", c.next())
+	for c.oneIn(2) && len(text) < 40 {
+		text += fmt.Sprintf(pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s"), c.whom())
+	}
+	return text
+}
+
+// anyText is seldom empty, no text, or at the limit of its size.
+func (c *crowd) anyText(limit int) string {
+	if text := c.text(); !c.oneIn(12) {
+		return text
+	}
+	long := c.text() + " " + strings.Repeat("x", limit)
+	return pick(c, "", "", c.text()+"\x00", c.text()+"\xff", long[:limit], long[:limit+1])
+}
+
+// conversation is mostly a newer one of the person, and otherwise any. It is nil if there is none.
+func (c *crowd) conversation(name string, direct bool) *chatmodel.Conversation {
+	a, anyOne := c.account(name), c.oneIn(5)
+	var list []*chatmodel.Conversation
+	for _, v := range slices.Backward(c.model.Conversations()) {
+		if v.IsDirect() == direct && (anyOne || v.Member(a, chatmodel.Now) != nil && (direct || v.Active(chatmodel.Now) || c.oneIn(3))) {
+			if list = append(list, v); len(list) == 6 {
+				break
+			}
+		}
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	return pick(c, list...)
+}
+
+func (c *crowd) roomName() string {
+	return c.spell(pick(c, "#a", "#b", "#c", "#d", "#e", "#f", chat.General))
+}
+
+// where names a conversation by its id or by a name. The conversation may be nil.
+func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
+	switch {
+	case v == nil:
+		return chat.Where{Name: pick(c, c.roomName(), c.whom())}
+	case c.oneIn(3) || !v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4):
+		return chat.Where{ID: v.ID}
+	case v.IsDirect():
+		return chat.Where{Name: c.spell(v.Partner(c.account(name)).Name)}
+	}
+	return chat.Where{Name: c.spell(v.Name)}
+}
+
+// number is one near the end of a conversation, near the person's join, or any.
+func (c *crowd) number(name string, v *chatmodel.Conversation) uint64 {
+	if v == nil {
+		return uint64(c.upTo(3))
+	}
+	switch member := v.Member(c.account(name), chatmodel.Now); {
+	case member != nil && c.oneIn(4):
+		return member.Joined + uint64(c.upTo(2))
+	case c.oneIn(3):
+		return uint64(c.upTo(int(v.Last()) + 2))
+	}
+	return v.Last() + 1 - min(v.Last(), uint64(c.upTo(4)))
+}
+
+// ownNumber is mostly that of one of the person's last messages.
+func (c *crowd) ownNumber(name string, v *chatmodel.Conversation) uint64 {
+	if a := c.account(name); v != nil && a != nil && !c.oneIn(6) {
+		for _, msg := range slices.Backward(v.Messages) {
+			if msg.Author == a.UID && (!msg.Notice || c.oneIn(4)) && !c.oneIn(3) {
+				return msg.Seq
+			}
+		}
+	}
+	return c.number(name, v)
+}
+
+// move adds a command of a person to the round, and a query of somebody whom it concerns.
+func (c *crowd) move(name string) {
+	v := c.conversation(name, c.oneIn(3))
+	switch n := c.upTo(40); {
+	case n < 12:
+		c.do(name, c.send(name, v))
+	case n < 17:
+		c.do(name, chat.Edit{In: c.where(name, v), Seq: c.ownNumber(name, v), Body: c.anyText(600)})
+	case n < 19:
+		c.do(name, chat.Unsend{In: c.where(name, v), Seq: c.ownNumber(name, v)})
+	case n < 23:
+		c.do(name, chat.MarkRead{In: c.where(name, v), Seq: c.number(name, v), Back: c.oneIn(3)})
+	case n < 35:
+		v = c.conversation(name, c.oneIn(30))
+		c.changeRoom(name, v)
+	case n < 37:
+		c.do(name, pick[chat.Command](c, chat.Block{Name: c.whom()}, chat.Unblock{Name: c.whom()}, chat.Unblock{Name: c.whom()}))
+	case n < 38:
+		c.clean(name)
+	default:
+		c.manage(name)
+	}
+	if c.oneIn(2) {
+		c.ask(c.memberOf(v), c.queryOf(name, v))
+	}
+}
+
+// memberOf is mostly a member of a conversation, which may be nil.
+func (c *crowd) memberOf(v *chatmodel.Conversation) string {
+	if v == nil || len(v.Members) == 0 || c.oneIn(5) {
+		return c.somebody()
+	}
+	return v.Members[len(v.Members)-1-c.upTo(min(len(v.Members), len(c.names)))].Account.Name
+}
+
+func (c *crowd) send(name string, v *chatmodel.Conversation) chat.Send {
+	cmd := chat.Send{To: c.where(name, v).Name, Body: c.anyText(600)}
+	if v != nil && !v.IsDirect() {
+		cmd.To = c.spell(v.Name)
+	} else if cmd.To == "" || c.oneIn(2) {
+		cmd.To = c.whom()
+	}
+	if c.oneIn(4) {
+		cmd.ReplyTo = c.number(name, v)
+	}
+	if v != nil && c.oneIn(4) { // the name may be another's by now
+		if cmd.ToUID = chat.UID(v.ID); v.IsDirect() {
+			cmd.ToUID = v.Partner(c.account(name)).UID
+		}
+	}
+	return cmd
+}
+
+func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
+	cmd := chat.ChangeRoom{Room: c.where(name, v), Op: pick(c, chat.CreateRoom, chat.CreateRoom, chat.JoinRoom, chat.JoinRoom, chat.LeaveRoom,
+		chat.LeaveRoom, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.RemoveMember, chat.RemoveMember,
+		chat.SetMemberRole, chat.SetMemberRole, chat.SetTopic, chat.SetTopic, chat.ArchiveRoom)}
+	switch cmd.Op {
+	case chat.CreateRoom:
+		if cmd.Room, cmd.Private = (chat.Where{Name: c.roomName()}), c.oneIn(2); c.oneIn(10) {
+			cmd.Room.Name = c.oddName("#")
+		}
+		if c.oneIn(2) {
+			cmd.Topic = c.anyText(512)
+		}
+	case chat.JoinRoom:
+		cmd.Room = pick(c, chat.Where{Name: c.roomName()}, c.where(name, c.conversation(c.somebody(), false)))
+	case chat.SetTopic:
+		cmd.Topic = c.anyText(512)
+	case chat.InviteMember:
+		cmd.User = c.whom()
+	case chat.RemoveMember, chat.SetMemberRole:
+		cmd.User, cmd.Owner = c.spell(c.memberOf(v)), cmd.Op == chat.SetMemberRole && c.oneIn(2)
+	}
+	c.do(name, cmd)
+}
+
+// oddName is at the edge of what a name may be.
+func (c *crowd) oddName(prefix string) string {
+	long := fmt.Sprintf("n%032d", c.next())
+	return prefix + pick(c, "", "-x", "x y", "x:", "x@", "x[", "x{", "é", "System", "Parley", "parley", long, long[1:])
+}
+
+func (c *crowd) clean(name string) {
+	whose := pick(c, c.whom(), c.whom(), "")
+	if c.oneIn(2) {
+		c.do(name, chat.LeaveRooms{InvitedBy: whose})
+	} else {
+		c.do(pick(c, name, c.administrator(), c.administrator()), chat.CleanRooms{Name: whose, Deleted: c.oneIn(3)})
+	}
+}
+
+// manage is a command about accounts, devices or invites.
+func (c *crowd) manage(name string) {
+	admin := pick(c, name, c.names[0], c.names[0])
+	switch c.upTo(12) {
+	case 0, 1, 2:
+		c.login(name, c.oneIn(2))
+	case 3:
+		c.do(name, pick[chat.Command](c, chat.Logout{}, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
+	case 4: // of a device that may be fenced
+		if a := c.account(name); a != nil && len(a.Devices) > 0 {
+			c.order(Order{Device: pick(c, a.Devices...).ID, Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},
+				chat.Login{Name: c.whom(), Label: c.label()}, chat.Signup{Name: c.whom(), Label: c.label()})})
+		}
+	case 5, 6:
+		c.do(admin, chat.SetRole{Name: c.whom(), Admin: c.oneIn(2)})
+	case 7:
+		c.do(admin, pick[chat.Command](c, chat.Suspend{Name: c.whom()}, chat.Resume{Name: c.whom()}, chat.ResetPassword{Name: c.whom()}))
+	case 8:
+		c.do(admin, c.newInvite())
+	case 9:
+		c.signup(pick(c, c.oddName(""), c.whom()), c.someInvite())
+	case 10:
+		c.do(admin, chat.Set{Name: "login-policy", Value: pick(c, "multi", "exclusive")})
+	default:
+		c.operate(chat.Warn{Topic: pick(c, "disk", "backup"), Text: pick(c, "", c.text()), Date: int64(c.next())})
+	}
+}
+
+func (c *crowd) newInvite() chat.CreateInvite {
+	const year = 365 * 24 * time.Hour
+	cmd := chat.CreateInvite{Hash: chat.InviteHash(TokenOf(c.stranger())), Uses: uint64(1 + c.upTo(2)), LifeNs: int64(pick(c, time.Hour, year)), Admin: c.oneIn(2)}
+	switch c.upTo(12) {
+	case 0, 1:
+		cmd.Hash = c.someInvite()
+	case 2:
+		cmd.Uses = pick[uint64](c, 0, 10_000, 10_001)
+	case 3:
+		cmd.LifeNs = int64(pick(c, 0, 1, year+1))
+	}
+	return cmd
+}
+
+// someInvite is one of the last two, or none.
+func (c *crowd) someInvite() (hash chat.InviteHash) {
+	if !c.oneIn(5) {
+		hash, _ = c.model.RecentInvite(c.upTo)
+	}
+	return hash
+}
+
+// query is any that a person might ask.
+func (c *crowd) query(name string) replica.Query {
+	v := c.conversation(name, c.oneIn(3))
+	switch c.upTo(10) {
+	case 0:
+		return replica.ListRooms{After: pick(c, "", "", c.roomName()), Limit: pick(c, 0, 1, 2)}
+	case 1:
+		q := replica.ListConversations{Limit: pick(c, 0, 1, 2)}
+		if v != nil {
+			q.After = v.ID
+		}
+		return q
+	case 2:
+		return replica.List{Prefix: pick(c, "", "", "B", "bob."), After: pick(c, "", c.whom()), Limit: pick(c, 0, 1, 2)}
+	case 3:
+		return pick[replica.Query](c, replica.Whoami{}, replica.ListBlocked{}, replica.ListInvites{})
+	case 4:
+		return c.search("")
+	case 5:
+		if a, b := c.account(c.somebody()), c.account(c.somebody()); a != nil && b != nil {
+			return replica.History{Members: [2]chat.UID{min(a.UID, b.UID), max(a.UID, b.UID)}, Latest: true, Limit: 4}
+		}
+	}
+	return c.queryOf(name, v)
+}
+
+// queryOf is a query about a conversation, which may be nil, as a person would name it.
+func (c *crowd) queryOf(name string, v *chatmodel.Conversation) replica.Query {
+	in := c.where(name, v)
+	page := replica.History{With: in.Name, Conversation: in.ID, Limit: pick(c, 0, 1, 3, 3, 6, 6)}
+	switch c.upTo(8) {
+	case 0, 1:
+		page.Latest = true
+	case 2:
+		page.After = c.number(name, v) / uint64(1+c.upTo(2))
+	case 3:
+		page.Before = c.number(name, v)
+	case 4, 5:
+		return replica.ListConversations{Only: in}
+	case 6:
+		return replica.ListMembers{Room: in}
+	default:
+		if in.ID != 0 {
+			in.Name = fmt.Sprint("#any:", in.ID)
+		}
+		return c.search(in.Name)
+	}
+	return page
+}
+
+func (c *crowd) search(in string) replica.Search {
+	q := replica.Search{Words: fmt.Sprint("w", c.next()), In: in, Limit: pick(c, 2, 8, 8, 0)}
+	if v := c.conversation(c.somebody(), false); v != nil && v.Last() > 0 && c.oneIn(4) {
+		q.Before = pick(c, v.Messages...).Index
+	}
+	return q
+}

@@ -1,0 +1,540 @@
+package crowd
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// Stories lead to the dangerous moments, which chance would seldom reach. Any step may be refused, and then the story only tries other rules.
+
+// tellStory tells one that this crowd has not had, until it has had all.
+func (c *crowd) tellStory() {
+	if len(c.untold) == 0 {
+		c.untold = []func(){c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect, c.namesake, c.longFeed,
+			c.fullQueue, c.manyOwn, c.flood, c.ownerless, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit, c.cleanUp, c.editWindow,
+			c.unusedDevices, c.severalDevices, c.changedPassword, c.invited, c.restartAndLook}
+	}
+	i := c.upTo(len(c.untold))
+	c.untold[i]()
+	c.untold = slices.Delete(c.untold, i, i+1)
+}
+
+// look has a person read a conversation in every way, and the feed again.
+func (c *crowd) look(name string, in chat.Where) {
+	scope := in.Name
+	if in.ID != 0 {
+		scope = fmt.Sprint("#any:", in.ID)
+	}
+	c.ask(name, replica.History{With: in.Name, Conversation: in.ID, Latest: c.oneIn(2), Limit: 8}, replica.ListConversations{Only: in},
+		pick[replica.Query](c, replica.ListMembers{Room: in}, replica.ListRooms{}, replica.ListBlocked{}), replica.ListConversations{},
+		c.search(pick(c, "", scope)))
+	c.attach(name)
+	c.commit()
+}
+
+// newRoom has a person create a room and invite others. It is nil if that was refused.
+func (c *crowd) newRoom(owner string, private bool, others ...string) *chatmodel.Conversation {
+	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
+	c.do(owner, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: private, Topic: c.text()})
+	for _, name := range others {
+		c.do(owner, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: name})
+	}
+	c.commit()
+	if all := c.model.Conversations(); len(all) > 0 && all[len(all)-1].Name == in.Name {
+		return all[len(all)-1]
+	}
+	return nil
+}
+
+// say sends so many messages, and gives the number of the last. to is a room or a partner.
+func (c *crowd) say(name, to string, messages int) uint64 {
+	for range messages {
+		c.do(name, chat.Send{To: to, Body: c.text()})
+	}
+	c.commit()
+	if v, _ := c.model.Find(c.account(name), chat.Where{Name: to}, chatmodel.Now); v != nil {
+		return v.Last()
+	}
+	return 0
+}
+
+func (c *crowd) edit(in chat.Where, seq uint64) chat.Edit {
+	return chat.Edit{In: in, Seq: seq, Body: c.text()}
+}
+
+// formerMember has texts change while one of their readers is out of the room, and perhaps comes back.
+func (c *crowd) formerMember() {
+	writer, reader := c.two()
+	c.drain(reader)
+	v := c.newRoom(writer, !c.oneIn(5), reader, c.somebody())
+	if v == nil {
+		return
+	}
+	in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 3)
+	c.do(writer, c.edit(in, last))
+	c.do(reader, chat.Send{To: v.Name, Body: c.text()})
+	if c.ask(reader, c.search("")); c.oneIn(2) {
+		c.do(reader, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in})
+	} else {
+		c.do(writer, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader})
+	}
+	c.commit()
+	c.do(writer, c.edit(in, last-uint64(c.upTo(2))), chat.Unsend{In: in, Seq: last - 2}, chat.Send{To: v.Name, Body: c.text()},
+		chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: c.text()})
+	if c.commit(); c.oneIn(2) {
+		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}, c.edit(in, last), chat.Send{To: v.Name, Body: c.text()})
+	}
+	if c.oneIn(4) {
+		c.do(writer, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
+	}
+	c.do(reader, pick[chat.Command](c, c.edit(in, last+1), chat.Unsend{In: in, Seq: last + 1}, chat.MarkRead{In: in, Back: true},
+		chat.Send{To: v.Name, Body: c.text(), ReplyTo: last}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}))
+	c.commit()
+	c.look(reader, in)
+}
+
+// blockedPartner has somebody write, edit, invite and mention behind a block, which then may end.
+func (c *crowd) blockedPartner() {
+	writer, reader := c.two()
+	c.drain(writer, reader)
+	c.do(reader, chat.Unblock{Name: writer})
+	own, last := c.say(reader, writer, 1), c.say(writer, reader, 2)
+	in, back := chat.Where{Name: reader}, chat.Where{Name: writer}
+	c.do(writer, c.edit(in, last))
+	c.do(reader, chat.Block{Name: writer})
+	c.commit()
+	c.do(writer, c.edit(in, last), pick[chat.Command](c, c.edit(in, last-1), chat.Unsend{In: in, Seq: last - 1}), chat.Send{To: reader, Body: c.text()})
+	c.do(reader, pick[chat.Command](c, c.edit(back, own), chat.Unsend{In: back, Seq: own}, chat.Send{To: writer, Body: c.text()}))
+	if v := c.conversation(writer, false); v != nil {
+		room := chat.Where{ID: v.ID}
+		c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: reader}, chat.Send{To: v.Name, Body: c.text() + " @" + reader})
+		c.commit()
+		c.do(writer, chat.Edit{In: room, Seq: v.Last(), Body: c.text() + " @" + reader})
+	}
+	c.commit()
+	c.look(reader, back)
+	c.cluster.Wait(func() bool { return false })
+	if v, _ := c.model.Find(c.account(reader), back, chatmodel.Now); v != nil {
+		back = chat.Where{ID: v.ID}
+	}
+	if c.oneIn(2) {
+		c.do(reader, chat.Unblock{Name: writer})
+	} else {
+		c.do(writer, chat.DeleteAccount{})
+	}
+	c.commit()
+	c.look(reader, back)
+}
+
+// overtakenRead has a page and a search under way while their texts, and the reader's rights, change.
+func (c *crowd) overtakenRead() {
+	writer, reader := c.two()
+	v := c.newRoom(writer, true, reader)
+	if v == nil {
+		return
+	}
+	in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 2)
+	remove, invite := chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}
+	c.do(writer, c.edit(in, last))
+	c.commit()
+	for range 2 {
+		c.ask(reader, replica.History{With: v.Name, Limit: 2, Latest: true}, replica.History{Conversation: v.ID}, c.search(""))
+		c.attach(reader)
+		switch c.upTo(6) {
+		case 0:
+			c.do(writer, remove)
+		case 1:
+			c.do(writer, remove, invite)
+		case 2:
+			c.do(writer, chat.Send{To: v.Name, Body: c.text()})
+		case 3:
+			c.do(pick(c, reader, writer), chat.Logout{})
+		case 4:
+			c.do(writer, c.edit(in, last), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
+		}
+		c.do(writer, pick[chat.Command](c, c.edit(in, last), c.edit(in, last), chat.Unsend{In: in, Seq: last - 1}))
+		c.commit()
+	}
+}
+
+// overtakenDirect is overtakenRead for a direct conversation, whose name may become free.
+func (c *crowd) overtakenDirect() {
+	writer, reader := c.two()
+	in, last := chat.Where{Name: reader}, c.say(writer, reader, 2)
+	c.do(writer, c.edit(in, last))
+	c.commit()
+	if a := c.account(writer); a != nil {
+		c.ask(reader, replica.History{With: writer, Latest: true, Limit: 2}, c.search(""))
+		if c.do(writer, c.edit(in, last)); c.oneIn(2) {
+			c.do(reader, chat.Block{Name: writer}, chat.Unblock{Name: c.whom()})
+		} else {
+			c.operate(chat.DeleteUser{Name: writer, UID: a.UID, Date: int64(c.next())})
+		}
+	}
+}
+
+// namesake has a name change hands, with messages, a block and a room of its first bearer around.
+func (c *crowd) namesake() {
+	name, other := c.two()
+	old := c.account(name)
+	if old == nil {
+		return
+	}
+	c.newRoom(name, c.oneIn(2), other)
+	c.do(other, chat.Send{To: name, Body: c.text()}, pick[chat.Command](c, chat.Block{Name: name}, chat.Void{}))
+	if c.say(name, other, 1); c.oneIn(2) {
+		c.do(name, chat.DeleteAccount{})
+		c.commit()
+	} else {
+		c.operate(chat.DeleteUser{Name: name, UID: old.UID, Date: int64(c.next())})
+	}
+	c.enterAll()
+	c.operate(chat.DeleteUser{Name: pick(c, name, name, "nobody"), UID: old.UID})
+	c.do(other, chat.Send{To: name, ToUID: old.UID, Body: c.text()})
+	for range 2 {
+		pair := pick(c, [2]string{name, other}, [2]string{other, name})
+		c.ask(other, replica.History{With: name})
+		c.say(pair[0], pair[1], 1)
+	}
+	c.look(other, chat.Where{Name: name})
+	c.look(name, chat.Where{Name: other})
+}
+
+// longFeed has joins, messages, edits and roles held back. Then there is space again.
+func (c *crowd) longFeed() {
+	writer, reader := c.two()
+	a := c.account(reader)
+	if a == nil {
+		return
+	}
+	early := c.newRoom(writer, c.oneIn(2), reader)
+	c.set("max-queue", fmt.Sprint(2*a.Waiting()+1+uint64(c.upTo(5))))
+	for _, v := range []*chatmodel.Conversation{early, c.newRoom(writer, c.oneIn(2), reader)} {
+		if v != nil {
+			in, last := chat.Where{ID: v.ID}, c.say(writer, v.Name, 2)
+			c.do(writer, c.edit(in, last), chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in, User: reader, Owner: true})
+		}
+	}
+	c.do(writer, c.edit(chat.Where{Name: reader}, c.say(writer, reader, 3)))
+	if c.commit(); c.oneIn(2) {
+		c.drain(reader)
+	}
+	c.set("max-queue", pick(c, "41", "10000"))
+}
+
+// fullQueue has one sender reach the reserve of a queue, and another fill that. Its owner's own messages wait, and get a place at a time.
+func (c *crowd) fullQueue() {
+	writer, reader := c.two()
+	c.drain(reader)
+	a := c.account(reader)
+	if a == nil || a.Waiting() > 30 {
+		return
+	}
+	places := max(10, int(a.Waiting())+3)
+	c.set("max-queue", fmt.Sprint(places))
+	c.say(writer, reader, places-int(a.Waiting()))
+	for _, name := range c.names {
+		c.do(name, chat.Send{To: reader, Body: c.text()})
+	}
+	c.commit()
+	for _, name := range c.names {
+		c.do(reader, chat.Send{To: name, Body: c.text()})
+	}
+	if c.commit(); c.oneIn(4) {
+		c.do(pick(c, reader, writer), chat.DeleteAccount{})
+	}
+	c.set("max-queue", fmt.Sprint(places+1), "max-queue", pick(c, "41", "10000"))
+}
+
+// manyOwn writes more than a read mark keeps, and puts the mark before that.
+func (c *crowd) manyOwn() {
+	writer, other := c.two()
+	c.set("max-queue", "10000")
+	in := chat.Where{Name: other}
+	if c.oneIn(2) {
+		v := c.newRoom(other, false, writer)
+		if v == nil {
+			return
+		}
+		in.Name = v.Name
+	}
+	for _, messages := range []int{pick(c, 3, 31, 31, 60), 3} {
+		c.do(other, chat.Send{To: pick(c, in.Name, writer), Body: c.text() + " @" + writer})
+		c.say(writer, in.Name, messages)
+		if c.ask(writer, replica.ListConversations{Only: in}); messages == 3 {
+			c.do(writer, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+		}
+	}
+	v, _ := c.model.Find(c.account(writer), in, chatmodel.Now)
+	for i := range 3 {
+		c.do(writer, chat.MarkRead{In: in, Seq: pick(c, uint64(c.upTo(4)), c.number(writer, v)), Back: i == 0 || c.oneIn(3)})
+		c.say(pick(c, writer, writer, other), in.Name, c.upTo(3))
+		c.ask(writer, replica.ListConversations{Only: in})
+	}
+}
+
+// flood makes a feed long by its number of events, with more mentions than a mark keeps. It costs much, so it is seldom.
+func (c *crowd) flood() {
+	writer, reader := c.two()
+	if !c.oneIn(3) {
+		return
+	}
+	c.set("max-queue", "10000", "login-policy", pick(c, "multi", "exclusive"))
+	c.login(reader, true)
+	v, a := c.newRoom(writer, false, reader), c.account(reader)
+	if v == nil || a == nil {
+		return
+	}
+	for left := 260 - int(min(a.Waiting(), 120)); left > 0; left -= 52 {
+		for range min(left, 52) {
+			c.do(writer, chat.Send{To: v.Name, Body: fmt.Sprint("c", c.next(), " @", reader)})
+		}
+		c.commit()
+	}
+	c.do(writer, chat.Unsend{In: chat.Where{ID: v.ID}, Seq: v.Last()})
+	c.look(reader, chat.Where{ID: v.ID})
+	c.drain(reader)
+	c.cluster.Settle()
+	c.attachBack(reader, 1000) // the servers may have dropped these by now
+	c.do(reader, chat.Passwd{CloseOthers: true})
+	c.look(reader, chat.Where{ID: v.ID})
+	c.attachBack(reader, 1000)
+}
+
+// ownerless has an administrator manage a room from outside, while it has an owner and after.
+func (c *crowd) ownerless() {
+	admin, owner, member := c.administrator(), c.names[1], c.names[2]
+	v := c.newRoom(owner, !c.oneIn(3), member)
+	if v == nil {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	for range 2 {
+		c.changeRoom(admin, v)
+		c.changeRoom(member, v)
+		c.do(admin, pick(c, chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: c.text()}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: admin},
+			chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: member}, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: member}))
+		c.ask(admin, replica.ListMembers{Room: in})
+		c.look(admin, in)
+		c.do(owner, pick(c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: owner}))
+		c.commit()
+	}
+}
+
+// newGeneral has an administrator replace #general, and a newcomer find it private, full or gone.
+func (c *crowd) newGeneral() {
+	admin, in := c.administrator(), chat.Where{Name: chat.General}
+	c.do(admin, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
+	c.do(c.somebody(), chat.ChangeRoom{Op: chat.CreateRoom, Room: in})
+	c.do(admin, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: c.oneIn(3)})
+	if c.oneIn(2) {
+		c.do(admin, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.CleanRooms{Name: pick(c, admin, "")})
+	}
+	limit := pick(c, "max-members", "cluster-memberships")
+	c.set(limit, pick(c, "1", "1000"))
+	c.signup(fmt.Sprint("guest", c.next()), chat.InviteHash{})
+	c.commit()
+	c.set(limit, "1000")
+	c.ask(admin, replica.ListMembers{Room: in})
+}
+
+// lowLimits sets some limits in turn to what somebody has, or one more, who then tries all that may count against one.
+func (c *crowd) lowLimits() {
+	name, other := c.two()
+	foreign, open, own := c.newRoom(other, c.oneIn(2), name), c.newRoom(other, false), c.newRoom(name, c.oneIn(2))
+	a, b := c.account(name), c.account(other)
+	if foreign == nil || open == nil || own == nil || a == nil || b == nil {
+		return
+	}
+	c.do(name, chat.Send{To: pick(c, foreign.Name, chat.General), Body: c.text()})
+	c.set("send-rate", pick(c, "0", "1000", "1000", "1000"))
+	change := func(op chat.RoomOp, v *chatmodel.Conversation, user string) chat.Command {
+		return chat.ChangeRoom{Op: op, Room: chat.Where{ID: v.ID}, User: user}
+	}
+	for range 2 {
+		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-joined", "max-added", "max-added-person", "max-added-room", "max-members",
+			"cluster-rooms", "cluster-memberships", "max-blocked")
+		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, a, b, foreign)+c.upTo(2))))
+		for range 8 {
+			create, in := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#r", c.next())}}, pick(c, own, foreign)
+			c.do(name, pick[chat.Command](c, create, create, change(chat.JoinRoom, pick(c, open, open, own), ""), change(chat.InviteMember, own, other),
+				change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()), change(chat.InviteMember, in, c.somebody()),
+				change(pick(c, chat.LeaveRoom, chat.ArchiveRoom), pick(c, own, open), "")))
+			if limit == "max-blocked" {
+				c.do(name, chat.Block{Name: c.whom()})
+			}
+		}
+		c.commit()
+		c.do(c.administrator(), chat.Set{Name: limit, Value: "1000"})
+	}
+}
+
+// dailyLimit has somebody do all that counts for a day, and what does not. Then the limit is set to just what one more text needs, or a byte less.
+func (c *crowd) dailyLimit() {
+	name, other := c.two()
+	c.set("send-rate", pick(c, "0", "1000", "1000", "1000"))
+	v, foreign, a := c.newRoom(name, !c.oneIn(3)), c.newRoom(other, true), c.account(name)
+	if v == nil || foreign == nil || a == nil {
+		return
+	}
+	in, last := chat.Where{ID: v.ID}, c.say(name, v.Name, 1)
+	something := func() chat.Command {
+		return pick[chat.Command](c, c.edit(in, last), chat.Unsend{In: in, Seq: last}, chat.Send{To: c.whom(), Body: c.anyText(600)}, chat.MarkRead{In: in},
+			chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(c, "", c.text())}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: other},
+			chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: foreign.ID}, User: name}, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: other})
+	}
+	c.do(name, something(), something(), something())
+	c.commit()
+	for _, spare := range []int{-1, 0} {
+		text := c.text()
+		c.set("daily-bytes", fmt.Sprint(c.model.Usage("daily-bytes", a, nil, nil)+128+len(text)+spare))
+		c.do(name, chat.Send{To: v.Name, Body: text})
+		c.commit()
+	}
+	if c.do(name, something(), something()); c.oneIn(3) {
+		c.commit()
+		c.cluster.Leap(pick(c, time.Hour, 25*time.Hour))
+		c.do(name, something())
+	}
+	c.commit()
+	c.set("daily-bytes", "1000000", "send-rate", "1000")
+}
+
+// cleanUp has somebody make rooms and invite people, of whom one writes. Then that is undone. A cluster that is not at the newest
+// level is upgraded in between, so servers do not know who made all of these.
+func (c *crowd) cleanUp() {
+	maker, guest := c.two()
+	for range 2 {
+		if v := c.newRoom(maker, c.oneIn(3), guest, c.somebody()); v != nil {
+			in := chat.Where{ID: v.ID}
+			c.do(guest, pick[chat.Command](c, chat.Send{To: v.Name, Body: c.text()}, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: c.somebody()}, chat.Void{}))
+			c.do(maker, chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.ArchiveRoom, chat.SetTopic), Room: in})
+		}
+	}
+	for _, name := range []string{maker, maker, guest} {
+		in := chat.Where{Name: fmt.Sprint("#r", c.next())}
+		c.do(name, chat.ChangeRoom{Op: chat.CreateRoom, Room: in}, chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
+	}
+	c.commit()
+	c.order(Order{Query: replica.Require{Level: chat.NewestLevel}})
+	if c.commit(); c.oneIn(2) {
+		c.set("max-rooms", pick(c, "1", "2", "1000")) // a deletion archives the excess
+		c.do(maker, chat.DeleteAccount{})
+		c.commit()
+		c.enterAll()
+		c.set("max-rooms", "1000")
+	}
+	for range 3 {
+		if whose := pick(c, maker, maker, ""); c.oneIn(3) {
+			c.do(guest, chat.LeaveRooms{InvitedBy: whose})
+		} else {
+			c.do(c.administrator(), chat.CleanRooms{Name: whose, Deleted: c.oneIn(3)})
+		}
+	}
+	c.commit()
+	c.ask(guest, replica.ListRooms{})
+}
+
+// unusedDevices has logins at the device limit, when the other devices have been unused for about a month.
+func (c *crowd) unusedDevices() {
+	name := c.somebody()
+	c.set("login-policy", "multi", "max-devices", "3")
+	for _, by := range []time.Duration{2 * time.Hour, 2 * time.Hour, pick[time.Duration](c, 29, 31, 31) * 24 * time.Hour} {
+		c.login(name, false)
+		c.commit()
+		c.cluster.Leap(by)
+	}
+	c.do(name, chat.Void{})
+	c.login(name, false)
+	c.login(name, false)
+}
+
+// editWindow has a message edited just before its day ends, and just after.
+func (c *crowd) editWindow() {
+	writer, reader := c.two()
+	in, last := chat.Where{Name: reader}, c.say(writer, reader, 2)
+	c.do(writer, chat.Unsend{In: in, Seq: last - 1})
+	c.commit()
+	for _, by := range []time.Duration{24*time.Hour - time.Minute, 2 * time.Minute} {
+		c.cluster.Leap(by)
+		c.do(writer, c.edit(in, last-1), pick[chat.Command](c, c.edit(in, last), c.edit(in, last), chat.Unsend{In: in, Seq: last}))
+		c.commit()
+	}
+}
+
+// severalDevices ends devices in every way, while one of them has a feed and another lags behind.
+func (c *crowd) severalDevices() {
+	name, other := c.two()
+	c.set("login-policy", pick(c, "multi", "exclusive"))
+	for range 2 {
+		c.login(name, !c.oneIn(3))
+		c.say(other, name, 1)
+		c.drain(name)
+		c.ask(name, replica.Whoami{}, replica.Whoami{})
+	}
+	c.attach(name)
+	if c.oneIn(3) {
+		c.do(name, chat.Passwd{CloseOthers: !c.oneIn(3)})
+	} else {
+		c.do(c.administrator(), pick[chat.Command](c, chat.Suspend{Name: name}, chat.ResetPassword{Name: name},
+			chat.Set{Name: "login-policy", Value: "multi"}, chat.Set{Name: "login-policy", Value: "exclusive"}))
+	}
+	c.say(other, name, 1)
+	c.login(name, false)
+}
+
+// changedPassword has commands under way whose password is checked just before it changes.
+func (c *crowd) changedPassword() {
+	name := c.somebody()
+	c.set("login-policy", "multi")
+	c.login(name, false)
+	c.commit()
+	c.do(name, chat.Passwd{}, pick[chat.Command](c, chat.Passwd{}, chat.DeleteAccount{}))
+	c.do(name, pick[chat.Command](c, chat.Passwd{}, chat.DeleteAccount{}))
+	c.commit()
+	c.login(name, true)
+	c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
+}
+
+// invited has an administrator make invites, lose the right to, and strangers use them before and after.
+func (c *crowd) invited() {
+	admin, second := c.administrator(), c.names[1]
+	c.do(admin, chat.SetRole{Name: second, Admin: true}, chat.Set{Name: "max-invites", Value: pick(c, "1", "200")},
+		chat.Set{Name: "registration", Value: pick(c, "open", "invite", "invite", "closed")})
+	c.commit()
+	c.do(second, c.newInvite(), c.newInvite())
+	for range 2 {
+		c.commit()
+		c.ask(pick(c, admin, admin, c.somebody()), replica.ListInvites{})
+		guest := fmt.Sprint("guest", c.next())
+		c.signup(guest, c.someInvite())
+		c.commit()
+		if c.ask(guest, replica.Whoami{}); c.oneIn(3) {
+			c.do(second, pick[chat.Command](c, chat.Passwd{}, chat.DeleteAccount{}))
+		} else {
+			c.do(admin, pick[chat.Command](c, chat.RevokeInvite{Hash: c.someInvite()}, chat.SetRole{Name: second}, chat.Suspend{Name: second},
+				chat.ResetPassword{Name: second}))
+		}
+	}
+	c.set("registration", "open")
+	c.ask(admin, replica.ListInvites{})
+}
+
+// restartAndLook has everybody ask a server that has just loaded its state, or got it by a snapshot.
+func (c *crowd) restartAndLook() {
+	c.commit()
+	server := c.upTo(12)
+	c.cluster.Restart(server)
+	for _, name := range c.names {
+		c.ask(name, replica.ListConversations{}, c.query(name))
+	}
+	c.cluster.Commit(nil, server, c.queries)
+	c.queries = nil
+	c.attach(c.somebody())
+	c.cluster.Wait(func() bool { return false })
+}

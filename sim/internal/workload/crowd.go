@@ -1,0 +1,44 @@
+package workload
+
+import (
+	"slices"
+
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// doCrowd has the world end with a crowd: see package crowd. Each such operation gives it crowdCommands more, so shrinking can shorten it.
+const (
+	doCrowd       plan.OpKind = "crowd"
+	crowdCommands             = 150
+)
+
+func crowdFeature() world.Feature {
+	size := func(w *world.World) int {
+		return len(slices.DeleteFunc(slices.Clone(w.Plan.Ops), func(op plan.Op) bool { return op.Kind != doCrowd }))
+	}
+	return world.Feature{
+		Name:     "crowd",
+		Mix:      addCrowd,
+		Ops:      []world.Operation{{Kind: doCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return size(w) > 0 }, Run: func(w *world.World) { w.RunCrowd(crowdCommands * size(w)) }},
+	}
+}
+
+// addCrowd gives a crowd to half of the larger plans, and to few of the lite ones. It prefers the worlds that may end below the
+// newest level.
+func addCrowd(p *plan.Plan, r *plan.Roll) {
+	chance := uint32(400_000)
+	if !p.Newest && len(p.Older) == 0 {
+		chance *= 2
+	}
+	if p.Profile == plan.Lite {
+		chance /= 10
+	}
+	if !r.Ppm(chance) {
+		return
+	}
+	for i := range uint64(4) {
+		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + i, Kind: doCrowd})
+	}
+}

@@ -1,0 +1,176 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/check"
+	"parley/sim/internal/crowd"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+const crowdConn = 2 * farAhead
+
+// crowdCluster is a world as package crowd sees it. Only a majority of the voters runs, which is cheaper. The others come back by turns.
+type crowdCluster struct {
+	w         *World
+	r         *plan.Roll
+	slowReads bool // so that commands overtake them
+}
+
+// RunCrowd lets a crowd give so many commands to a cluster without clients.
+func (w *World) RunCrowd(commands int) {
+	if slices.ContainsFunc(w.Servers, w.atlas.damaged) {
+		return
+	}
+	w.announce("a crowd tries the rules of the chat")
+	knobs := w.Plan.Knobs
+	defer func() { w.Plan.Knobs, w.crowd = knobs, nil }()
+	w.Plan.Knobs, w.crowd = plainReplicas(&knobs), &crowdCluster{w: w, r: w.Roll("crowd", 0)}
+	w.Plan.Knobs.KeepEntries, w.Plan.Knobs.KeepAway, w.Plan.Knobs.Effects = knobs.KeepEntries, knobs.KeepAway, knobs.Effects
+	w.shutDown()
+	voters := w.voting(w.standing())
+	for _, s := range voters[:min(len(voters), len(w.Checks.Members().Voters)/2+1)] {
+		s.start()
+	}
+	crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands)
+}
+
+func (c *crowdCluster) Over() bool { return c.w.failure != nil }
+
+// running picks one of the servers that are up.
+func (c *crowdCluster) running(nth int) *Server {
+	up := slices.DeleteFunc(c.w.standing(), func(s *Server) bool { return !s.Up })
+	if len(up) == 0 {
+		return c.w.Servers[0]
+	}
+	return up[nth%len(up)]
+}
+
+// leader waits for one that has committed an entry. It is nil if the world has failed.
+func (c *crowdCluster) leader() *Server {
+	w := c.w
+	if !w.runUntil(time.Minute, func() bool { return w.succeeded(nil) }) {
+		w.fail("liveness", "a majority runs for a minute without faults, and nobody leads")
+		return nil
+	}
+	return w.leader()
+}
+
+// give makes calls of orders. Devices go on with the number that the log expects, and type the password in force.
+func (c *crowdCluster) give(s *Server, orders []crowd.Order) {
+	w, calls, given := c.w, make([]replica.Call, len(orders)), map[chat.DeviceID]uint64{}
+	if len(orders) == 0 || !s.Up || c.Over() {
+		return
+	}
+	for i, o := range orders {
+		w.calls++
+		in := &calls[i]
+		*in = replica.Call{Conn: crowdConn, ID: w.calls, Date: s.date(), Device: session.DeviceID(o.Device), Token: c.token(o.Device),
+			Query: o.Query, Stale: o.Query != nil && o.Device != chat.DeviceID{}, Invite: o.Invite}
+		if o.Command == nil {
+			continue
+		}
+		if known := w.Checks.Ledger.Devices[in.Device]; known != nil {
+			in.Through = uint64(len(known.Decisions))
+		}
+		given[o.Device]++
+		in.Command, in.DSeq, in.Origin = o.Command, in.Through+given[o.Device], describe.Device(in.Device)
+		if in.Secret = w.Plan.Password && check.NeedsSecret(in.Command); in.Secret {
+			s.passwords[call{in.Conn, in.ID}] = (&Client{World: w}).typed(in)
+		}
+	}
+	s.take(replica.Calls{List: calls})
+}
+
+// token is that of the device's first contact.
+func (c *crowdCluster) token(id chat.DeviceID) session.Token {
+	if known := c.w.Checks.Ledger.Devices[session.DeviceID(id)]; known != nil {
+		return known.Token
+	}
+	return session.Token(crowd.TokenOf(id))
+}
+
+func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.Order) {
+	w, lead := c.w, c.leader()
+	if lead == nil {
+		return
+	}
+	c.slowReads = c.r.UpTo(2) == 0
+	c.give(c.running(server), queries)
+	c.give(lead, orders)
+	w.runUntil(time.Second, func() bool {
+		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
+	})
+	w.Checks.AllFlushed()
+}
+
+func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input) {
+	s := c.running(server)
+	life := s.Life
+	send := func(input replica.Input) {
+		switch in := input.(type) {
+		case replica.Ack:
+			in.Conn = crowdConn
+			input = in
+		case replica.Detach:
+			in.Conn = crowdConn
+			input = in
+		}
+		if s.Up && s.Life == life && !c.Over() {
+			s.take(input)
+		}
+	}
+	in.Conn, in.Token = crowdConn, c.token(chat.DeviceID(in.Device))
+	in.Pos = replica.Pos{Epoch: c.w.epoch, Index: raft.Index(len(c.w.Checks.Log))}
+	send(in)
+	return send
+}
+
+func (c *crowdCluster) Wait(until func() bool) {
+	c.slowReads = false
+	c.w.runUntil(timing.Heartbeat, until)
+}
+
+func (c *crowdCluster) Settle() {
+	w := c.w
+	owed := func() (first string) {
+		for _, s := range w.Servers {
+			if s.Up {
+				first = cmp.Or(first, w.Checks.Owed(&s.Server))
+			}
+		}
+		return first
+	}
+	c.slowReads = false
+	for end := w.now + time.Minute; !c.Over() && owed() != ""; w.run(w.now + timing.Heartbeat) {
+		if w.now > end {
+			w.fail("liveness", "a minute after the crowd's last call: %s", owed())
+		}
+	}
+}
+
+func (c *crowdCluster) Restart(server int) {
+	w, s := c.w, c.running(server)
+	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
+	if s.crash(); len(away) > 0 && c.r.UpTo(2) == 0 {
+		s = away[0]
+	}
+	s.start()
+	committed := raft.Index(len(w.Checks.Log))
+	w.runUntil(time.Minute, func() bool { return !s.Up || s.Status.Applied >= committed })
+}
+
+func (c *crowdCluster) Leap(by time.Duration) {
+	if lead := c.leader(); lead != nil {
+		lead.leap(by)
+		c.w.run(c.w.now + timing.Heartbeat)
+	}
+}
