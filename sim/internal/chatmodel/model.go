@@ -207,7 +207,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.DeleteUser:
 		return m.deleteUser(c)
 	case chat.Set:
-		return m.set(c)
+		return m.set(c, got.Result)
 	case chat.Warn:
 		return m.warn(c)
 	case chat.SetDomain, chat.BeginOrder, chat.UpdateOrder, chat.RenewCertificates: // the checker "certificates" has their rules

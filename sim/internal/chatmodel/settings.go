@@ -46,8 +46,9 @@ func newSettings(founded chat.Settings) settings {
 	return s
 }
 
-// set takes every value for allowed: the workloads draw no others.
-func (m *Model) set(c chat.Set) chat.Result {
+// set takes every value of its settings for allowed: the workloads draw no others. A setting that no rule here reads gets core's result,
+// which is for its own checker.
+func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	s := &m.settings
 	n, _ := strconv.Atoi(c.Value)
 	switch c.Name {
@@ -80,6 +81,9 @@ func (m *Model) set(c chat.Set) chat.Result {
 			}
 		}
 	default:
+		if _, isLimit := s.limits[c.Name]; !isLimit {
+			return refusal(got.Code)
+		}
 		s.limits[c.Name] = n
 	}
 	return chat.Result{}
