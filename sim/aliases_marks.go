@@ -1,17 +1,16 @@
 package sim
 
 import (
-	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/workload"
 )
 
 // The marks of limits.
 const (
-	RoomLimitReached  = check.RoomLimitReached
-	DailyLimitReached = check.DailyLimitReached
-	RoomsCleaned      = check.RoomsCleaned
-	InvitationUndone  = check.InvitationUndone
+	RoomLimitReached  = coverage.RoomLimitReached
+	DailyLimitReached = coverage.DailyLimitReached
+	RoomsCleaned      = coverage.RoomsCleaned
+	InvitationUndone  = coverage.InvitationUndone
 )
 
 // The marks of accounts.

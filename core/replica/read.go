@@ -175,7 +175,7 @@ func (m *Machine) rejectQuery(c *Call, code chat.Code, out *Output) {
 
 func clampPage(limit, usual, most int) int {
 	if limit <= 0 {
-		return usual
+		limit = usual
 	}
 	return min(limit, most)
 }

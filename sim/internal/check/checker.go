@@ -1,10 +1,10 @@
 // Package check has the checkers. Each has a file with the name under which it fails, and a line in list.go. Files such as
-// feed_rooms.go have more rules of the checker that their name begins with.
+// accounts_admin.go have more rules of the checker that their name begins with.
 //
 // A world tells [Checks] what happens, and Checks passes it on to each checker's [Hooks]. Checkers look at the rest through a
 // view.World. They cannot reach package world, so they cannot change a run.
 //
-// The ledger (ledger.go, ledger_rooms.go) is what the committed log has decided. Workloads read it, too, to choose sensible operations.
+// The ledger (ledger.go, and package chatmodel) is what the committed log has decided. Workloads read it, too, to choose sensible operations.
 package check
 
 import (

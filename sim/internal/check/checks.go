@@ -32,7 +32,6 @@ type Checks struct {
 	Calls         [plan.MaxMachines + 1][]*OpenCall // by server, oldest first
 	Owners        map[session.DeviceID]chat.UID     // as devices were told
 	Ledger        Ledger
-	Rooms         Rooms
 	attempts      map[commandID]attempts
 	LevelProposed uint8 // the highest that a leader has proposed
 	operated      []OperatorCommand
@@ -74,7 +73,7 @@ func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
-		Ledger: newLedger(p.Settings()), Rooms: newRoomLedger(p), attempts: map[commandID]attempts{},
+		Ledger: newLedger(k), attempts: map[commandID]attempts{},
 		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(), feed: newFeedCheck()}
 	for _, checker := range checkers {

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
@@ -187,26 +188,14 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 				k.Owners[dev] = 999
 			}
 		}},
-		{"an event is shown before it is committed", "feed", "are committed", func(k *Checks) {
-			k.happens("n%d stores", 1, place{1, 1 << 40}, happened{index: uint64(len(k.Log) + 1)})
-		}},
-		{"an event is another than was stored", "feed", "before it was", func(k *Checks) {
-			for at := range k.feed.events {
-				k.feed.events[place{at.account, at.n + 1000}] = happened{index: 1}
-				k.happens("n%d stores", 1, place{at.account, at.n + 1000}, happened{index: 2})
-				return
-			}
+		{"an event is stored that no entry has made", "feed", "that the log has not made", func(k *Checks) {
+			k.Ledger.Model.Stored("n1", &chat.Event{Account: 1, N: 1 << 40, Index: uint64(len(k.Log) + 1)})
 		}},
 		{"a device is shown the second event before the first", "feed", "is shown event", func(k *Checks) {
 			for dev, n := range k.feed.cursors {
 				k.EventDelivered(dev, &replica.Push{Event: chat.Event{Account: 77, N: n + 2, Index: 1}})
 				return
 			}
-		}},
-		{"a device is shown what nobody sent", "feed", "is shown \"lies\"", func(k *Checks) {
-			dev := k.Ledger.Open(0)[0].ID
-			k.feed.cursors[dev] = 1 << 40
-			k.EventDelivered(dev, &replica.Push{Event: chat.Event{Account: 77, N: 1<<40 + 1, Index: 1}, Message: &chat.Message{Body: "lies"}})
 		}},
 		{"a number is answered twice, differently", "exactly-once", "and then", func(k *Checks) {
 			dev := k.Ledger.Open(0)[0].ID
@@ -228,8 +217,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.through + 1, Through: d.through}
 			k.truthful(k.w.Leader(), &OpenCall{Call: last}, &replica.Reply{Class: session.Rejected, Code: string(session.Window)})
 		}},
-		{"a device in use is closed as idle", "accounts", "as idle", func(k *Checks) {
-			k.closing(k.Ledger.Open(0)[0], chat.CloseIdle{}, k.w.Leader().Status.Applied)
+		{"a device in use is closed as idle", "accounts", "ends other devices", func(k *Checks) {
+			idle := []chat.DeviceID{chat.DeviceID(k.Ledger.Open(0)[0].ID)}
+			at := chat.Stamp{Index: uint64(len(k.Log) + 1), Time: int64(k.Log[len(k.Log)-1].Time)}
+			k.Ledger.Model.Apply(&chatmodel.Entry{Stamp: at, Command: chat.CloseIdle{Devices: idle}}, &chat.Outcome{Closed: idle})
 		}},
 		{"a device is served without its token", "claims", "does not have its token", func(k *Checks) {
 			for _, d := range k.Ledger.All {

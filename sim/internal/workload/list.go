@@ -44,6 +44,7 @@ func Features() []world.Feature {
 		certificatesFeature(),
 		teamSettingsFeature(),
 		world.RoughRestores(),
+		crowdFeature(),
 	}
 }
 

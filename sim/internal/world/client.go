@@ -430,5 +430,5 @@ func (c *Client) UID() chat.UID { return c.World.Checks.Owners[c.dev.id] }
 
 // knowsRooms is false for a device of the released version. Every other device of the fourth person attaches as one.
 func (c *Client) knowsRooms() bool {
-	return c.World.Checks.Rooms.On && (c.Number != 3 || c.dev.count%2 == 0)
+	return c.World.hasRooms && (c.Number != 3 || c.dev.count%2 == 0)
 }

@@ -123,7 +123,7 @@ func (s *Server) start() {
 
 // config is what a replica runs with in the life that it begins.
 func (w *World) config(s *Server) replica.Config {
-	return replica.Config{
+	cfg := replica.Config{
 		Raft: raft.Config{
 			ID: s.ID, Voters: w.Plan.VoterIDs(), Chain: w.chain, MaxAppendBytes: w.Plan.Knobs.MaxAppend,
 			MaxInflight: w.Plan.Knobs.MaxInflight, MaxUncommitted: w.Plan.Knobs.MaxUncommitted,
@@ -137,6 +137,10 @@ func (w *World) config(s *Server) replica.Config {
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(),
 	}
+	if w.crowd != nil { // it asks much at once, so it gets the limits of production
+		cfg.OpenCalls, cfg.AnswerBytes, cfg.Share = 0, 0, 0
+	}
+	return cfg
 }
 
 // crash ends a life: memory is gone, the save in flight is whole or not there, connections break.
@@ -404,23 +408,6 @@ func (s *Server) keepContact() {
 
 // trouble notes that a server is not as it should be for so long from now.
 func (s *Server) trouble(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now+d) }
-
-// searches plays the index, and takes the answers: no connection does.
-func (s *Server) searches(out *replica.Output) {
-	for i := range out.Replies {
-		if r := &out.Replies[i]; r.Found != nil && r.Long {
-			taken := replica.Taken{Conn: r.Conn, ID: r.ID}
-			s.later(0, "taken", func() { s.take(taken) })
-		}
-	}
-	for _, m := range out.Matches {
-		answer := replica.Matched{ID: m.ID, Indexed: m.Through}
-		for entry := m.Before - 1; entry > 0 && len(answer.Entries) < m.Limit; entry-- {
-			answer.Entries = append(answer.Entries, entry)
-		}
-		s.later(s.readDelay(), "match", func() { s.take(answer) })
-	}
-}
 
 // ask gives a server a call at once. Only the checkers hear the answer.
 func (s *Server) ask(c replica.Call) {

@@ -135,6 +135,9 @@ func (s *Server) readDelay() time.Duration {
 	if s.slow > 0 {
 		d *= 100
 		s.trouble(d)
+	} else if c := s.w.crowd; c != nil && c.slowReads {
+		d *= 10
+		s.trouble(d)
 	}
 	return d
 }

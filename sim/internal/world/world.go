@@ -61,8 +61,10 @@ type World struct {
 	lurking  []waitingFault
 	hunts    []hunt
 	healed   bool
-	astray   []row.Row // that some replica wrote, and the log did not ask for
-	living   *living   // the second phase, while it lasts
+	hasRooms bool          // the plan has
+	crowd    *crowdCluster // while one is at work
+	astray   []row.Row     // that some replica wrote, and the log did not ask for
+	living   *living       // the second phase, while it lasts
 	exiles   exiles
 	exiled   []plan.Exile   // pinned
 	banished [][]plan.Exile // of each second phase so far
