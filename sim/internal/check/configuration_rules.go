@@ -109,10 +109,12 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	return ruling{to: to}
 }
 
+// sameAddress ignores capitals, and the final dot of a name.
 func sameAddress(a, b string) bool {
 	a, portA, _ := strings.Cut(a, ":")
 	b, portB, _ := strings.Cut(b, ":")
-	return portA == portB && strings.EqualFold(strings.TrimSuffix(a, "."), strings.TrimSuffix(b, "."))
+	sameLetter := func(x, y byte) bool { return x == y || x|0x20 == y|0x20 && 'a' <= x|0x20 && x|0x20 <= 'z' }
+	return portA == portB && slices.EqualFunc([]byte(strings.TrimSuffix(a, ".")), []byte(strings.TrimSuffix(b, ".")), sameLetter)
 }
 
 // removed takes servers out of a configuration, and cancels all unused tokens.

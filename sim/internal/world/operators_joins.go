@@ -197,7 +197,7 @@ func (w *World) askWrongly(f plan.Fault) {
 	case memberWithNewToken:
 		withToken(func(m *raft.Server) { m.Key = s.Self.Key })
 	case addressOfMember:
-		spellings := []string{s.Self.Address, strings.ToUpper(s.Self.Address), strings.Replace(s.Self.Address, ":", ".:", 1)}
+		spellings := []string{s.Self.Address, strings.Replace(s.Self.Address, "host", "HosT", 1), strings.Replace(s.Self.Address, ":", ".:", 1)}
 		withToken(func(m *raft.Server) { m.Address = spellings[r.UpTo(len(spellings))] })
 	case addressOfReplaced:
 		w.replaceWith(f, s, s.ID)
