@@ -275,11 +275,14 @@ func (m *memberView) problems(leads bool) (list []problem) {
 		add("data", fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
 	}
 	for i, warning := range m.Warnings {
-		topic := subject(warning)
-		if i < len(m.warningTopics) {
-			topic = m.warningTopics[i]
+		switch text := m.ID + ": " + warning; {
+		case i >= len(m.warningTopics):
+			add(subject(warning), text)
+		case strings.HasPrefix(m.warningTopics[i], "cluster "): // one server reports it for all, and another may take over
+			list = append(list, problem{m.warningTopics[i], text})
+		default:
+			add(m.warningTopics[i], text)
 		}
-		add(topic, m.ID+": "+warning)
 	}
 	for _, text := range m.backupProblems() {
 		add("backups", text)

@@ -5,14 +5,17 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet/wire"
 )
 
 // Whole orders are tested with Pebble: see .ci/domain.
@@ -113,6 +116,19 @@ func TestWarningsAboutACertificate(t *testing.T) {
 		got := trouble(cert, []Member{{ID: 1, Up: true}, {ID: 2}}, time.Unix(c.days*86400, 0))
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("day %d: got %q", c.days, got)
+		}
+	}
+}
+
+// The first server that is up reports the shared certificate and stray records, under topics of the cluster.
+func TestOneServerWarnsForAll(t *testing.T) {
+	d := &chat.Domain{Name: "chat", Certificates: []chat.Certificate{{Name: "chat", Error: "refused"}}}
+	dns := &findings{records: []*wire.DNSRecord{{Name: "chat", State: wrong}, {Name: "chat", Server: 2, State: missing}}}
+	for firstIsUp, want := range map[bool]string{true: "records of chat", false: "cluster certificate of chat, cluster records of chat, records of chat"} {
+		warnings := NewKeeper(&Cluster{Self: 2}, d).warnings(d, []Member{{ID: 1, Up: firstIsUp}, {ID: 2, Up: true}}, dns)
+		maps.DeleteFunc(warnings, func(_, text string) bool { return text == "" })
+		if got := strings.Join(slices.Sorted(maps.Keys(warnings)), ", "); got != want {
+			t.Errorf("n1 is up: %t; n2 warns of %s", firstIsUp, got)
 		}
 	}
 }

@@ -53,9 +53,8 @@ func (k *Keeper) Run(ctx context.Context) {
 	k.each(ctx, k.report)
 	work.Wait()
 	k.cluster.report.Store(nil)
-	for _, name := range k.names() {
-		k.cluster.Warn("certificate of "+name, "")
-		k.cluster.Warn("records of "+name, "")
+	for topic := range k.warnings(&chat.Domain{}, nil, &findings{}) {
+		k.cluster.Warn(topic, "")
 	}
 }
 
@@ -139,11 +138,10 @@ func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
 	_, _ = k.cluster.Decide(ctx, end) // it waits for a majority. An order that stays open is ended by orderNext
 }
 
-// report writes the status and the warnings. Those about the shared name come from one server, so that each stands there once.
+// report writes the status and the warnings.
 func (k *Keeper) report(d *chat.Domain, now Situation) {
-	first := slices.IndexFunc(now.Members, func(m Member) bool { return m.Up })
-	speaksForAll := first < 0 || now.Members[first].ID == k.cluster.Self
-	dns, r := cmp.Or(k.dns.Load(), &findings{}), &report{}
+	dns := cmp.Or(k.dns.Load(), &findings{})
+	r := &report{records: dns.records}
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
 		status := &wire.CertificateStatus{Name: name, NotBeforeMs: cert.NotBeforeMs, NotAfterMs: cert.NotAfterMs,
@@ -152,25 +150,37 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 			status.RetryInMs = max(0, d.Wait(k.beginning(d, name, now), now.Time).Milliseconds())
 		}
 		r.certificates = append(r.certificates, status)
+	}
+	for topic, text := range k.warnings(d, now.Members, dns) {
+		k.cluster.Warn(topic, text)
+	}
+	k.cluster.report.Store(r)
+}
 
-		warning := ""
-		if name == k.own {
-			warning = trouble(cert, nil, time.Now())
-		} else if speaksForAll {
-			warning = trouble(cert, now.Members, time.Now())
-		}
-		k.cluster.Warn("certificate of "+name, warning)
-
-		var faults []string
+// warnings has a text for each of the keeper's topics; an empty one if all is well. What concerns all servers comes from the first
+// that is up, so that it stands in the status once. Such a topic begins with "cluster", and parleyd adds no server's name to it. So
+// administrators are not warned again when another server takes over.
+func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[string]string {
+	advice := func(name string, server uint64) string {
+		var list []string
 		for _, record := range dns.faults(name) {
-			if record.GetServer() != 0 || speaksForAll {
-				faults = append(faults, advise(record))
+			if record.GetServer() == server {
+				list = append(list, advise(record))
 			}
 		}
-		k.cluster.Warn("records of "+name, strings.Join(faults, "; "))
+		return strings.Join(list, "; ")
 	}
-	r.records = dns.records
-	k.cluster.report.Store(r)
+	var sharedCertificate, strayRecords string
+	if first := slices.IndexFunc(members, func(m Member) bool { return m.Up }); first < 0 || members[first].ID == k.cluster.Self {
+		sharedCertificate, strayRecords = trouble(d.Certificate(k.shared), members, time.Now()), advice(k.shared, 0)
+	}
+	return map[string]string{
+		"cluster certificate of " + k.shared: sharedCertificate,
+		"cluster records of " + k.shared:     strayRecords,
+		"certificate of " + k.own:            trouble(d.Certificate(k.own), nil, time.Now()),
+		"records of " + k.shared:             advice(k.shared, k.cluster.Self),
+		"records of " + k.own:                advice(k.own, k.cluster.Self),
+	}
 }
 
 // trouble is the warning about a certificate, or empty. The CA may reach any of the given servers under its name.
