@@ -400,6 +400,9 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *founder, file, scratch strin
 				if h.Settings.BackupEverySec == 0 {
 					fmt.Fprintln(io.err, "the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
 				}
+				if hasDomain(b) {
+					fmt.Fprintln(io.err, "the server will serve the backup's domain on port 443, and order its certificates. For a drill, start it with --web off")
+				}
 				if f.token == "" && !cmd.Flags().Changed("peers") {
 					fmt.Fprintf(io.err, "warning: without --peers the founders are %s, which only this machine reaches.\n"+
 						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, shell.Path(dir), f.name)

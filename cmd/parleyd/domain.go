@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -14,7 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/row"
 	"parley/realnet"
+	"parley/realnet/backup"
 	"parley/realnet/web"
 	"parley/realnet/wire"
 )
@@ -124,6 +128,11 @@ func firstInviteText(dir string, in realnet.Invitation) (text string, isLink boo
 		return in.Link("https://" + domain), true
 	}
 	return in.String(), false
+}
+
+// hasDomain says that a cluster which begins with the backup serves a domain.
+func hasDomain(b *backup.Backup) bool {
+	return b.Rows[slices.IndexFunc(replica.Catalogue(), func(t *row.Table) bool { return t.Name == "domain" })] > 0
 }
 
 func newDomain(io stdio) *cobra.Command {

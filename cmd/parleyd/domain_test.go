@@ -79,3 +79,25 @@ func TestDomainWaitsForUpgrade(t *testing.T) {
 	says(t, exitOK, "in force", "upgrade", "--data", s.dirs[0])
 	s.logs(0, "set the domain to chat.example.test")
 }
+
+// Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain, and restore
+// says how one does.
+func TestDomainInADrill(t *testing.T) {
+	t.Parallel()
+	s, file := found(t, 1, "--domain", "chat.example.test", "--acme-directory", "https://127.0.0.1:1/dir"), filepath.Join(t.TempDir(), "backup")
+	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--web", "off", "--ballast", "0"))
+	realnettest.Until(t, "the cluster to take the domain", func() bool { return !holds(s.dirs[0], "domain-request.json") })
+	o := operator{t: t, dir: s.dirs[0]}
+	o.sees("domain", exitOK, "n1 does not serve the domain")
+	s.kill(0)
+	o.sees("backup create "+file, exitOK, "")
+	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", exitOK, "For a drill, start it with --web off")
+
+	if err := remember(o.dir, remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {
+		t.Fatal(err)
+	}
+	o.sees("recover --trial --advertise "+realnettest.FreeAddresses(t, 1)[0], exitOK, "--web off is remembered")
+	if r, err := recall(o.dir); r["web"] != off || r["metrics"] != "" {
+		t.Errorf("the drill remembers %v, %v", r, err)
+	}
+}

@@ -21,6 +21,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/sqlite"
+	"parley/realnet/web"
 )
 
 // reportName is the file in a recovered directory that says what was kept and what is missing.
@@ -133,7 +134,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err := showRestore(ctx, "restoring", b, func() error { return b.Restore(next, home) }); err != nil {
 		return err
 	}
-	if err := errors.Join(r.protectBackups(old, address), r.forgetAddresses(old, address)); err != nil {
+	if err := errors.Join(r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b)); err != nil {
 		return err
 	}
 	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n", realnet.NodeName(old.ID), address, birth.Name, birth.Epoch)
@@ -175,6 +176,17 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 		return nil
 	}
 	return remember(r.data, changes)
+}
+
+// protectDomain keeps a drill away from the cluster's domain. It has valid certificates, so people could not tell it from the original
+// if it took port 443 while that restarts. Its orders would also use up the original's validations.
+func (r *recovery) protectDomain(b *backup.Backup) error {
+	if !r.trial || !hasDomain(b) && web.RequestedDomain(r.data) == "" {
+		return nil
+	}
+	r.report.WriteString("--web off is remembered, so that this drill neither serves the cluster's domain nor orders certificates. " +
+		"For its page, run parleyd domain off on it, and start it once with --web default\n")
+	return remember(r.data, remembered{"web": off})
 }
 
 // claim is what stops the old servers.

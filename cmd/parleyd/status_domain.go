@@ -24,6 +24,7 @@ type domainView struct {
 	Name      string       `json:"name"`
 	Directory string       `json:"acme_directory"` // empty: the cluster has not taken the domain yet
 	Records   []recordView `json:"records"`
+	PageOff   []string     `json:"page_off,omitempty"` // servers that do not serve it, because they have no page
 }
 
 type recordView struct {
@@ -60,7 +61,10 @@ func (v *siteView) addSite(server string, r *wire.StatusReply) {
 	}
 	d := r.GetDomain()
 	if d != nil && v.Domain == nil {
-		v.Domain = &domainView{d.GetName(), d.GetDirectory(), []recordView{}}
+		v.Domain = &domainView{Name: d.GetName(), Directory: d.GetDirectory(), Records: []recordView{}}
+	}
+	if d != nil && r.GetPage() == "" {
+		v.Domain.PageOff = append(v.Domain.PageOff, server)
 	}
 	for _, record := range d.GetRecords() {
 		whose := either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
@@ -87,6 +91,9 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 func (v *siteView) printDomain(w io.Writer, all bool) {
 	if d := v.Domain; d != nil {
 		fmt.Fprintf(w, "domain %s, %s\n", d.Name, either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
+		for _, server := range d.PageOff {
+			fmt.Fprintf(w, "%s does not serve the domain, because its page is off; a start with --web default turns it on\n", server)
+		}
 		for _, r := range d.Records {
 			if all || r.State != "ok" {
 				fmt.Fprintf(w, "DNS record %s %s %s, for %s: %s\n", r.Name, r.Type, r.Value, cmp.Or(r.Server, "no server"),

@@ -130,7 +130,7 @@ func (s *Site) startDomain(ctx context.Context, g *realnet.Gateway, d *chat.Doma
 	h, keeper := newHandler(site, g, site.cfg.URL), certs.NewKeeper(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.ofDomain, h)
-	g.Logger().Info("the cluster has a domain", "domain", d.Name, "acme-directory", d.Directory, "domain-listen", address)
+	g.Logger().Info("the cluster has a domain", "domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to end it", "parleyd domain off")
 
 	var work sync.WaitGroup
 	work.Go(func() { keeper.Run(ctx) })
