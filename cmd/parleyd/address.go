@@ -104,12 +104,16 @@ func noteAddress(ctx context.Context, w io.Writer, advertised, listen string) {
 func localAddresses(h *realnet.Home) []string {
 	advertised := h.Address(h.ID)
 	listen := h.ListenFor(advertised)
-	host, port, err := net.SplitHostPort(listen)
-	switch {
-	case err != nil || listen == advertised || len(h.Servers()) == 1:
+	if _, _, err := net.SplitHostPort(listen); err != nil || listen == advertised || len(h.Servers()) == 1 {
 		return nil
-	case host == "" || net.ParseIP(host).IsUnspecified():
-		host = "127.0.0.1"
 	}
-	return []string{net.JoinHostPort(host, port)}
+	return []string{fromOwnMachine(listen)}
+}
+
+// fromOwnMachine is the address at which a machine reaches its own port.
+func fromOwnMachine(listen string) string {
+	if host, port, _ := net.SplitHostPort(listen); host == "" || net.ParseIP(host).IsUnspecified() {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return listen
 }

@@ -313,7 +313,7 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 			log.Info("forgotten", "flag", "--"+name+" "+shell.Word(m.old[name]))
 		}
 	}
-	if m.withoutProxy != nil {
+	if len(m.withoutProxy) > 0 {
 		log.Warn("the page is for this machine only, because --web-proxy is never remembered. Give it at each start, "+
 			"or forget the flags that need it: --web default --web-url off", "not in use", m.line(m.withoutProxy...))
 	}

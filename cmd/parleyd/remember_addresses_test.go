@@ -139,4 +139,16 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	if r, err := recall(s.dirs[0]); len(r) != 1 || r["metrics"] != off {
 		t.Errorf("remembered is %v, %v; want only --metrics off", r, err)
 	}
+	if log := s.running[0].log.String(); strings.Contains(log, "--web-proxy") {
+		t.Errorf("a server without flags for its page warns of a proxy:\n%s", log)
+	}
+}
+
+// init names each flag of serve that would be lost, and no other.
+func TestInitNamesFlagsThatAreNotRemembered(t *testing.T) {
+	t.Parallel()
+	code, _, said := outcome(t, "init", "--data", t.TempDir(), "--no-search", "--insecure", "--metrics", "off", "--team", "--min-password", "12", "--backups", "off")
+	if code != exitOK || strings.Count(said, "is never remembered") != 2 || !strings.Contains(said, "--no-search is never") {
+		t.Errorf("init ends with %d:\n%s", code, said)
+	}
 }

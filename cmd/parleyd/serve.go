@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -128,6 +130,10 @@ func (f *serveFlags) check() error {
 	})
 }
 
+// lastingFlags have an effect also if the server is only made.
+var lastingFlags = slices.Concat(addressFlags, strings.Fields(
+	"data advertise backups backup-every backup-keep domain acme-directory acme-root no-serve token-file"))
+
 // leave remembers the flags for the first start of a server that was made and is not run.
 func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
 	complain := func(text string, err error) { fmt.Fprintf(w, "warning: %s: %v\n", text, err) }
@@ -136,11 +142,11 @@ func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
 	} else {
 		f.memory.leave(ctx, complain)
 	}
-	for _, name := range []string{"insecure", "diary", "profiles", "peer", "web-proxy"} {
-		if f.flags.Changed(name) {
-			fmt.Fprintf(w, "warning: --%s is never remembered: give it at each start\n", name)
+	f.flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && !slices.Contains(lastingFlags, flag.Name) {
+			fmt.Fprintf(w, "warning: --%s is never remembered: give it at each start\n", flag.Name)
 		}
-	}
+	})
 	if err := f.backups.check(f.flags); err != nil {
 		return err
 	}
@@ -232,7 +238,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	f.monitoring.server.Store(server)
 	defer f.monitoring.server.Store(nil)
 	defer background(func(ctx context.Context) { f.backups.run(ctx, f.data, server.Settings, logger) })()
-	defer background(func(ctx context.Context) { warnAdministrators(ctx, f.data, f.warnAfter, logger) })()
+	defer background(func(ctx context.Context) { warnAdministrators(ctx, f.data, server.Addr(), f.warnAfter, logger) })()
 	fmt.Fprintln(io.out, "Starting server. Listening...")
 	defer announce(ctx, server, f.progress, logger)()
 	return server.Serve(ctx)

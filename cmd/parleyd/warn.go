@@ -24,8 +24,8 @@ type problem struct {
 
 const warnWithin = 10 * time.Second // for one command; the next look repeats it
 
-// warnAdministrators watches the cluster of the server in data until ctx ends.
-func warnAdministrators(ctx context.Context, data string, after time.Duration, logger *slog.Logger) {
+// warnAdministrators watches the cluster of the server in data, which listens at listen, until ctx ends.
+func warnAdministrators(ctx context.Context, data, listen string, after time.Duration, logger *slog.Logger) {
 	if after == 0 {
 		return
 	}
@@ -38,7 +38,7 @@ func warnAdministrators(ctx context.Context, data string, after time.Duration, l
 			return
 		case <-looks.C:
 		}
-		look, ok := lookForWarnings(ctx, data)
+		look, ok := lookForWarnings(ctx, data, listen)
 		if look.Now = time.Since(began); !ok {
 			continue
 		}
@@ -50,8 +50,9 @@ func warnAdministrators(ctx context.Context, data string, after time.Duration, l
 	}
 }
 
-// lookForWarnings asks what parleyd status asks. It fails if the server in data does not answer itself.
-func lookForWarnings(ctx context.Context, data string) (l chat.WarningLook, ok bool) {
+// lookForWarnings asks what parleyd status asks. It fails if the server in data does not answer itself. That one is also asked
+// where it listens, because behind NAT it may not reach its advertised address.
+func lookForWarnings(ctx context.Context, data, listen string) (l chat.WarningLook, ok bool) {
 	home, err := realnet.LoadHome(data)
 	if err != nil {
 		return l, false
@@ -60,7 +61,11 @@ func lookForWarnings(ctx context.Context, data string) (l chat.WarningLook, ok b
 	if err != nil {
 		return l, false
 	}
-	return lookWith(ctx, addressesOf(home), keys).warningLook(realnet.NodeName(home.ID))
+	addresses := addressesOf(home)
+	if own := fromOwnMachine(listen); !slices.Contains(addresses, own) {
+		addresses = append(addresses, own)
+	}
+	return lookWith(ctx, addresses, keys).warningLook(realnet.NodeName(home.ID))
 }
 
 // warningLook is the view as the server with that name takes it.

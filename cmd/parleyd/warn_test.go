@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -60,5 +61,26 @@ func TestProblemsKeepTheirTopics(t *testing.T) {
 		"the clock of n1 is 1m3s behind that of n2, so messages can get wrong dates: synchronize them", "n1 has no link to n2: timeout")
 	if !slices.Equal(early, late) || len(slices.Compact(slices.Sorted(slices.Values(late)))) != 5 {
 		t.Errorf("topics %q, later %q", early, late)
+	}
+}
+
+// A server that is alone behind NAT does not reach its advertised address, and still notices that its backups fail.
+func TestWarningsOfAServerBehindNAT(t *testing.T) {
+	t.Parallel()
+	s := found(t, 1)
+	s.launch(0, parleyd("serve", "--data", s.dirs[0], "--listen", realnettest.FreeAddresses(t, 1)[0], "--ballast", "0",
+		"--warn-after", "1s", "--backups", filepath.Join(s.dirs[0], "key.pem", "backups")))
+	s.logs(0, `topic="n1 backups"`)
+}
+
+// A warning about the shared name stays the same when another server takes over reporting it.
+func TestWarningsOfTheClusterNameNoServer(t *testing.T) {
+	for id := range uint64(2) {
+		r := &wire.StatusReply{Id: id + 1, Members: []*wire.MemberStatus{{Id: id + 1}},
+			Warnings: []string{"it is not renewed"}, WarningTopics: []string{"cluster certificate of chat.test"}}
+		l, _ := judge(map[uint64]*wire.StatusReply{r.Id: r}).warningLook("n1")
+		if len(l.Seen) != 1 || l.Seen[0].Topic != r.WarningTopics[0] {
+			t.Errorf("n%d reports %+v", r.Id, l.Seen)
+		}
 	}
 }
