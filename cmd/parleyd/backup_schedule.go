@@ -288,7 +288,9 @@ func showSchedule(ctx context.Context, io stdio, data string) error {
 		return config(err, "")
 	}
 	if plan.dir == "" {
-		fmt.Fprintf(io.out, "%s makes no backups; %s\n", realnet.NodeName(home.ID), dirOf(data).complete("start it once with --backups DIR"))
+		fmt.Fprintf(io.out, "%s makes no backups; %s\n", realnet.NodeName(home.ID), dirOf(data).complete(either(plan.own.dir == off,
+			"it remembers --backups off: start it once with --backups DIR or --backups default",
+			"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
 		return nil
 	}
 	fmt.Fprintf(io.out, "%s makes a backup every %v in %s, and keeps %d\n", realnet.NodeName(home.ID), plan.every, plan.dir, plan.keep)

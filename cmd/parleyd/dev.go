@@ -71,10 +71,13 @@ func (f *devFlags) run(cmd *cobra.Command, io stdio) error {
 	}
 	pageLine, page := serveDevPage(members, invite)
 	defer page.Close()
-	return d.watch(cmd.Context(), chatLine(f.peers, members)+"\n"+pageLine)
+	return d.watch(cmd.Context(), chatLine(f.peers, members, invite != nil)+"\n"+pageLine)
 }
 
-func chatLine(peers string, members []realnet.Member) string {
+func chatLine(peers string, members []realnet.Member, inviteOnly bool) string {
+	if inviteOnly {
+		return "chat with  parley join   (paste the invite above; parleyd invite prints another)"
+	}
 	line := "chat with  parley"
 	if peers != defaultPeers {
 		var addresses []string

@@ -130,3 +130,12 @@ func TestDevGoesOnMakingDirectories(t *testing.T) {
 	s.leader()
 	d.end(syscall.SIGINT)
 }
+
+// With --team a signup needs an invite, so dev suggests none without it.
+func TestDevTeamLeadsToTheInvite(t *testing.T) {
+	t.Parallel()
+	d := startDev(t, filepath.Join(t.TempDir(), "data"), realnettest.FreeAddresses(t, 1), "--team")
+	d.says("chat with  parley join")
+	d.says("backup made")
+	d.end(syscall.SIGINT)
+}

@@ -109,7 +109,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd set       show or change settings\n" +
 			"  parleyd domain    serve the page over HTTPS, with certificates that renew themselves\n" +
 			"  parleyd user      list and manage accounts\n" +
-			"  parleyd room      archive all rooms that one account has created\n" +
+			"  parleyd room      list, manage and clean up rooms\n" +
 			"  parleyd invite    print a string with which a person or a server can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    check a server's data for damage\n" +
