@@ -19,6 +19,8 @@ type Account struct {
 	span
 	key       string // the name in lower case
 	admin     past[bool]
+	reset     past[resetLink]
+	everOpen  []*Device
 	blocks    []*block
 	password  uint64 // the entry that set it
 	epoch     uint64
@@ -138,6 +140,7 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 
 func (m *Model) newPassword(a *Account) {
 	a.password = m.at.Index
+	m.endResets(a, true)
 	if m.at.Level >= chat.Teams {
 		m.endInvitesOf(a)
 	}
@@ -159,11 +162,13 @@ func (m *Model) manage(by *Account, name string, do func(*Account)) chat.Result 
 func (m *Model) setRole(a *Account, admin bool) {
 	if a.admin.set(m.at.Index, admin); !admin {
 		m.endInvitesOf(a)
+		m.endResets(a, false)
 	}
 }
 
 func (m *Model) suspend(a *Account) {
 	a.Suspended = true
+	m.endResets(a, true)
 	m.endInvitesOf(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)
 }

@@ -134,6 +134,7 @@ func (m *Model) openDevice(a *Account, id chat.DeviceID, label string) {
 	d.login.set(m.at.Index, login{a.epoch, label, m.at.Date})
 	d.cursor.set(m.at.Index, a.cursor.now())
 	m.devices[id], a.Devices = d, append(a.Devices, d)
+	a.everOpen = append(a.everOpen, d)
 	slices.SortFunc(a.Devices, func(x, y *Device) int { return bytes.Compare(x.ID[:], y.ID[:]) })
 }
 

@@ -145,7 +145,7 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms:
+	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset:
 		return true
 	}
 	return false
@@ -204,6 +204,14 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.manage(by, c.Name, m.resetPassword)
 	case chat.SetPassword:
 		return m.manage(by, c.Name, m.resetPassword)
+	case chat.EndDevices:
+		return m.endDevices(by, d, c)
+	case chat.CreateReset:
+		return m.createReset(by, c)
+	case chat.UseReset:
+		return m.useReset(e, d, c)
+	case chat.ManageRoom:
+		return m.manageRoom(c)
 	case chat.DeleteUser:
 		return m.deleteUser(c)
 	case chat.Set:

@@ -71,6 +71,8 @@ func (m *Model) respelled(cmd chat.Command, pos uint64) string {
 		asked = c.To
 	case chat.Login:
 		asked = c.Name
+	case chat.UseReset:
+		asked = c.Name
 	}
 	if a := m.Named(asked, pos); a != nil && a.Name != asked {
 		return a.Name
@@ -99,6 +101,8 @@ func (s *Server) answer(c Call, r *replica.Reply) {
 	switch q := c.Query.(type) {
 	case replica.Search:
 		_, _, want.code = m.searchScope(d.Account, q, pos)
+	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings:
+		want.code = m.listRefusal(d, q, pos)
 	case replica.ListInvites:
 		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
@@ -166,6 +170,12 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return s.threadDifference(d.Account, c, r, want.thread)
 	case r.Found != nil:
 		return s.foundDifference(d, c.Query.(replica.Search), r)
+	case r.Devices != nil:
+		return m.devicesDifference(d, c.Query.(replica.ListDevices), r.Devices, uint64(r.Pos.Index))
+	case r.Accounts != nil:
+		return m.accountsDifference(c.Query.(replica.ListAccounts), r.Accounts.Accounts, uint64(r.Pos.Index))
+	case r.Rooms != nil:
+		return m.roomsDifference(c.Query.(replica.ListAllRooms), r.Rooms.Rooms, uint64(r.Pos.Index))
 	case r.Invites != nil:
 		return m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index))
 	}

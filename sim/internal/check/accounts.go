@@ -60,7 +60,8 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 	if !k.w.Plan().Password || !NeedsSecret(req.Command) || l.outcome.Result.Code != chat.OK {
 		return
 	}
-	if _, reset := req.Command.(chat.ResetPassword); reset {
+	switch req.Command.(type) {
+	case chat.ResetPassword, chat.UseReset:
 		uid := l.outcome.Result.UID
 		l.passwords[uid] = append(l.passwords[uid], Password{NewPassword(d.ID, req.DSeq), at})
 		return
@@ -97,10 +98,10 @@ func (k *Checks) IdleDevice(deserted raft.Index) string {
 	return ""
 }
 
-// IsLogin says that a command opens a device: a signup or a login.
+// IsLogin says that a command opens a device: a signup, a login or the use of a reset link.
 func IsLogin(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Signup, chat.Login:
+	case chat.Signup, chat.Login, chat.UseReset:
 		return true
 	}
 	return false
@@ -109,7 +110,7 @@ func IsLogin(cmd chat.Command) bool {
 // NeedsSecret says that a command goes with a password.
 func NeedsSecret(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount, chat.ResetPassword:
+	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount, chat.ResetPassword, chat.UseReset:
 		return true
 	}
 	return false

@@ -4,7 +4,6 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	lin "parley/linearizability"
-	"parley/linearizability/transcribe"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 )
@@ -28,9 +27,9 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.SetPassword:
 		l.passwords[uid] = append(l.passwords[uid], Password{c.Hash[len(OperatorSalt):], e.Index})
 		call.Kind, call.Name = lin.AdminReset, c.Name
-	case chat.CleanRooms:
-		cleaning := transcribe.Command(c)
-		call.Kind, call.Name = cleaning.Kind, cleaning.Name
+	case chat.CleanRooms, chat.EndDevices, chat.ManageRoom:
+		words := describe.Call(c)
+		call.Kind, call.Name, call.To, call.Room = words.Kind, words.Name, words.To, words.Room
 	case chat.DeleteUser:
 		if uid == 0 {
 			return

@@ -144,6 +144,8 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 			d.Token = session.Token(c.Token)
 		case chat.Login:
 			d.Token = session.Token(c.Token)
+		case chat.UseReset:
+			d.Token = session.Token(c.Token)
 		}
 		l.Devices[d.ID], l.All = d, append(l.All, d)
 	}

@@ -58,6 +58,15 @@ func Command(c chat.Command) string {
 		return fmt.Sprintf("resume %q", c.Name)
 	case chat.ResetPassword:
 		return fmt.Sprintf("reset the password of %q", c.Name)
+	case chat.CreateReset:
+		return fmt.Sprintf("make reset link %x for %q", c.Hash[:1], c.Name)
+	case chat.UseReset:
+		return fmt.Sprintf("use a reset link of %q", c.Name)
+	case chat.EndDevices:
+		if c.All {
+			return fmt.Sprintf("end the other devices of %q", c.Name)
+		}
+		return fmt.Sprintf("end device %x of %q", c.Device[:2], c.Name)
 	case chat.ByOperator:
 		return fmt.Sprintf("no. %d of operators: %s", c.Seq, Command(c.Command))
 	case chat.Raise:

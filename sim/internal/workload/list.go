@@ -45,6 +45,7 @@ func Features() []world.Feature {
 		teamSettingsFeature(),
 		world.RoughRestores(),
 		crowdFeature(),
+		devicesFeature(),
 	}
 }
 

@@ -82,14 +82,12 @@ func (c *Client) Submit(cmd chat.Command, ahead bool, after func(r *replica.Repl
 func (c *Client) submitWithin(limit time.Duration, cmd chat.Command, ahead bool, after func(r *replica.Reply, code string)) *pending {
 	c.lastID++
 	id := c.lastID
-	_, isLogin := cmd.(chat.Login)
-	_, isSignup := cmd.(chat.Signup)
 	secret := c.World.Plan.Password && check.NeedsSecret(cmd)
 	c.World.tried()
 	e := &pending{op: c.record(cmd), cmd: cmd, bytes: chat.EncodeCommand(cmd), after: after}
 	c.open[id] = e
 	c.ops = append(c.ops, e)
-	c.take(session.Submit{ID: id, Command: e.bytes, First: (isLogin || isSignup) && !ahead, Alone: check.NeedsSecret(cmd),
+	c.take(session.Submit{ID: id, Command: e.bytes, First: check.IsLogin(cmd) && !ahead, Alone: check.NeedsSecret(cmd),
 		Secret: secret, Ahead: ahead, Persist: true, Timeout: limit})
 	return e
 }
@@ -110,7 +108,7 @@ func (c *Client) proc() uint64 {
 	return c.World.history.procs
 }
 
-func (c *Client) record(cmd chat.Command) *operation { return c.called(transcribe.Command(cmd)) }
+func (c *Client) record(cmd chat.Command) *operation { return c.called(describe.Call(cmd)) }
 
 // called enters a call into the history. It returns nil for one that a history has no word for.
 func (c *Client) called(e lin.Event) *operation {

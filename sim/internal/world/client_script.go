@@ -30,6 +30,8 @@ type user struct {
 	settled       []settledCall
 	repeats       uint64
 	Invite        chat.InviteHash // with which it signs up as a guest
+	resetCode     chat.InviteHash // of the link that it has tried last …
+	resets        bool            // … or tries with its next device
 	Missed        chat.Event      // the last catch-up event of a room, until it reads there
 
 	Mistypes     bool // its password, until a server has said so
@@ -102,6 +104,12 @@ func (c *Client) Send(cmd chat.Command) { c.Submit(cmd, false, c.Answered) }
 // Visit has the client use another account for its next three operations: it signs up under that name, or else logs in.
 func (c *Client) Visit(account int, signup, takeover bool) {
 	c.Account, c.visit, c.member, c.relogin, c.signup, c.takeover = account, 3, false, false, signup, takeover
+}
+
+// UseReset is a Visit with a reset link. If that does not work, the client logs in.
+func (c *Client) UseReset(account int, code chat.InviteHash) {
+	c.Visit(account, false, true)
+	c.resetCode, c.resets = code, true
 }
 
 // Device returns the id and the token of the client's present device.
@@ -182,6 +190,9 @@ func (c *Client) enter() {
 	if c.signup && !c.relogin {
 		cmd = chat.Signup{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}
 	}
+	if c.resets && !c.relogin {
+		cmd, c.resets = chat.UseReset{Name: AccountName(c.Account), Token: chat.Token(c.dev.token), Label: label}, false
+	}
 	c.entering = true
 	c.entrance++
 	nth := c.entrance
@@ -227,7 +238,7 @@ func (c *Client) entered(code string) {
 		c.pause(time.Second)
 	case string(chat.Fenced): // what the machine held back while it was stopped
 		c.relogin, c.takeover = was, true
-	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse):
+	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse), string(chat.NoSuchReset):
 	default:
 		c.World.fail("client", "c%d: login answered with %q", c.Number, code)
 		return
@@ -281,6 +292,9 @@ func (c *Client) shutOut() {
 func (c *Client) inviteFor(cmd chat.Command) chat.InviteHash {
 	if _, signup := cmd.(chat.Signup); signup && c.Account >= FirstGuest {
 		return c.Invite
+	}
+	if _, reset := cmd.(chat.UseReset); reset {
+		return c.resetCode
 	}
 	return chat.InviteHash{}
 }
