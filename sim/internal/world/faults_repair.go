@@ -16,7 +16,7 @@ import (
 func Repairs() Feature {
 	aLog := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		if f.Arg = uint64(r.UpTo(8)); f.Arg&1 == 0 {
-			someServer(r, p, f)
+			at(coverage.SaveUntold, 300)(r, p, f) // it has just saved entries, and cannot have applied them
 		} else {
 			at(coverage.CommandProposed, 20)(r, p, f)
 		}
@@ -47,6 +47,9 @@ func (w *World) rotLog(f plan.Fault) {
 			return
 		}
 		w.kill(s, time.Duration(f.For))
+		if lead, until := w.leader(), w.now+timing.ElectionBase; lead != nil && w.Plan.Knobs.KeepEntries <= 16 {
+			w.load(lead, func() bool { return w.now < until }) // so the others compact what it will ask for
+		}
 		loseBehind := func(i raft.Index) {
 			if last := s.Disk.Last(); last > i {
 				disk.LoseEntry(s.Disk, last-raft.Index(r.UpTo(int(last-i))))
