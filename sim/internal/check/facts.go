@@ -88,7 +88,6 @@ func (k *Checks) statusAgrees(step view.Step) {
 	if k.hears(step); !mending {
 		k.compares(s, in)
 	}
-	k.Looked(ofQuarantine)
 	switch quarantined := st.Quarantine != ""; {
 	case f.condemned && !quarantined:
 		k.fail(ofQuarantine, "n%d knows that its rows are wrong or missing, and is not in quarantine", s.ID)

@@ -67,8 +67,8 @@ func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
 		r.covered = k.w.Now()
 		return
 	}
-	for _, o := range c.Servers {
-		if f := r.followed[o.ID]; f.term == s.Leads() && f.at > r.covered && k.followersSince(s, f.at).Decides(c) {
+	for i := range c.Servers {
+		if f := r.followed[c.Servers[i].ID]; f.at > r.covered && f.term == s.Leads() && k.followersSince(s, f.at).Decides(c) {
 			r.covered = f.at
 		}
 	}

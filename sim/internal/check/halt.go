@@ -1,6 +1,9 @@
 package check
 
-import "parley/sim/internal/view"
+import (
+	"parley/core/replica"
+	"parley/sim/internal/view"
+)
 
 const ofHalt = "halt"
 
@@ -9,7 +12,7 @@ func haltChecker() Checker {
 		Name:   ofHalt,
 		Demand: "a replica stops itself only for damage",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: func(view.Step) { k.Looked(ofHalt) }}
+			return Hooks{Saved: func(*view.Server, replica.Saved) { k.Looked(ofHalt) }} // it has come so far without stopping
 		},
 	}
 }

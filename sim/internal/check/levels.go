@@ -78,7 +78,9 @@ func (k *Checks) inForce(s *view.Server, was raft.Index) {
 	if st.Quarantine != "" || int(st.Applied) > len(k.Log) {
 		return
 	}
-	k.Looked(ofLevels)
+	if st.Applied != was {
+		k.Looked(ofLevels)
+	}
 	if want := k.levels.at(st.Applied); st.Level != want {
 		k.fail(ofLevels, "n%d has applied %d entries and has level %d in force; the log says %d", s.ID, st.Applied, st.Level, want)
 	}

@@ -290,6 +290,7 @@ func (k *Checks) tellsOwn(s *view.Server, v replica.VoterDigest, saved row.Diges
 
 // concludes demands of a replica what follows from its newest comparison.
 func (k *Checks) concludes(s *view.Server, c *comparison) {
+	k.Looked(ofQuarantine)
 	f, heard := &k.facts[s.ID], k.comparisons.knownTo(s.ID, c)
 	switch v := k.verdictOf(s, c); {
 	case v == outvoted:

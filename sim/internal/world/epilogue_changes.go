@@ -23,7 +23,7 @@ import (
 func TimedChanges() Feature {
 	return Feature{
 		Name:     "timed changes",
-		Faults:   []FaultType{{plan.FaultSpec{Kind: plan.TimedChanges, Changes: true, Once: true, Aim: nobody}, func(*World, plan.Fault) {}}},
+		Faults:   []FaultType{{plan.FaultSpec{Kind: plan.TimedChanges, Changes: true, Once: true, Chance: 350_000, Aim: nobody}, func(*World, plan.Fault) {}}},
 		Epilogue: &Epilogue{Due: func(w *World) bool { return w.stats.Faults[plan.TimedChanges] > 0 }, Run: (*World).timeChanges},
 	}
 }
