@@ -22,7 +22,8 @@ type FaultSpec struct {
 	Times    int                              // so many times as often as others
 	Chance   uint32                           // so many seeds in a million have it; 0: one half
 	Damage   bool                             // what it does is there to stay; plans that go beyond always have it
-	ByHand   bool                             // seeds do not draw it: only plans written by hand have it, or a Mixer adds it
+	ByHand   bool                             // the generator does not draw it, so only plans written by hand have it …
+	Mixed    bool                             // … unless a Mixer adds it to the plans of seeds
 	Lasting  int                              // one in eight lasts until all heals, if not 0
 	Aim      func(r *Roll, p *Plan, f *Fault) // draws the target and the argument
 	Once     bool                             // a plan has one at most
@@ -69,7 +70,7 @@ func (f *FaultSpec) SampleTarget(p *Plan) Target {
 // DrawnFaults are the kinds of faults that the plan of a seed may hold.
 func (c Catalog) DrawnFaults() (kinds []FaultKind) {
 	for _, f := range c.Faults {
-		if !f.ByHand {
+		if !f.ByHand || f.Mixed {
 			kinds = append(kinds, f.Kind)
 		}
 	}

@@ -18,7 +18,7 @@ func RoughRestores() Feature {
 	isRough := func(f plan.Fault) bool { return f.Kind == roughRestores }
 	return Feature{
 		Name:   "rough restores",
-		Faults: []FaultType{{plan.FaultSpec{Kind: roughRestores, Aim: aServer, ByHand: true}, func(*World, plan.Fault) {}}},
+		Faults: []FaultType{{plan.FaultSpec{Kind: roughRestores, Aim: aServer, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}}},
 		Marks:  restores.Marks(),
 		Mix: func(p *plan.Plan, r *plan.Roll) {
 			if r.UpTo(opsPerRoughRestores) < len(p.Ops) {
