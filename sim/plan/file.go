@@ -55,24 +55,14 @@ func (p *Plan) number() {
 func (p *Plan) Encode() []byte {
 	head := *p
 	head.Faults, head.Ops, head.Still, head.Deviations = []Fault{}, []Op{}, false, nil
-	head.Failovers, head.Spares, head.Prefer, head.Newest = false, 0, false, false
 	text, err := json.MarshalIndent(head, "", " ")
 	if err != nil {
 		panic(fmt.Sprintf("sim: a plan is plain data, and yet: %v", err))
 	}
-	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\"faults\": [],\n \"ops\": []\n}")))
-	if p.Failovers {
-		out.WriteString("\"failovers\": true,\n ")
-	}
-	if p.Spares != 0 {
-		fmt.Fprintf(out, "\"spares\": %d,\n ", p.Spares)
-	}
-	if p.Prefer {
-		out.WriteString("\"prefer\": true,\n ")
-	}
-	if p.Newest {
-		out.WriteString("\"newest\": true,\n ")
-	}
+	// The long lists go last, also behind the fields that follow them in Plan.
+	text = bytes.Replace(text, []byte(",\n \"faults\": [],\n \"ops\": []"), nil, 1)
+	out := bytes.NewBuffer(bytes.TrimSuffix(text, []byte("\n}")))
+	out.WriteString(",\n ")
 	list(out, "faults", p.Faults)
 	out.WriteString(",\n ")
 	list(out, "ops", p.Ops)
