@@ -59,7 +59,9 @@ func (k *Checks) punctual() {
 		crowded := w.AnswersUntaken(s, last)
 		for _, c := range k.Calls[s.ID] {
 			// A change is passed on once, and its operator repeats it.
-			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || crowded && c.Query != nil {
+			// While replicas differ the leader drops what a follower passes on for an operator, and the follower may not know why.
+			_, operator := c.Query.(replica.Operate)
+			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || operator && lead.Status.Diverged || crowded && c.Query != nil {
 				c.since = w.Now()
 				continue
 			}
