@@ -201,13 +201,14 @@ func (s *Server) threadDifference(a *Account, c Call, r *replica.Reply, want *re
 		for _, msg := range when(t.Room != "", t.Messages) {
 			authors = append(authors, m.authorName(msg.Author, pos))
 		}
-		return listsDiffer(t.Authors, authors, fields)
+		return listsDiffer(t.Authors, authors, func(name *string) string { return "the author " + *name })
 	})
 	// A page that an edit overtakes moves to a later position, and keeps its warning.
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
 	for at := pos; !m.warnsOf(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
-			return &difference{fmt.Sprintf("a warning of a namesake: %t", t.Namesake != 0), "a warning exactly until the older account writes"}
+			return &difference{cmp.Or(unlessZero("a warning of a name that was deleted at %d", t.Namesake), "no warning of a namesake"),
+				"a warning, with the date of the deletion, exactly if the reader is older than the namesake and has not written to it"}
 		}
 	}
 	return diff
@@ -253,7 +254,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	if len(r.Found.Hits) > 0 {
 		m.observer.Met(coverage.SearchHit)
 	}
-	return cmp.Or(listsDiffer(x.Spans, spans, fields), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
+	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
 		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields),
 		s.atSomeMoment(pos, func(at moment) *difference {
 			if !d.MayRead(at.pos) {

@@ -180,6 +180,10 @@ func (m *Model) shownText(s *shown) string {
 		unlessZero("a warning of a name that was deleted at %d", s.recreated))
 }
 
+func (m *Model) spanText(s *chat.Span) string {
+	return fmt.Sprintf("the index is to look in %s from message %d on", m.conversationText(s.Conversation), s.First)
+}
+
 func (m *Model) hitText(h *replica.Hit) string {
 	return fmt.Sprintf("%s, shown in %q by %q", m.messageText(&h.Message), h.In, h.Author)
 }

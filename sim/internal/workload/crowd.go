@@ -25,15 +25,15 @@ func crowdFeature() world.Feature {
 	}
 }
 
-// addCrowd gives a crowd to half of the larger plans, and to few of the lite ones. It prefers the worlds that may end below the
+// addCrowd gives a crowd to a quarter of the larger plans, and to few of the lite ones. It prefers the worlds that may end below the
 // newest level.
 func addCrowd(p *plan.Plan, r *plan.Roll) {
-	chance := uint32(400_000)
+	chance := uint32(200_000)
 	if !p.Newest && len(p.Older) == 0 {
 		chance *= 2
 	}
 	if p.Profile == plan.Lite {
-		chance /= 10
+		chance /= 8
 	}
 	if !r.Ppm(chance) {
 		return

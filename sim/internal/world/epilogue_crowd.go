@@ -109,7 +109,9 @@ func (c *crowdCluster) Commit(orders []crowd.Order, server int, queries []crowd.
 	w.runUntil(time.Second, func() bool {
 		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
 	})
-	w.Checks.AllFlushed()
+	if c.r.UpTo(4) == 0 { // it hashes the whole state
+		w.Checks.AllFlushed()
+	}
 }
 
 func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input) {
