@@ -48,13 +48,22 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	if entry, sum := m.chat.StretchAt(uint64(i)); entry != 0 {
 		c.stretch, c.back = sum, uint64(i)-entry
 	}
-	if mark, ok := m.raft.Mark(i); ok {
+	if mark, ok := m.markAt(i); ok {
 		c.entry = chainSum(mark.Chain)
 	}
 	if c.back > maxBack {
 		return 0
 	}
 	return c.pack()
+}
+
+// markAt gives what the log holds at an index. Calls are answered from a snapshot's state a moment before raft drops its log for that
+// snapshot. That log may end with entries that were never committed, so it says nothing then.
+func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
+	if m.store.install != nil && !m.store.out {
+		return raft.Mark{}, false
+	}
+	return m.raft.Mark(i)
 }
 
 // passed tells the state of the entry that is being applied. date is that of a client's call, or 0.
@@ -76,7 +85,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	if index == 0 || m.unfit() {
 		return anchorHolds
 	}
-	mark, inLog := m.raft.Mark(index)
+	mark, inLog := m.markAt(index)
 	switch {
 	case inLog && c.entry == chainSum(mark.Chain):
 		return anchorHolds

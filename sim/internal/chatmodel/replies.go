@@ -149,12 +149,18 @@ func fields[T any](v *T) string { return fmt.Sprintf("%+v", *v) }
 
 func moreText(more *bool) string { return fmt.Sprint("more follows: ", *more) }
 
+func asks[Q replica.Query](c Call) bool {
+	_, ok := c.Query.(Q)
+	return ok
+}
+
 func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *difference {
 	m := s.model
-	_, searches := c.Query.(replica.Search)
-	_, invites := c.Query.(replica.ListInvites)
 	switch granted := want.code == chat.OK; {
-	case (r.Class == session.Applied) != granted, (r.Found != nil) != (searches && granted), (r.Invites != nil) != (invites && granted),
+	case (r.Class == session.Applied) != granted,
+		(r.Found != nil) != (granted && asks[replica.Search](c)), (r.Invites != nil) != (granted && asks[replica.ListInvites](c)),
+		(r.Devices != nil) != (granted && asks[replica.ListDevices](c)), (r.Accounts != nil) != (granted && asks[replica.ListAccounts](c)),
+		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)), (r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
 		(r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}

@@ -78,7 +78,8 @@ func (k *Checks) opensLevel(s *view.Server) {
 // levelsStepped looks at the requests for a level that a step has taken, and at the levels that it proposes.
 func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	f, inForce := &k.facts[s.ID], k.levels.at(s.Status.Applied)
-	if inForce > k.facts[s.ID].levels.knows {
+	// A server that waits for a repair applies nothing, and may have lost the row that names the level.
+	if inForce > f.levels.knows && s.Status.Quarantine+s.Status.Mending == "" {
 		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d", s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.knows)
 	}
 	if inForce == chat.NewestLevel || f.members == nil {
