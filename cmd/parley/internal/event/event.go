@@ -87,7 +87,7 @@ func (e *Event) Own() bool { return e.HasText() && e.From == e.Me }
 
 // Author is the name of who said it.
 func (e *Event) Author() string {
-	if e.From == e.Members[0] {
+	if e.From == e.Members[0] && !e.InRoom() { // in a room both are 0 if the servers said it
 		return e.Names[0]
 	}
 	return e.Names[1]
