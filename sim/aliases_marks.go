@@ -149,7 +149,7 @@ const (
 	FeedHungUp      = coverage.FeedHungUp
 )
 
-// The marks of lives.
+// The marks of crashes, pauses, clocks and levels.
 const (
 	DiedSaving       = coverage.DiedSaving
 	DiedUntold       = coverage.DiedUntold
@@ -169,7 +169,7 @@ const (
 	LevelRaised      = coverage.LevelRaised
 )
 
-// The marks of log.
+// The marks of the log.
 const (
 	AppendRefused      = coverage.AppendRefused
 	AppendGap          = coverage.AppendGap
@@ -215,7 +215,7 @@ const (
 	ChangedWithoutSome    = coverage.ChangedWithoutSome
 )
 
-// The marks of moments.
+// The moments that faults wait for.
 const (
 	CampaignBegun      = coverage.CampaignBegun
 	VoteUnsaved        = coverage.VoteUnsaved
@@ -234,7 +234,7 @@ const (
 	DamagedRowRead     = coverage.DamagedRowRead
 )
 
-// The marks of network.
+// The marks of the network.
 const (
 	Overtaken       = coverage.Overtaken
 	LateCopy        = coverage.LateCopy

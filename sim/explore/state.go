@@ -69,7 +69,6 @@ type visited struct {
 	table  []uint32 // number+1, by key; 0: free
 }
 
-// bytesPerState is what visited needs, while its table grows; what is known of the frontier comes on top.
 func (v *visited) insert(k key, parent uint32, by choice) bool {
 	if 2*len(v.keys) >= len(v.table) {
 		v.grow()

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// Dice is randomness with an address: there is no generator to draw from, only a function of who
-// asks, what for and for the how-manieth time. Taking one fault out of a plan leaves every other
-// draw where it was; what changes is what the fault caused.
+// Dice gives the random values of a seed. Each depends only on the seed, its purpose, the actor and a counter. So taking one fault
+// out of a plan leaves every other draw as it was, and changes only what the fault caused.
 type Dice uint64
 
 // Purpose keeps draws for different purposes apart.

@@ -110,7 +110,7 @@ const ClientCrashWhen FaultKind = "client-crash-when"
 // StallUnderLoad has the disk of a leader hang, while commands keep coming as long as it leads. People would pause, and wait
 // for their answers.
 //
-// The checker "hung-disk": a leader whose disk hangs stays no longer than hungLimit, though its followers could carry it.
+// The checker "hung-disk": a leader whose disk hangs stays no longer than timing.HungDiskLimit, though its followers could carry it.
 const StallUnderLoad FaultKind = "stall-under-load"
 
 // Depose has a leader hear no peer any more, just when it has proposed a command. Its callers stay. Among other faults it

@@ -48,7 +48,7 @@ const (
 	DoJoin       OpKind = "join"       // sign up as a guest with a recent invite, for a while
 )
 
-// The operations.
+// What administrators and operators do in the worlds that change settings.
 const (
 	DoSet    OpKind = "set"    // change a setting, as an administrator or else as an operator
 	DoManage OpKind = "manage" // as an operator: suspend, resume or delete an account, or set its password

@@ -2,7 +2,7 @@
 // accounts_admin.go have more rules of the checker that their name begins with.
 //
 // A world tells [Checks] what happens, and Checks passes it on to each checker's [Hooks]. Checkers look at the rest through a
-// view.World. They cannot reach package world, so they cannot change a run.
+// view.World. They cannot reach package world, and must not change the machines and disks that the view shows.
 //
 // The ledger (ledger.go, and package chatmodel) is what the committed log has decided. Workloads read it, too, to choose sensible operations.
 package check

@@ -1,5 +1,7 @@
 package check
 
+// The checker "history" is package linearizability, which judges what the clients saw when a world has ended. It has a model of the
+// chat that shares no code with core.
 const ofHistory = "history"
 
 // historyChecker has no hooks. The world calls the judge itself.
@@ -9,9 +11,6 @@ func historyChecker() Checker {
 		Demand: "what the clients saw could have happened one after the other, in real time's order",
 	}
 }
-
-// The checker "history" is package linearizability, which judges what the clients saw when a world has ended. It has a model of the
-// chat that shares no code with core.
 
 // Certificate is the half of the checker "history" that believes the positions in the log that clients were
 // told. Without it the judge searches for any order, in every run.

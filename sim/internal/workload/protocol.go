@@ -5,6 +5,7 @@ import (
 	"parley/sim/plan"
 )
 
+// protocolFeature is what a correct client rarely or never does with its connections, and a network, a proxy or an old process may.
 func protocolFeature() world.Feature {
 	return world.Feature{
 		Name: "protocol",
@@ -18,5 +19,3 @@ func protocolFeature() world.Feature {
 		},
 	}
 }
-
-// What a correct client rarely or never does with its connections, and a network, a proxy or an old process may.

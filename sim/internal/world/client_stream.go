@@ -150,7 +150,7 @@ func (s *Server) conn(id replica.Conn) *stream {
 	return nil
 }
 
-// toClients sends what an Output holds for clients, in the order that input.go demands.
+// toClients sends what an Output holds for clients, in the order that core/replica/input.go demands.
 func (s *Server) toClients(out *replica.Output) {
 	for _, a := range out.Attached {
 		if t := s.conn(a.Conn); t != nil {

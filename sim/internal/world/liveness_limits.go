@@ -13,7 +13,7 @@ import (
 // plan has put them. The fleet tells how near its worlds have come to each.
 
 // leftovers is how long what began before all healed may go on: a stream that carries more than a second of
-// it is given up (links.reopen), and a slow disk needed up to 700 ms.
+// it is given up (World.reopen), and a slow disk needed up to 700 ms.
 const leftovers = time.Second
 
 // limits are those of one world.
@@ -29,7 +29,7 @@ func (l *limits) of(kind result.Deadline) time.Duration {
 	return [result.Deadlines]time.Duration{l.leader, l.commit, l.catchUp, l.handOver, l.answer}[kind]
 }
 
-// limits adds up. A clock may run maxDriftPpm wrong, so every timeout takes that much longer.
+// limits adds up. A clock may run timing.MaxDriftPpm wrong, so every timeout takes that much longer.
 func (w *World) limits() limits {
 	far := min(w.farthest(w.Plan.Network.PeerDelays()), healedFar)
 	save := time.Duration(w.Plan.Knobs.SaveMax) + timing.SaveReplyDelay

@@ -15,8 +15,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Live is all three phases of a run. A broken invariant of the product is a verdict like any other; what
-// the language itself refuses is none, and its stack is wanted.
+// Live is all four phases of a run: chaos, liveness, convergence and the epilogue.
+// A broken invariant of the product is a verdict like any other. A runtime error is none: its stack is wanted.
 func (w *World) Live() {
 	defer func() {
 		switch broken := recover().(type) {
@@ -86,7 +86,7 @@ func (w *World) Result() result.Result {
 	return r
 }
 
-// recover is the last phase of a run: all heals, and everything that was promised must now happen.
+// recover is the phase of convergence: all heals, and everything that was promised must now happen.
 func (w *World) recover() {
 	if w.failure != nil {
 		return

@@ -1,14 +1,19 @@
 // Package world runs one plan: real replicas and clients, on a simulated network, disks and clocks, moved by one queue of events.
 //
-//	run.go, queue.go     the phases of a run, and its events
-//	server*.go           what stands around a replica in place of realnet
-//	client*.go           a client with its outbox, its feed and its script
-//	network*.go          links between servers
-//	faults*.go           what each fault does; damage_atlas.go keeps damage within what is survived
-//	operators.go         changes of members; versions.go has rolling upgrades
-//	liveness*.go         the phases in which a healthy majority must make progress, and their deadlines
-//	epilogue*.go         scenarios at the end: restores, rollbacks, failovers, old age
-//	feature.go, view.go  what packages workload and check see of all that
+//	run.go, queue.go              the phases of a run, and its events
+//	server*.go                    what stands around a replica in place of realnet
+//	client*.go                    a client with its outbox, its feed and its script
+//	network*.go                   links between servers
+//	clocks.go, dice.go            time and random values
+//	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
+//	operators*.go                 changes of members; versions.go has rolling upgrades
+//	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
+//	epilogue*.go                  scenarios at the end: restores, rollbacks, timed failovers and changes, old age, a crowd
+//	history.go                    what the judge reads
+//	trace.go, tape.go, marks.go   what is recorded of a run: its hash, its steps, and the situations that it has met
+//	explanation.go, diagnosis.go  what a failure says beside its rule
+//	feature.go, view.go           what packages workload and check see of all that
+//	own.go                        checks and faults that a caller brings
 package world
 
 import (
