@@ -74,7 +74,7 @@ var rooms = []room{
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("disk"), std: simStd},
-	{name: "sim/internal/world", ours: ofSim("restores timing describe disk view coverage tape crowd check result") + judge, std: simStd, tests: inSim("workload simtest")},
+	{name: "sim/internal/world", ours: ofSim("restores timing describe disk view coverage tape crowd chatmodel check result") + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},

@@ -41,7 +41,7 @@ type server struct {
 type process struct {
 	*exec.Cmd
 	ended  chan struct{}
-	frozen bool // at some time
+	thawed time.Time // when its last freeze ended; zero: it was never frozen
 }
 
 func (v *server) String() string  { return realnet.NodeName(v.id) }
@@ -173,9 +173,9 @@ func (s *storm) down(signal syscall.Signal, servers ...*server) (restart func() 
 
 func (v *server) freeze() (thaw func() error) {
 	p := v.process
-	p.frozen = true
 	_ = p.Process.Signal(syscall.SIGSTOP) // if it has ended, checkExit tells
 	return func() error {
+		p.thawed = time.Now()
 		_ = p.Process.Signal(syscall.SIGCONT)
 		return nil
 	}
@@ -196,12 +196,16 @@ func (s *storm) checkExit(v *server) error {
 	return s.start(v)
 }
 
+// thawWithin is how long after a freeze a server may still take it for a disk that hangs. It is less than the 20 s that a save may
+// take, so a store that hangs by itself later is not excused.
+const thawWithin = 15 * time.Second
+
 // explainExit returns nil if a process that ended by itself had a cause.
 func (v *server) explainExit(p *process) error {
 	code, last := p.ProcessState.ExitCode(), lastWords(v.logPath())
 	err := fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.ProcessState, last)
 	switch hung := code == parleydDisk && machineTrouble.MatchString(last); {
-	case v.leaving && code == parleydRemoved && strings.Contains(last, "was removed"), hung && p.frozen:
+	case v.leaving && code == parleydRemoved && strings.Contains(last, "was removed"), hung && time.Since(p.thawed) < thawWithin:
 		return nil
 	case hung:
 		return notRunError{fmt.Errorf("%v gave up on this machine's disk:\n%s", v, last)}

@@ -61,7 +61,8 @@ func (k *Checks) punctual() {
 			// A change is passed on once, and its operator repeats it.
 			// While replicas differ the leader drops what a follower passes on for an operator, and the follower may not know why.
 			_, operator := c.Query.(replica.Operate)
-			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || operator && lead.Status.Diverged || crowded && c.Query != nil {
+			dropped := operator && healthy[s.ID] && s != lead && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
+			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || crowded && c.Query != nil {
 				c.since = w.Now()
 				continue
 			}

@@ -52,6 +52,9 @@ func (w *World) rollBackAll() {
 			!slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })
 	}
 	if !w.runUntil(time.Minute, stored) {
+		if !w.atlas.excused() {
+			w.fail("liveness", "a healed cluster has not stored its log at the newest level within a minute\n%s", w.lagging())
+		}
 		return
 	}
 	at := raft.Index(len(w.Checks.Log))

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/result"
@@ -399,9 +398,8 @@ func (w *World) owed(probe *Client) string {
 		if c.feed.sub == 0 || w.exiles.holds(c.feed.stream.server.ID) {
 			continue
 		}
-		a, code := c.feed.stream.server.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
-		if code == chat.OK && c.cursor < a.Length {
-			return fmt.Sprintf("feed: c%d, attached to n%d, has been shown %d of %d events", c.Number, c.feed.stream.server.ID, c.cursor, a.Length)
+		if due, _ := c.eventsDue(); c.cursor < due {
+			return fmt.Sprintf("feed: c%d, attached to n%d, has been shown %d of %d events", c.Number, c.feed.stream.server.ID, c.cursor, due)
 		}
 	}
 	return ""

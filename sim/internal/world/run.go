@@ -9,6 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	lin "parley/linearizability"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
@@ -219,12 +220,21 @@ func (w *World) behind() string {
 		if !c.member || c.feed.over {
 			continue
 		}
-		a, code := s.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
-		if code == chat.OK && (c.feed.sub == 0 || c.cursor < a.Length || a.Cursor < a.Length) {
-			return fmt.Sprintf("c%d has read %d of %d events, %d of them are acknowledged, attached: %t", c.Number, c.cursor, a.Length, a.Cursor, c.feed.sub != 0)
+		a, _ := s.Machine.Chat().Attach(chat.DeviceID(c.dev.id))
+		if due, reads := c.eventsDue(); reads && (c.feed.sub == 0 || c.cursor < due || a.Cursor < due) {
+			return fmt.Sprintf("c%d has read %d of %d events, %d of them are acknowledged, attached: %t", c.Number, c.cursor, due, a.Cursor, c.feed.sub != 0)
 		}
 	}
 	return w.converged()
+}
+
+// eventsDue is the length of a client's feed by the model, and whether its device may read it.
+func (c *Client) eventsDue() (n uint64, reads bool) {
+	d := c.World.Checks.Ledger.Model.Device(chat.DeviceID(c.dev.id))
+	if !d.MayRead(chatmodel.Now) {
+		return 0, false
+	}
+	return d.Account.Length(chatmodel.Now), true
 }
 
 // finalReads lets everybody read everything, so that a loss cannot hide in what nobody looked at.
@@ -266,6 +276,10 @@ func (w *World) close() {
 	w.history.end()
 }
 
+// secondOpinion is the judge's budget where the search only tests the judge itself, because positions decide the history. The few
+// searches that need more would take a fifth of the time of all worlds.
+const secondOpinion = 50_000
+
 // judge closes the history and has it judged.
 func (w *World) judge(r *result.Result) *lin.History {
 	w.close()
@@ -277,9 +291,13 @@ func (w *World) judge(r *result.Result) *lin.History {
 	}
 	w.Checks.Looked("history")
 	blind := slices.Contains(w.without, check.Certificate)
-	r.Report = lin.Check(h, lin.Options{Certificate: !blind, Search: blind || w.Plan.Search})
+	options := lin.Options{Certificate: !blind, Search: blind || w.Plan.Search}
+	if !blind && w.Plan.Search {
+		options.Budget = secondOpinion
+	}
+	r.Report = lin.Check(h, options)
 	r.Vacuous = r.Report.Verdict == lin.Unknown && r.Report.Findings[0].Rule == lin.RuleVacuous
-	if r.Report.Verdict != lin.Pass && !r.Vacuous {
+	if r.Report.Verdict != lin.Pass && !r.Vacuous && !slices.Contains(w.without, "history") {
 		w.fail("history", "%v", r.Report)
 		w.failure.Rule = r.Report.Findings[0].Rule
 	}
