@@ -219,6 +219,21 @@ func TestAllRooms(t *testing.T) {
 	ada.lists("#general")
 }
 
+// An administrator gives an owner to a private room that has none. The dialog shows the result, and the owner's short name finds the room.
+func TestPrivateRoomGetsAnOwner(t *testing.T) {
+	c, ada := startTeam(t, 1)
+	bob, room := c.person(chat.Signup{Name: "bob"}), chat.Where{Name: "#ops"}
+	c.person(chat.Signup{Name: "cy"})
+	bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: true})
+	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: "cy"})
+	bob.do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: room})
+	ada.clicks("Administration", "Rooms", "#ops", "Make owner")
+	ada.sees("#dialog p", "owned by cy")
+	ada.click("Close")
+	ada.write("[name=find]", "cy")
+	ada.lists("#ops")
+}
+
 // The keyboard alone changes a setting, and keeps its place. Back closes a dialog, then the administration. A reload stays in it.
 func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	c, ada := startTeam(t, 1)

@@ -29,7 +29,7 @@ export const setText = (node, text) => node.textContent === text || fill(node, t
  * @param {object} source
  * @param {string} source.label of the search field
  * @param {(cursor?: C) => Promise<{items: T[], next?: C}>} source.page
- * @param {(item: T) => string[]} source.words in which the search looks: the name, then words that count only from their beginning
+ * @param {(item: T) => string[]} source.words in which the search looks: the name, then words that count whole, or from four letters on
  * @param {(found: T[]) => string} source.summary of all that was found
  * @param {(item: T) => Element} source.render
  * @param {(a: T, b: T) => number} [source.order]
@@ -47,7 +47,7 @@ export function searchList({ label, page, words, summary, render, order }) {
   /** @param {T} item */
   function matches(item) {
     const [name, ...others] = words(item).map((word) => word.toLowerCase());
-    return name.includes(typed) || (typed.length > 3 && others.some((word) => word.startsWith(typed)));
+    return name.includes(typed) || others.some((word) => (typed.length > 3 ? word.startsWith(typed) : word === typed));
   }
 
   /** @param {number} rows */

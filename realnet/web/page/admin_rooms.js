@@ -34,6 +34,18 @@ export function roomsSection() {
   return { content: [el('div.buttons', button('Create a room', createRoom, '.primary'), button('Clean up', cleanRooms)), content], update };
 }
 
+/**
+ * renderClosed is for a private room that the administrator cannot see into. It asks anew, as the room may just have got its owner.
+ * @param {number} id
+ */
+async function renderClosed(id) {
+  const [r] = (await askNow({ listAllRooms: { after: id - 1 } })).rooms.rooms;
+  return [
+    el('p', describe(r)),
+    el('p.hint', r.archived ? 'It is archived.' : 'Only its members can see into this room. Administrators manage it if it has no owner left.'),
+  ];
+}
+
 /** @param {Room} r */
 function showRoom(r) {
   const part = el('div.parts');
@@ -42,13 +54,13 @@ function showRoom(r) {
     const reply = await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
       if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
     });
-    if (!reply) return [el('p', describe(r)), el('p.hint', 'Only its members can see into this room. Administrators manage it if it has no owner left.')];
+    if (!reply) return renderClosed(r.id);
     const { conversations: [c], members } = reply.listing;
     const managers = members.some((m) => m.owner) ? 'Its owners manage it.' : 'It has no owner, so administrators manage it.';
     return [
       c.topic && el('p', { dir: 'auto' }, c.topic),
       el('p.hint', c.archived ? 'It is archived.' : managers, (c.member || !c.private) && [' ', el('a', { href: linkTo(c.id) }, 'Open the room')]),
-      renderMembers(c, members),
+      renderMembers(c, members, () => showRoom(r)),
     ];
   });
 }

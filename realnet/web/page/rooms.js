@@ -96,7 +96,7 @@ function alertChoice(c) {
   return el('fieldset', el('legend', 'Notify and count'), option('All messages', ''), isRoom(c) && option('Mentions only', 'mentions'), option('Mute', 'mute'));
 }
 
-/** @param {Received.Summary} room as the page knows it, which is shown until a server answers */
+/** @param {Received.Summary} room as the page knows it, which is shown until a server answers @returns {Promise<void>} */
 function roomDetails(room) {
   const topic = el('p', { dir: 'auto' }, room.topic);
   const rest = el('div.parts');
@@ -104,18 +104,18 @@ function roomDetails(room) {
   return load(rest, async () => {
     const { listing: { conversations: [c], members } } = await askNow({ listMembers: { room: { id: room.id } } });
     fill(topic, c.topic);
-    return renderMembers(c, members);
+    return renderMembers(c, members, () => roomDetails(c));
   });
 }
 
-/** @param {Received.Summary} c @param {Received.Listing['members']} members */
-export function renderMembers(c, members) {
+/** @param {Received.Summary} c @param {Received.Listing['members']} members @param {() => unknown} showAgain after a change of the members */
+export function renderMembers(c, members, showAgain) {
   const manages = !c.archived && (c.owner || (state.me.admin && !members.some((m) => m.owner)));
   /** @param {Op} op @param {Sent.ChangeRoom} fields */
   const change = (op, fields) => async () => {
     const isShown = thisDialog();
     await changeRoom(op, c, fields);
-    if (isShown()) await roomDetails(c);
+    if (isShown()) await showAgain();
   };
   const add = () => choosePerson(`Add to ${c.name}`, (user) => button([avatar(user), el('span.name', user)],
     online(() => grant(user, `Add to ${c.name}`, change('INVITE', { user }))), '.quiet'));
