@@ -95,7 +95,7 @@ function renderActions(name, uid, a) {
   const promote = () => grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is an administrator'));
   return el('div.buttons',
     !a?.admin && offer('Make administrator', `${name} can invite, suspend, change the settings, and reset any password.`, promote, '.primary'),
-    (!a || a.admin) && offer('Make member', `${name} is no administrator any more. Their invites end.`, give({ setRole: { name } }, 'is a member')),
+    (!a || a.admin) && offer('Make member', `${name} is no administrator any more. The invites and reset links that they made end.`, give({ setRole: { name } }, 'is a member')),
     !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
     (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
     !state.hello.policy.openAuth && button('Reset password', () => offerReset(name, uid)));

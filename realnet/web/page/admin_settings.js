@@ -17,7 +17,7 @@ const WORDS = {
     'registration': ['Who can sign up', 'Whether new people can create an account, and need an invite for it.'],
     'login-policy': ['Devices at a time', 'With one, a sign-in ends the session elsewhere. Changing to one signs out everybody who has several, also you.'],
     'contact': ['Whom to ask', 'Shown under “Forgot your password?”, also to strangers.'],
-    'min-password': ['Shortest password', 'How many characters a new password needs. Existing passwords go on working.'],
+    'min-password': ['Shortest password', 'How many characters a new password needs. Existing passwords go on working. A server’s own --min-password wins.'],
     'auth': ['Passwords', 'Whether signing in needs one. This is fixed when a cluster is made.'],
     'max-devices': ['Devices per account', 'How many browsers and terminals one account can be signed in on.'],
     'max-logins': ['Sign-ins per day', 'How often one account can sign in on a new device in a day.'],
@@ -43,7 +43,7 @@ const WORDS = {
     'cluster-memberships': ['Memberships in all', 'How many members all rooms can have together.'],
   },
   'Backups': {
-    'backup-every': ['Time between backups', 'How often each server makes one: 1d is daily, 6h every six hours, off never.'],
+    'backup-every': ['Time between backups', 'How often each server makes one: 1d is daily, 6h every six hours, off never. A server’s own schedule wins.'],
     'backup-keep': ['Backups to keep', 'How many each server keeps. It deletes older ones.'],
   },
   'Other': {
