@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -145,7 +146,7 @@ func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, valu
 	reply, err := s.Decide(ctx, set, problem.Details{})
 	was := v.Value
 	v.Value = value
-	r := cluster.Decided(reply, settingJSON{1, "setting", v}, safe.Text(v.Name+" is "+value))
+	r := cluster.Decided(reply, settingJSON{1, "setting", v}, safe.Text(v.Name+" is "+cmp.Or(value, "empty")))
 	if v.Name == "login-policy" && value == "exclusive" && was != value {
 		r.Notes = []string{"people who were logged in on several devices log in again on one"}
 	}

@@ -67,7 +67,8 @@ func userDevicesCommand(a *app.App) *cobra.Command {
 func userLogoutCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.RangeArgs(1, 2)),
-		Long: "Log NAME out everywhere, or on the device that parley user devices NAME shows with this ID. The password stays.",
+		Long: `Log NAME out everywhere, or on the device that parley user devices NAME shows with this ID. The password stays.
+If NAME is you, this device stays logged in.`,
 		RunE: func(cmd *cobra.Command, list []string) error { return runSingle(cmd.Context(), a, logOutUser(list)) },
 	}
 }
