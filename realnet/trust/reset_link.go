@@ -32,8 +32,8 @@ func (l ResetLink) secret() string {
 	return l.Name + "." + base64.RawURLEncoding.EncodeToString(l.Invitation.Code)
 }
 
-// Link is the form for the page at the given URL.
-func (l ResetLink) Link(page string) string { return page + "/reset#" + l.secret() }
+// link is the form for the page at the given URL.
+func (l ResetLink) link(page string) string { return page + "/reset#" + l.secret() }
 
 // String is the form that needs no page.
 func (l ResetLink) String() string {
@@ -41,10 +41,10 @@ func (l ResetLink) String() string {
 	return strings.Replace(where.String(), "/#", "/reset#", 1) + "." + l.secret()
 }
 
-// Text is the form to pass on: Link if other machines can open the page, else String.
+// Text is the form to pass on: the link to the page if other machines can open that, else String.
 func (l ResetLink) Text(page string) string {
 	if strings.HasPrefix(page, "https://") {
-		return l.Link(page)
+		return l.link(page)
 	}
 	return l.String()
 }

@@ -18,7 +18,7 @@ func TestResetLinks(t *testing.T) {
 	for _, name := range []string{"bob", "a.b-c_", "dot.", "a." + strings.Repeat("A", 30)} {
 		want := ResetLink{where, name}
 		want.Invitation.Code = bytes.Repeat([]byte{0xfb}, 16)
-		for _, link := range []string{want.String(), want.Link(page.URL)} {
+		for _, link := range []string{want.String(), want.link(page.URL)} {
 			texts := []string{link, link[:40] + "\n> " + link[40:]}
 			if len(name) < 22 {
 				texts = append(texts, "Open <"+link+">, please", "Here: "+link+". Tell me when you are in again, because it expires")
