@@ -30,7 +30,7 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	prints("", "upgrade")
 
 	prints("members 1     owners: none", "room", "list")
-	says(t, exitNo, "no room", "room", "owner", "ops", "bob", "--data", dir)
+	says(t, exitNo, "no room \"#ops\"\nhint: parleyd room list --data ", "room", "owner", "ops", "bob", "--data", dir)
 	prints("bob is an owner of #general", "room", "owner", "general", "bob")
 	says(t, exitNo, "has an owner", "room", "archive", "#general", "--yes", "--data", dir)
 
