@@ -102,9 +102,21 @@ func (m *Machine) learn(in Knows) {
 // demand takes note that a level is needed, unless somebody is behind: who was told so has to ask again. A level that came
 // long after that could not be taken back.
 func (m *Machine) demand(level uint8) {
-	if level > m.levels.asked && len(m.behind(level)) == 0 {
+	if level > m.ifAllKnow(m.levels.asked) && len(m.behind(level)) == 0 {
 		m.levels.asked = level
 	}
+}
+
+// coming is the highest level that is wanted and that all members know; 0: there is none. A level that waits for a member
+// does not hold up a lower one.
+func (m *Machine) coming() uint8 { return max(m.ifAllKnow(m.levels.asked), m.ifAllKnow(m.cfg.Level)) }
+
+// ifAllKnow returns the level, or 0 if a member is behind.
+func (m *Machine) ifAllKnow(level uint8) uint8 {
+	if len(m.behind(level)) > 0 {
+		return 0
+	}
+	return level
 }
 
 // behind gives the members that are not known to know a level.
@@ -188,7 +200,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 // command from the background, or a command above lastOnDemand.
 func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 	why := m.whoIsBehind(level)
-	if why == "" && max(m.cfg.Level, m.levels.asked) >= level {
+	if m.coming() >= level {
 		if m.leads() {
 			m.refuseFor(c, Busy, busyAfter, out)
 		} else { // the leader may have heard less: then the level does not come, and it says who is missing
@@ -251,8 +263,10 @@ func (m *Machine) raising() (level uint8, due bool) {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
 	case m.leads():
-		level = max(level, m.cfg.Level)
-		return level, m.ready && !m.resigning && level > m.chat.Level() && len(m.behind(level)) == 0
+		if !m.ready || m.resigning || max(level, m.cfg.Level) <= m.chat.Level() {
+			return level, false
+		}
+		return m.coming(), m.coming() > m.chat.Level()
 	}
 	return level, level > m.chat.Level()
 }

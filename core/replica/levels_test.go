@@ -299,3 +299,29 @@ func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
 		t.Errorf("after the upgrade: %+v", r)
 	}
 }
+
+// A level that all know comes on demand, even while the higher one that the cluster was founded with waits for an older member.
+func TestTheFoundingLevelDoesNotHoldUpALowerOne(t *testing.T) {
+	c := newTrio(t, 0, func(cfg *replica.Config) { cfg.Level = chat.Teams })
+	people := c.signup(2)
+	c.tell(1, chat.Rooms)
+	c.tell(2, chat.Teams)
+	c.tell(3, chat.Teams)
+	ask := func(call replica.Call) replica.Reply {
+		c.step(people.leader, replica.Calls{List: []replica.Call{call}})
+		return c.replies[0]
+	}
+	block, rooms := people.calls[0], people.calls[0]
+	block.ID, block.DSeq, block.Through, block.Command = 2, 2, 1, chat.Block{Name: "u1"}
+	rooms.ID, rooms.DSeq, rooms.Command, rooms.Query = 3, 0, nil, replica.ListRooms{}
+	if r := ask(rooms); r.Code != string(replica.OlderServer) {
+		t.Errorf("a query for a level that is not on its way is answered %s, want %s", r.Code, replica.OlderServer)
+	}
+	if r := ask(block); r.Code != string(replica.Busy) {
+		t.Fatalf("the first try of a block is answered %s %s, want %s", r.Code, r.Why, replica.Busy)
+	}
+	c.wait(2 * time.Second)
+	if level := c.machines[people.leader].Level(); level != chat.InboxIsKept {
+		t.Errorf("level %d is in force, and a block waits for %d", level, chat.InboxIsKept)
+	}
+}
