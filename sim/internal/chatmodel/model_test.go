@@ -100,3 +100,22 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 		}
 	}
 }
+
+// A search may leave out the message that the server's disk has lost, and no other.
+func TestSearchMayMissOnlyALostMessage(t *testing.T) {
+	for _, lost := range []uint64{5, 6} {
+		l := inPrivateRoom()
+		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+		match := replica.Match{ID: 1, Words: "first", Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21}
+		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
+		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
+		server.Lacks(func(entry uint64) bool { return entry == lost })
+		call := replica.Call{Device: session.DeviceID(bob), Query: replica.Search{Words: "first"}}
+		server.Replied(chatmodel.Call{Call: &call}, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: &replica.Found{Indexed: 6}})
+		if lost == 6 {
+			l.want(t)
+		} else {
+			l.want(t, "n1 shows an account something else than it may see", `item 1 of 1: "first"`)
+		}
+	}
+}

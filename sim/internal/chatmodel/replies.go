@@ -236,6 +236,19 @@ func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64) *difference
 type search struct {
 	replica.Match
 	replica.Matched
+	lost []uint64 // those of its entries whose message a fault had taken from the disk while the search was under way
+}
+
+// Lacks says which messages a fault has taken from the server's disk, as of the present step. A search may leave these out: a server
+// cannot tell them from entries that the index names wrongly. Every other read must notice the loss.
+func (s *Server) Lacks(lost func(entry uint64) bool) {
+	for _, x := range s.searches {
+		for _, entry := range x.Entries {
+			if !slices.Contains(x.lost, entry) && lost(entry) {
+				x.lost = append(x.lost, entry)
+			}
+		}
+	}
 }
 
 // foundDifference compares the hits with the messages that the index has named and that the account may see when the reply leaves.
@@ -257,6 +270,9 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	if more {
 		want.Next = entries[len(entries)-1]
 	}
+	entries = slices.DeleteFunc(slices.Clone(entries), func(entry uint64) bool {
+		return slices.Contains(x.lost, entry) && !slices.ContainsFunc(r.Found.Hits, func(h replica.Hit) bool { return h.Message.Index == entry })
+	})
 	if len(r.Found.Hits) > 0 {
 		m.observer.Met(coverage.SearchHit)
 	}

@@ -74,6 +74,7 @@ func (a attempts) calls() (n int) {
 func (k *Checks) exchanged(s *view.Server, in replica.Input) {
 	if int(s.Status.Applied) <= len(k.Log) && !k.found.Failed() {
 		k.watch(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
+		k.tellLosses(s)
 	}
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]

@@ -34,6 +34,17 @@ func (k *Checks) watch(s *view.Server) *chatmodel.Server {
 	return w.Server
 }
 
+// tellLosses tells the model which stored messages a damaged disk has lost without a trace.
+func (k *Checks) tellLosses(s *view.Server) {
+	if len(s.Disk.Scars) == 0 {
+		return
+	}
+	k.watch(s).Lacks(func(entry uint64) bool {
+		rows, err := s.Disk.Scan(chat.MessageAt(entry))
+		return entry <= uint64(s.Disk.Applied) && err == nil && len(rows) == 0
+	})
+}
+
 // Owed says what a running server has yet to do for its clients, or nothing.
 func (k *Checks) Owed(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
