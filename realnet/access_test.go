@@ -31,7 +31,7 @@ var everyCall = map[string]struct {
 	"unblock":        {command: chat.Unblock{Name: "victim"}},
 	"create_invite":  {command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: 1}, admin: true},
 	"revoke_invite":  {command: chat.RevokeInvite{Hash: chat.InviteHash{1}}, admin: true},
-	"list_invites":   {query: replica.ListInvites{}},
+	"list_invites":   {query: replica.ListInvites{}, admin: true},
 	"set":            {command: chat.Set{Name: "max-devices", Value: "9"}, admin: true},
 	"search":         {query: replica.Search{Words: "hi"}},
 	"set_role":       {command: chat.SetRole{Name: "victim", Admin: true}, admin: true},
@@ -52,6 +52,14 @@ var everyCall = map[string]struct {
 	"leave_rooms":        {command: chat.LeaveRooms{}},
 	"clean_rooms":        {command: chat.CleanRooms{Name: "victim"}, admin: true},
 	"list_members":       {query: replica.ListMembers{Room: chat.Where{Name: chat.General}}},
+
+	"list_devices":   {query: replica.ListDevices{Name: "victim"}, admin: true},
+	"end_devices":    {command: chat.EndDevices{Name: "victim", All: true}, admin: true},
+	"create_reset":   {command: chat.CreateReset{Name: "victim", Hash: chat.InviteHash{2}, LifeNs: 1}, admin: true},
+	"use_reset":      {command: chat.UseReset{Name: "victim"}},
+	"list_accounts":  {query: replica.ListAccounts{}, admin: true},
+	"list_all_rooms": {query: replica.ListAllRooms{}, admin: true},
+	"list_settings":  {query: replica.ListSettings{}, admin: true},
 }
 
 // A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is Status without its details.
@@ -155,7 +163,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 		default:
 			for _, stale := range []bool{false, true} {
 				r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: c.query, Stale: stale}, p.Secrets)
-				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil || r.Invites != nil {
+				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil || hasAdminList(r) {
 					g.t.Fatalf("%s: %s: %+v, %v; want %s", p.Name, kind, r, err, code)
 				}
 			}
@@ -163,11 +171,24 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 	}
 }
 
-// A device that never logged in can only sign up or log in, and only with its first number and the right password.
+func hasAdminList(r replica.Reply) bool {
+	return r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Rooms != nil || r.Settings != nil
+}
+
+// wantList demands that a query of administrators has this code, and a list only without one.
+func (g *guarded) wantList(p *realnettest.Person, q replica.Query, code string) {
+	g.t.Helper()
+	stream, _ := g.attach(p)
+	if r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: q}, p.Secrets); err != nil || r.Code != code || hasAdminList(r) != (code == "") {
+		g.t.Fatalf("%s: %T: %+v, %v; want %q", p.Name, q, r, err, code)
+	}
+}
+
+// A device that never logged in can only sign up, log in or use a reset link, and only with its first number and the right password.
 func TestCallsWithoutASession(t *testing.T) {
 	g := startGuarded(t)
 	p := g.device("stranger")
-	g.refusesAll(p, "E_NO_SESSION", "signup", "login")
+	g.refusesAll(p, "E_NO_SESSION", "signup", "login", "use_reset")
 	p.Secrets.Password = "wrong"
 	g.want(p, everyCall["login"].command, "E_BAD_PASSWORD")
 	g.refusesAll(p, "E_NO_SESSION")
@@ -226,7 +247,11 @@ func TestAdministratorsCallsByAMember(t *testing.T) {
 	member, former := g.member("member"), g.admin("former")
 	g.want(g.root, chat.SetRole{Name: "former"}, "")
 	for _, c := range everyCall {
-		if c.admin {
+		if c.admin && c.query != nil {
+			g.wantList(member, c.query, "E_NOT_ADMIN")
+			g.wantList(former, c.query, "E_NOT_ADMIN")
+			g.wantList(g.root, c.query, "")
+		} else if c.admin {
 			g.want(member, c.command, "E_NOT_ADMIN")
 			g.want(former, c.command, "E_NOT_ADMIN")
 			g.want(g.root, c.command, "")

@@ -212,8 +212,9 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			return say(a, ada, "bob", "hi")
 		}},
 	}
-	met := []string{"E_ROOM_FULL", "E_TOO_MANY_ROOMS", "E_TOO_LATE"} // in core/chat: they need a thousand members or rooms, or a day
-	met = append(met, "E_TOO_MANY_OWN_INVITES")                      // and 200 invites
+	met := []string{"E_ROOM_FULL", "E_TOO_MANY_ROOMS", "E_TOO_LATE"}                     // in core/chat: they need a thousand members or rooms, or a day
+	met = append(met, "E_TOO_MANY_OWN_INVITES")                                          // and 200 invites
+	met = append(met, "E_BAD_DOMAIN", "E_NO_DOMAIN", "E_ORDER_ENDED", "E_ORDER_NOT_DUE") // and no client can give the commands of a domain
 	for _, c := range cases {
 		a := start(t, c.set)
 		r := c.do(a)

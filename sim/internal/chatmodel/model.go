@@ -10,7 +10,6 @@ package chatmodel
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"parley/core/chat"
@@ -18,7 +17,7 @@ import (
 )
 
 // Now stands for the newest position.
-const Now = math.MaxUint64
+const Now = 1<<64 - 1
 
 // Model is the chat at every position of one log.
 type Model struct {

@@ -114,7 +114,13 @@ var sentences = map[string]sentence{
 	"E_NO_SEARCH":      {exit.NotApplied, "the server cannot search now: {why}", "if it stays so, ask whoever runs the servers"},
 
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
-	"E_BAD_CHANGE":  {exit.Refused, "the servers cannot be changed in that way", "parleyd status shows them"},
+
+	// Only operators and servers get these.
+	"E_BAD_DOMAIN":    {exit.Data, "that cannot be the cluster's domain", ""},
+	"E_NO_DOMAIN":     {exit.Refused, "the cluster has no domain", ""},
+	"E_ORDER_NOT_DUE": {exit.Refused, "no certificate is due for that name", ""},
+	"E_ORDER_ENDED":   {exit.Refused, "that order of a certificate has ended", ""},
+	"E_BAD_CHANGE":    {exit.Refused, "the servers cannot be changed in that way", "parleyd status shows them"},
 
 	"E_LOGGED_IN_ELSEWHERE": {exit.Elsewhere, "already logged in on {label} since {since}", "parley login {bare} --takeover ends that one"},
 }
