@@ -235,7 +235,11 @@ func (c *Client) note(n session.ClientNote) {
 		return
 	}
 	c.retried = append(c.retried, n.DSeq)
-	c.Later(0, "retry", func() { c.retry(n.DSeq) })
+	wait := time.Duration(0)
+	if last := len(c.replies) - 1; last >= 0 && c.replies[last].Code == string(replica.Guesses) {
+		wait, c.World.lastHeldUp = guessAgain, c.World.now
+	}
+	c.Later(wait, "retry", func() { c.retry(n.DSeq) })
 }
 
 // retry takes up a number again, with the password it needs.

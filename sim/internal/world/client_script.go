@@ -35,6 +35,7 @@ type user struct {
 	Missed        chat.Event      // the last catch-up event of a room, until it reads there
 
 	Mistypes     bool // its password, until a server has said so
+	outOfGuesses bool // at its own account, since it last got in
 	overconfirms bool // its next command claims that its own answer has come
 }
 
@@ -206,12 +207,15 @@ func (c *Client) enter() {
 	})
 }
 
+// guessAgain is how long a person waits who was told of too many guesses.
+const guessAgain = time.Second
+
 func (c *Client) entered(code string) {
 	was := c.relogin
 	c.relogin, c.entering = false, false
 	switch code {
 	case "":
-		c.member, c.takeover = true, false
+		c.member, c.takeover, c.outOfGuesses = true, false, false
 		c.feed.over = false
 		if c.again = c.again || was; was {
 			c.take(session.Resume{})
@@ -235,7 +239,8 @@ func (c *Client) entered(code string) {
 	case string(chat.TooManyDevices):
 		c.finished, c.Account = c.Account == c.Number, c.Number
 	case string(replica.Guesses):
-		c.pause(time.Second)
+		c.outOfGuesses = c.outOfGuesses || c.Account == c.Number
+		c.pause(guessAgain)
 	case string(chat.Fenced): // what the machine held back while it was stopped
 		c.relogin, c.takeover = was, true
 	case string(chat.Retry), string(session.NoSession), string(replica.BadPassword), string(chat.DeviceInUse), string(chat.NoSuchReset):
@@ -282,6 +287,9 @@ func (c *Client) shutOut() {
 	}
 	if c.Account == c.Number {
 		c.item = min(c.item+3, len(c.script))
+		if c.outOfGuesses { // a login to an account that does not exist is a guess, so each further try would take 30 s
+			c.item = len(c.script)
+		}
 		c.finished = c.item == len(c.script)
 	}
 	c.Account, c.signup, c.takeover = c.Number, false, true

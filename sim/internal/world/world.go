@@ -93,7 +93,7 @@ type World struct {
 	calls       uint64        // made by server.ask
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
 
-	lastHeldUp time.Duration // when a late copy or a further piece of a snapshot last arrived
+	lastHeldUp time.Duration // when a late copy, a further piece of a snapshot or a refusal for too many guesses last arrived
 
 	damagedDigest bool // a server with a damaged row has told its digest
 	digests       digests
