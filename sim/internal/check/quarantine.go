@@ -3,7 +3,9 @@ package check
 import (
 	"slices"
 
+	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/disk"
 	"parley/sim/internal/view"
 )
 
@@ -17,25 +19,48 @@ func quarantineChecker() Checker {
 		Name:   ofQuarantine,
 		Demand: "who holds other rows than a majority finds out when all compare, and is refilled",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: k.quarantined}
+			q := &quarantines{Checks: k}
+			return Hooks{Stepped: q.stepped}
 		},
 	}
 }
 
-// quarantined demands that condemned rows are not handed on, and that nobody takes itself out whose rows are right.
-func (k *Checks) quarantined(step view.Step) {
-	s := step.Server
+// quarantines is the state of the checker.
+type quarantines struct {
+	*Checks
+	// unopposed says that all voters have had wrong rows at a comparison. Learners have no voice, so the wrong rows could win
+	// against them, and copies of these rows could gain voices of their own. Each verdict still needs its evidence (compares).
+	unopposed bool
+}
+
+// stepped demands that condemned rows are not handed on, and that nobody takes itself out whose rows are right.
+func (k *quarantines) stepped(step view.Step) {
+	s, wrong := step.Server, k.w.WrongRows()
 	for i := range s.Out.Sends {
-		if m := &s.Out.Sends[i]; m.Chunk != nil && s.Status.Quarantine != "" {
+		m := &s.Out.Sends[i]
+		if m.Chunk != nil && s.Status.Quarantine != "" {
 			k.fail(ofQuarantine, "n%d sends n%d a snapshot of rows that it has condemned: %s", s.ID, m.To, s.Status.Quarantine)
+		}
+		if m.Digests != nil && !k.unopposed {
+			k.unopposed = k.allVotersWrong(m.Digests.Index)
 		}
 	}
 	for i := range s.Out.Notes {
 		if s.Out.Notes[i].Kind != replica.Quarantined {
 			continue
 		}
-		if wrong := k.w.WrongRows(); len(wrong) > 0 && !slices.ContainsFunc(wrong, s.Disk.Holds) && len(s.Disk.Scars) == 0 && !s.RolledBack {
+		if len(wrong) > 0 && !k.unopposed && !slices.ContainsFunc(wrong, s.Disk.Holds) && len(s.Disk.Scars) == 0 && !s.RolledBack {
 			k.fail(ofQuarantine, "n%d has the right rows and takes itself out, outvoted by others: %s", s.ID, s.Status.Quarantine)
 		}
 	}
+}
+
+// allVotersWrong says that each of the voters at an index holds a wrong or a damaged row.
+func (k *quarantines) allVotersWrong(at raft.Index) bool {
+	wrong := k.those(func(s *view.Server) bool {
+		return slices.ContainsFunc(k.w.WrongRows(), s.Disk.Holds) ||
+			slices.ContainsFunc(s.Disk.Scars, func(c disk.Scar) bool { return c.Row.Table != nil })
+	})
+	members := k.MembersAt(at)
+	return (GroupOf(members.Voters...)|GroupOf(members.Old...))&^wrong == 0
 }
