@@ -124,7 +124,8 @@ func (k *Checks) readAnswered(a Answer) {
 	case replica.Operate:
 		return
 	case replica.Change:
-		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil {
+		// Any step may also give up a change whose time is over. That answer is Unknown, which no leader says.
+		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil && r.Class != session.Unknown {
 			if asked := k.questions[question{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.came {
 				k.fail(ofFreshness, "n%d gives an operator the leader's answer to another change", s.ID)
 			}
