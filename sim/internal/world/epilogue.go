@@ -26,7 +26,8 @@ func (w *World) epilogue() {
 	complete := w.history
 	w.history = recorder{}
 	defer func() { w.history = complete }()
-	if w.backup != nil {
+	w.finishChanges() // a learner that was repaired last may still wait for its vote
+	if w.backup != nil && w.failure == nil {
 		w.restore()
 		w.dismiss()
 	}
@@ -94,6 +95,7 @@ func (w *World) shutDown() {
 		s.crash()
 	}
 	w.queue = queue{births: w.queue.births}
+	w.operators.open = nil // their next tries were in the queue
 	w.everyLink(func(l *link) { *l = link{from: l.from, to: l.to, packets: l.packets} })
 }
 
