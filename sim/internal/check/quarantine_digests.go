@@ -215,6 +215,29 @@ func (k *Checks) settles(s *view.Server, split, c *comparison) bool {
 	return c != split
 }
 
+// SplitAwaits says that a server knows of a split which cannot be settled without one who is away. That one took part in it, and
+// nobody else stands for its rows: those who had the same ones are away too, or hold a copy.
+func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
+	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
+		if !split.unclear && k.verdictOf(s, split) != nobodyRight {
+			return false
+		}
+		for _, c := range k.comparisons.at {
+			if c.index > split.index && !c.unclear && !split.unclear && k.settles(s, split, c) {
+				return false
+			}
+		}
+		heard := k.comparisons.knownTo(s.ID, split) & GroupOf(k.Members().Voters...)
+		return slices.ContainsFunc((heard & away).IDs(), func(id raft.ID) bool {
+			its, _ := k.digestAt(s, split, id)
+			return !slices.ContainsFunc((heard &^ away).IDs(), func(o raft.ID) bool {
+				other, _ := k.digestAt(s, split, o)
+				return other.Digest == its.Digest && !k.RowsAreCopy(o)
+			})
+		})
+	})
+}
+
 // releases demands that a replica lets go of what it has set aside only when it has heard that most voters hold its rows, as of
 // the end of that log or later.
 func (k *Checks) releases(s *view.Server, alone bool) {

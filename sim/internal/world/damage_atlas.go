@@ -125,8 +125,12 @@ func (a atlas) excused() bool {
 func (a atlas) even(r row.Row) bool {
 	core := a.w.voting(a.w.core())
 	with, without := a.voices(core, r)
-	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by one that differed, and has left the core since
-		return s.Up && a.w.Checks.WritesStopped(s.ID) && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
+	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by a split with one that has left the core since
+		if !s.Up || !a.w.Checks.WritesStopped(s.ID) {
+			return false
+		}
+		exiles := a.w.those(func(o *Server) bool { return a.w.exiles.holds(o.ID) })
+		return a.w.Checks.SplitAwaits(&s.Server, exiles) || slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
 			return o.Disk.Holds(r) != s.Disk.Holds(r) || a.w.exiles.holds(o.ID) && a.w.lastHeardDiffered(s, o, r)
 		})
 	})
