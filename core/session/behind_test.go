@@ -40,3 +40,13 @@ func TestRestoredOutboxOfClosedDevice(t *testing.T) {
 	r.do(r.answer(5, Rejected, string(SeqReused)))
 	r.want(r.answer(probeNumber, NotApplied, string(NoSession)), "done 1: 5 notapplied E_NO_SESSION; halted E_NO_SESSION, 0 kept")
 }
+
+// A Void for a number that nobody has goes out beside a full window: what has left before cannot be called back.
+func TestVoidFillsAGapBeforeAFullWindow(t *testing.T) {
+	lines := []Line{{DSeq: 3, Command: []byte("a")}, {DSeq: 4, Command: []byte("b")}}
+	r := newRig(t, ClientRecovered{NextDSeq: 5, Through: 1, Lines: lines}, func(cfg *ClientConfig) { cfg.Window = 2 })
+	r.want(Tick{}, "send s0 3:a; send s0 4:b")
+	r.want(r.answer(3, NotApplied, string(SeqGap), expected(2)), "send s0 2:void; send s0 3:a")
+	r.want(r.answer(4, NotApplied, string(SeqGap), expected(2)), "")
+	r.want(r.answer(2, Applied, ""), "send s0 4:b")
+}

@@ -128,7 +128,7 @@ func (c *Client) Check() error {
 		if err := n.check(); err != nil {
 			return fmt.Errorf("number %d: %w", n.DSeq, err)
 		}
-		if n.flying() {
+		if n.flying() && !c.fillsLate(i) {
 			flying++
 			lone = lone || n.voidFrom == 0 && (n.Alone || n.First)
 		}
@@ -148,6 +148,13 @@ func (c *Client) Check() error {
 		return fmt.Errorf("server %d of %d", c.route.server, len(c.route.servers))
 	}
 	return c.checkWaiting(waiting)
+}
+
+// fillsLate tells whether the number at i is a Void for a gap that showed only when a later number had left, and that one is
+// still in flight. The later one cannot be called back, so the Void goes out beside it, even if the window is full.
+func (c *Client) fillsLate(i int) bool {
+	n := &c.numbers[i]
+	return n.Void && slices.ContainsFunc(c.numbers[i+1:], func(later number) bool { return later.flying() && later.newest <= n.from })
 }
 
 // check is what must hold of one number.
