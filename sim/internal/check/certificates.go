@@ -112,8 +112,10 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	slow := !current || life >= Day
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
 	repeat := c.Order == n.begun.Order
+	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
+	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2 // half the time since the certificate ended
 	switch {
-	case !succeeded && entitled && !repeat && (n.begun.Order == 0 || old && !n.open && n.failed == nil && since > life/2):
+	case !succeeded && entitled && !repeat && (n.begun.Order == 0 || old && !n.open && n.failed == nil && since > life/2 && !pausing):
 		return "the order is due"
 	case !succeeded || repeat && n.open:
 		return ""
@@ -125,7 +127,7 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 		return "two thirds of the certificate's life have not passed"
 	case !n.open && n.failed != nil && (since < time.Duration(n.failed.HoldNs) || slow && !n.excused && since < 2*time.Second):
 		return fmt.Sprintf("the last order has failed only %v before", since)
-	case slow && len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour:
+	case slow && spent:
 		return "the name has had five validations within an hour"
 	}
 	n.begun, n.open, n.token, n.last = c, true, "", now
@@ -144,6 +146,9 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 	case c.Chain != "":
 		n.have, n.from, n.asked, n.failed, n.open, n.token, n.last = c, m.ca, false, nil, false, "", now
 	case c.Error != "":
+		if n.token == "" && !c.Away { // a refusal counts like a validation
+			n.validations = append(n.validations, now)
+		}
 		n.failed, n.excused, n.open, n.token, n.last = &c, false, false, "", now
 	case c.Token != n.token:
 		n.token, n.validations = c.Token, append(n.validations, now)
