@@ -53,7 +53,7 @@ type State struct {
 	contact string        // see Contact
 	resets  []*resetLink  // by account
 	ended   []endedDevice // by key, and so by time
-	domain *Domain // nil: none
+	domain  *Domain       // nil: none
 
 	changed changes
 	chained []byte      // scratch of Chain
