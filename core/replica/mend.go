@@ -405,13 +405,12 @@ func (m *Machine) mended(now time.Duration, saved Saved, out *Output) {
 		m.copied(d.snap.Mark.Index, out)
 		out.Notes = append(out.Notes, Note{Kind: SnapshotInstalled, Index: d.snap.Mark.Index})
 	}
-	m.mending = nil
-	resigning := m.resigning
-	m.resigning = false
-	if err := m.begin(rec, now); err != nil {
+	if err := m.begin(rec, now); err != nil { // there is no raft machine, so Status must go on telling of the mending
 		m.stop("after the log was mended: %v", err)
 		return
 	}
+	resigning := m.resigning
+	m.mending, m.resigning = nil, false
 	out.Notes = append(out.Notes, Note{Kind: LogMended, Index: d.last().Index})
 	m.Step(now, Tick{}, out)
 	if resigning {

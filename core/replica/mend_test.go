@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -195,5 +196,23 @@ func TestALogIsKeptWhileTheRowsAreCondemned(t *testing.T) {
 		if s := m.Status(); s.Mending != "" || s.Quarantine == "" || s.Raft.Last != markOf(log[4]) {
 			t.Errorf("%s: then it is %+v", c.name, s)
 		}
+	}
+}
+
+// A replica that gets an entry of a newer level to mend its log stops, and says so. Its shell can still ask about it.
+func TestAReplicaThatCannotOpenItsMendedLogStillHasAStatus(t *testing.T) {
+	log := logOf(1, 1)
+	log[1].Kind, log[1].Data = raft.Command, []byte{chat.NewestLevel + 1}
+	log[1].Chain = raft.ChainNext(log[0].Chain, &log[1])
+	m, _ := damaged(t, 0, raft.Hard{Term: 1}, log, log[0])
+	var out replica.Output
+	m.Step(0, replica.Peer{Message: &replica.PeerMessage{From: 1, To: 3, Entries: &replica.Entries{From: 2, List: log[1:]}}}, &out)
+	m.Step(0, replica.Stored{Saved: replica.Saved{Seq: out.Save.Seq}}, &out)
+	if !strings.HasSuffix(out.Fatal, "upgrade it") {
+		t.Errorf("it stops with %q, want the hint to upgrade", out.Fatal)
+	}
+	m.Deadline()
+	if last, members := m.Status().Raft.Last.Index, m.Members().IDs(); last != 2 || len(members) != 3 {
+		t.Errorf("its log ends at %d among %v, want 2 among three", last, members)
 	}
 }
