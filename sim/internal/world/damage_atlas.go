@@ -101,7 +101,7 @@ func (a atlas) holds(s *Server, i raft.Index, chain raft.Chain) bool {
 		e, ok := d.Entry(i)
 		return ok && e.Chain == chain || d.Compact.Index >= i
 	}
-	return has(s.Disk.Durable()) || s.had != nil && has(s.had)
+	return has(s.Disk.Durable()) || slices.ContainsFunc(s.had, has)
 }
 
 // wouldTell says that there are others, and that all have seen s in a life after the boot-th.
@@ -116,7 +116,7 @@ func (a atlas) wouldTell(s *Server, boot uint64) bool {
 // right. Where members change, a plan that goes beyond is held to safety alone.
 func (a atlas) excused() bool {
 	differ := func(s *Server) bool { return s.Up && a.w.Checks.WritesStopped(s.ID) }
-	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() ||
+	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() || a.stoppedForAbsent() ||
 		a.w.Plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.Servers, a.couldServe) || slices.ContainsFunc(a.w.Servers, differ))
 }
 
@@ -125,12 +125,8 @@ func (a atlas) excused() bool {
 func (a atlas) even(r row.Row) bool {
 	core := a.w.voting(a.w.core())
 	with, without := a.voices(core, r)
-	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by a split with one that has left the core since
-		if !s.Up || !a.w.Checks.WritesStopped(s.ID) {
-			return false
-		}
-		exiles := a.w.those(func(o *Server) bool { return a.w.exiles.holds(o.ID) })
-		return a.w.Checks.SplitAwaits(&s.Server, exiles) || slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
+	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by one that differed, and has left the core since
+		return s.Up && a.w.Checks.WritesStopped(s.ID) && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
 			return o.Disk.Holds(r) != s.Disk.Holds(r) || a.w.exiles.holds(o.ID) && a.w.lastHeardDiffered(s, o, r)
 		})
 	})
@@ -151,6 +147,21 @@ func (a atlas) stoppedByDamage() bool {
 		}
 	}
 	return stopped && max(1, originals) <= len(a.w.voting(a.w.Servers))-len(core)
+}
+
+// stoppedForAbsent says that writes have stopped for a split which waits for an exile, or for a server that has stopped for good.
+// The other voters have too few voices to settle it without them.
+func (a atlas) stoppedForAbsent() bool {
+	k := a.w.Checks
+	stopped := func(s *Server) bool { return s.Up && k.WritesStopped(s.ID) }
+	if !slices.ContainsFunc(a.w.Servers, stopped) {
+		return false
+	}
+	voters := a.w.those(func(s *Server) bool { return k.Members().Votes(s.ID) })
+	absent := a.w.those(func(s *Server) bool { return a.w.exiles.holds(s.ID) || s.Halted != "" })
+	originals := a.w.those(func(s *Server) bool { return !k.RowsAreCopy(s.ID) })
+	waiting := a.w.those(func(s *Server) bool { return stopped(s) && k.SplitAwaits(&s.Server, voters&absent) })
+	return voters&waiting&^absent != 0 && (voters&originals&^absent).Size() <= (voters&absent).Size()
 }
 
 // voices counts those that speak for a row and against it. A replica that has its rows from another has no voice of its

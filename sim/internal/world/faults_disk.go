@@ -153,7 +153,7 @@ func (w *World) goBack(f plan.Fault, boot bool) {
 		w.kill(s, 50*time.Millisecond)
 		if f.Arg > 0 {
 			had := *s.Disk.Durable()
-			s.had = &had
+			s.had = append(s.had, &had)
 		}
 		s.Disk.Image, s.Disk.Unsynced = then, nil
 		s.RolledBack = true

@@ -42,9 +42,9 @@ type Server struct {
 	held      []func()    // what waits for the end of a stall
 	dangers   dangers
 	restarts  replica.Restarts
-	looking   bool        // its shell watches the room on the disk …
-	looks     uint64      // … and has looked so often
-	had       *disk.Image // what its disk held before it was rolled back
+	looking   bool          // its shell watches the room on the disk …
+	looks     uint64        // … and has looked so often
+	had       []*disk.Image // what its disk held each time before it was rolled back
 	downgrade downgrade
 	known     known         // what it has seen of its peers; it survives its own lives
 	kept      replica.Kept  // what they may have seen
