@@ -119,3 +119,19 @@ func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 		}
 	}
 }
+
+// Only a server of the version before may refuse a member the history of a room.
+func TestOlderServerReadsNoRoom(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		l := inPrivateRoom()
+		server := l.model.Watch("n1", older, chatmodel.Acknowledgements{})
+		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
+		call := replica.Call{Device: session.DeviceID(bob), Query: replica.History{Conversation: 4}}
+		server.Replied(chatmodel.Call{Call: &call}, &replica.Reply{Class: session.Rejected, Code: string(chat.NoSuchUser), Pos: replica.Pos{Index: 6}})
+		if older {
+			l.want(t)
+		} else {
+			l.want(t, "n1 refuses or answers a query against the rules")
+		}
+	}
+}

@@ -99,6 +99,10 @@ func (s *Server) answer(c Call, r *replica.Reply) {
 	}
 	want, known := m.expected(d, c.Query, pos)
 	switch q := c.Query.(type) {
+	case replica.History:
+		if s.older { // it reads no rooms: it ignores an id, and takes "#ops" for an account's name
+			want = m.directHistory(d.Account, q, pos)
+		}
 	case replica.Search:
 		_, _, want.code = m.searchScope(d.Account, q, pos)
 	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings:
