@@ -8,10 +8,9 @@ import (
 )
 
 // doCrowd has the world end with a crowd: see package crowd. Each such operation gives it crowdCommands more, so shrinking can shorten it.
-const (
-	doCrowd       plan.OpKind = "crowd"
-	crowdCommands             = 150
-)
+const doCrowd plan.OpKind = "crowd"
+
+const crowdCommands = 150
 
 func crowdFeature() world.Feature {
 	size := func(w *world.World) int {
