@@ -14,7 +14,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// everyCall has a call of each kind, by its name on the wire. Those of administrators name the account "victim".
+// everyCall has a call of each kind, by its name on the wire. Those of administrators name the account "victim",
+// but for a reset link, which a suspension of that account would refuse.
 var everyCall = map[string]struct {
 	command chat.Command
 	query   replica.Query
@@ -55,7 +56,7 @@ var everyCall = map[string]struct {
 
 	"list_devices":   {query: replica.ListDevices{Name: "victim"}, admin: true},
 	"end_devices":    {command: chat.EndDevices{Name: "victim", All: true}, admin: true},
-	"create_reset":   {command: chat.CreateReset{Name: "victim", Hash: chat.InviteHash{2}, LifeNs: 1}, admin: true},
+	"create_reset":   {command: chat.CreateReset{Name: "member", Hash: chat.InviteHash{2}, LifeNs: 1}, admin: true},
 	"use_reset":      {command: chat.UseReset{Name: "victim"}},
 	"list_accounts":  {query: replica.ListAccounts{}, admin: true},
 	"list_all_rooms": {query: replica.ListAllRooms{}, admin: true},
