@@ -1,6 +1,7 @@
 package check
 
 import (
+	"maps"
 	"slices"
 
 	"parley/core/raft"
@@ -222,7 +223,8 @@ func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
 		if !split.unclear && k.verdictOf(s, split) != nobodyRight {
 			return false
 		}
-		for _, c := range k.comparisons.at {
+		for _, index := range slices.Sorted(maps.Keys(k.comparisons.at)) {
+			c := k.comparisons.at[index]
 			if c.index > split.index && !c.unclear && !split.unclear && k.settles(s, split, c) {
 				return false
 			}
