@@ -151,3 +151,19 @@ func TestResumeAfterTwoRollbacks(t *testing.T) {
 		t.Errorf("the outbox is %v, want it to begin with number 3", lines)
 	}
 }
+
+// A fenced device's login gets an answer, also if the cluster has turned away a whole window of commands before it.
+func TestLoginPassesCommandsThatWereTurnedAway(t *testing.T) {
+	lines := []Line{{DSeq: 5, Command: []byte("a")}, {DSeq: 6, Command: []byte("b")}, {DSeq: 7, Command: []byte("c")}}
+	r := newRig(t, ClientRecovered{NextDSeq: 8, Through: 4, Lines: lines}, func(cfg *ClientConfig) { cfg.Window = 2 })
+	r.do(Tick{})
+	r.do(r.answer(5, Rejected, fenced))
+	login := quick(1, "login")
+	login.Ahead, login.Alone = true, true
+	r.do(login)
+	r.do(r.answer(6, NotApplied, string(NoSession)))
+	r.do(r.answer(7, NotApplied, string(NoSession)))
+	if n := &r.c.numbers[r.c.find(8)]; !n.sent {
+		t.Error("the login has not left, and nothing before it will ever be decided")
+	}
+}

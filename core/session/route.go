@@ -40,6 +40,9 @@ func (c *Client) dispatch(out *ClientOutput) {
 	before := 0 // numbers without an answer
 	for i := range c.numbers {
 		n := &c.numbers[i]
+		if n.parked && c.stopped == fenced { // it was turned away, and must not keep the login from hearing the same
+			limit = max(limit, c.ahead)
+		}
 		if n.settled || n.parked {
 			continue
 		}

@@ -42,7 +42,8 @@ func Card(c *Case) string {
 			line("again", "%s", text)
 		}
 	}
-	for _, text := range f.State[:min(len(f.State), max(0, cardLines-cardEnd-strings.Count(b.String(), "\n")))] {
+	room := max(0, cardLines-cardEnd-strings.Count(b.String(), "\n"))
+	for _, text := range f.State[max(0, len(f.State)-room):] { // of a rough restore's story, the end matters most
 		line("then", "%s", text)
 	}
 	for i, l := range c.Story() {
