@@ -146,6 +146,7 @@ func (c *Client) crossed() {
 // crossFeed has the feed go on from the restored cursor.
 func (c *Client) crossFeed() {
 	if c.machine.History().Left != 0 && c.seen.Epoch != c.World.epoch {
+		c.MoveFeed() // after a rollback it may be attached already, and have seen nothing yet
 		c.feed.asked++
 		c.seen, c.cursor, c.Placed, c.feed.over = session.Pos{Epoch: c.World.epoch}, 0, false, false
 		c.feedAnchor, c.ofLostHistory.feed = session.Anchor{}, false
