@@ -89,6 +89,7 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	// What people type, paste and save, for both programs and the page.
+	{name: "internal/emoji", modules: "github.com/kyokomi/emoji"},
 
 	{name: "realnet/loopback"},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
@@ -128,7 +129,7 @@ var rooms = []room{
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "core/chat realnet/internal/certs core/replica core/session realnet/internal/pages realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
+	{name: "realnet/web", ours: "internal/emoji core/chat realnet/internal/certs core/replica core/session realnet/internal/pages realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},

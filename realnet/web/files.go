@@ -21,6 +21,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"parley/internal/emoji"
 )
 
 //go:embed page
@@ -33,13 +35,18 @@ type file struct {
 }
 
 // kinds does not depend on the system's table, as package mime does.
-var kinds = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
+var kinds = map[string]string{
+	".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml", ".json": "application/json",
+}
 
 // relations say how index.html links to a file.
 var relations = map[string]string{".css": "stylesheet", ".js": "modulepreload"}
 
 // versionsPath is where the files are that never change.
 const versionsPath = "/v/"
+
+// emojiPath is where page/emoji.js fetches its table. Pages of all versions do, so its form may only gain fields.
+const emojiPath = "/emoji.json"
 
 // onDemandPrefix begins the names of the files that are not part of a first visit.
 const onDemandPrefix = "admin"
@@ -109,6 +116,7 @@ var files = sync.OnceValue(func() map[string]*file {
 	byPath := map[string]*file{}
 	texts := releasedScripts()
 	maps.Copy(texts, thePage().texts)
+	texts[emojiPath] = emoji.JSON()
 	for at, text := range texts {
 		plain := []byte(text)
 		var gzipped bytes.Buffer

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -33,6 +34,27 @@ func TestPageNamesItsFiles(t *testing.T) {
 		}
 	}
 	contains(t, v.want(http.StatusOK, "GET", "/main.js", ""), "being upgraded")
+}
+
+// The table of emoji is no part of the page's first visit, and a browser fetches it once.
+func TestEmojiTableIsServed(t *testing.T) {
+	t.Parallel()
+	get := func(etag string) *httptest.ResponseRecorder {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/emoji.json", nil)
+		r.Header.Set("If-None-Match", etag)
+		serveFile(w, r)
+		return w
+	}
+	first := get("")
+	contains(t, first.Header().Get("Content-Type"), "application/json")
+	contains(t, first.Body.String(), `"🎉":"party_popper tada"`, `"people":"☝`)
+	t.Logf("%d bytes, %d with gzip", first.Body.Len(), len(files()[emojiPath].gzipped))
+	if second := get(first.Header().Get("ETag")); second.Code != http.StatusNotModified {
+		t.Errorf("the second answer is %d", second.Code)
+	}
+	if strings.Contains(thePage().texts["/index.html"], emojiPath) {
+		t.Error("index.html names the table")
+	}
 }
 
 // A change to any file gives all files new paths.

@@ -1,0 +1,88 @@
+// Package emoji knows emoji by the names that people type, such as tada in :tada:. The terminal client asks it, and the server
+// sends its table to the page.
+//
+// The names are those of github.com/kyokomi/emoji, which joins Slack's, GitHub's and Unicode's. No state machine may use them:
+// they grow with each version of Unicode.
+package emoji
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	source "github.com/kyokomi/emoji/v2"
+)
+
+const (
+	asPicture = "\ufe0f"     // asks for the picture of a character that also has a form as text
+	lightest  = '\U0001f3fb' // the first of the five skin tones, which Slack numbers 2 to 6
+)
+
+type table struct {
+	byName map[string]string
+	people []rune // the characters that take a skin tone, sorted
+}
+
+var theTable = sync.OnceValue(func() table {
+	t := table{byName: map[string]string{}}
+	fullest := map[string]string{} // the sources differ in where they write asPicture
+	for code, emoji := range source.CodeMap() {
+		name := strings.Trim(code, ":")
+		if strings.Contains(name, "_tone") { // such as wave_tone3, which Slack writes :wave::skin-tone-4:
+			first, _ := utf8.DecodeRuneInString(emoji)
+			t.people = append(t.people, first)
+			continue
+		}
+		if key := bare(emoji); len(emoji) > len(fullest[key]) || len(emoji) == len(fullest[key]) && emoji < fullest[key] {
+			fullest[key] = emoji
+		}
+		if country, ok := strings.CutPrefix(name, "flag_"); ok && len(country) == 2 {
+			name = "flag-" + country // as Slack writes it
+		}
+		if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_+-") == "" {
+			t.byName[name] = emoji
+		}
+	}
+	for name, emoji := range t.byName {
+		t.byName[name] = fullest[bare(emoji)]
+	}
+	t.byName["pencil"], t.byName["m"] = "📝", "Ⓜ"+asPicture // the module has other ones than Slack
+	slices.Sort(t.people)
+	t.people = slices.Compact(t.people)
+	return t
+})
+
+func bare(emoji string) string { return strings.ReplaceAll(emoji, asPicture, "") }
+
+// Named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/emoji.js does the same.
+func Named(name string, tone int) string {
+	t := theTable()
+	emoji := t.byName[name]
+	if emoji == "" || tone == 0 {
+		return emoji
+	}
+	skin := string(lightest + rune(tone-2))
+	first, size := utf8.DecodeRuneInString(emoji)
+	if !slices.Contains(t.people, first) {
+		return emoji + skin // a font joins the two if it can
+	}
+	return emoji[:size] + skin + strings.TrimPrefix(emoji[size:], asPicture)
+}
+
+// JSON is the table for the page: {"names": {"🎉": "party_popper tada", …}, "people": "☝⛹…"}.
+func JSON() string {
+	t := theTable()
+	lists := map[string][]string{}
+	for name, emoji := range t.byName {
+		lists[emoji] = append(lists[emoji], name)
+	}
+	names := map[string]string{}
+	for emoji, list := range lists {
+		slices.Sort(list)
+		names[emoji] = strings.Join(list, " ")
+	}
+	text, _ := json.Marshal(map[string]any{"names": names, "people": string(t.people)}) // strings cannot fail
+	return string(text)
+}
