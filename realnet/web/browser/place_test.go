@@ -161,7 +161,7 @@ func TestWhileTheConnectionIsAway(t *testing.T) {
 	ada.sees(".beginning", "No connection")
 	ada.write("textarea", "typing")
 
-	unseen := c.restart(1)
+	unseen := c.serveUnseen()
 	bob.say("ada", "during")
 	bob.fill("#busy", 10)
 	unseen.stop()
@@ -367,7 +367,7 @@ func TestTargetsAfterARollback(t *testing.T) {
 	ada.draft("stored")
 
 	c.data = image
-	unseen := c.restart(1)
+	unseen := c.serveUnseen()
 	eve.say("#general", "another")
 	unseen.stop()
 	serveAgain()

@@ -83,7 +83,7 @@ func TestPageNoticesARollback(t *testing.T) {
 	c.stop()
 
 	c.data = image
-	unseen := c.restart(1)
+	unseen := c.serveUnseen()
 	for range 20 {
 		carl.say("carl", "note")
 	}

@@ -143,6 +143,11 @@ func (c *cluster) serveAlone() (again func()) {
 	return again
 }
 
+// serveUnseen starts n1 where no open page finds it. Without the flag it would serve the page at the address that it remembers.
+func (c *cluster) serveUnseen() *process {
+	return c.restart(1, "--web", realnettest.FreeAddresses(c.t, 1)[0])
+}
+
 func (c *cluster) leader() (node int) {
 	realnettest.Until(c.t, "a leader", func() bool {
 		status, _ := realnet.AskStatus(c.t.Context(), c.addresses[0])
