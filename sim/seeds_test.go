@@ -99,6 +99,7 @@ func TestSeeds(t *testing.T) {
 		t.Fatalf("-profile=%s: want lite, std or long", *profileFlag)
 	}
 	var all Stats
+	var judged, unmodelled int
 	vacuous, profile := 0, Profile(*profileFlag)
 	for seed := from; ; seed++ {
 		var r Result
@@ -110,6 +111,8 @@ func TestSeeds(t *testing.T) {
 		if r.Vacuous {
 			vacuous++
 		}
+		judged += r.Report.Stats.Operations
+		unmodelled += r.Report.Stats.Outside
 		all.Virtual += r.Stats.Virtual
 		all.Events += r.Stats.Events
 		all.Acknowledged += r.Stats.Acknowledged
@@ -134,8 +137,8 @@ func TestSeeds(t *testing.T) {
 	} else if seeds > 1 {
 		t.Log(sum)
 	}
-	if seeds >= 50 && uint64(vacuous) > seeds/10 {
-		t.Errorf("%d of %d seeds show the judge too little: the workload is off", vacuous, seeds)
+	if seeds >= 50 && unmodelled > judged/10 {
+		t.Errorf("%d of %d operations were refused for reasons that the judge has no model of: the workload is off", unmodelled, judged)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	lin "parley/linearizability"
 	"parley/realnet/progress"
 	"parley/sim"
 )
@@ -43,8 +44,9 @@ first of each is made small; with --out, its plan as it struck, the small one an
 kept.
 
 A fleet fails if a world does, and also if it does not test what it should: if more than a tenth of
-its worlds answer less than a fifth of what clients try, or show the judge too little; if in 10,000
-worlds or more a common mark is never reached, a kind of fault never strikes, or a checker never looks. One world beside the
+its worlds answer less than a fifth of what clients try; if more than a tenth of all operations are
+refused for reasons that the judge has no model of; if in 10,000 worlds or more a common mark is never
+reached, a kind of fault never strikes, or a checker never looks. One world beside the
 seeds is a canary, in which a disk loses synced data: the fleet fails if no checker notices.
 
 Worlds end with timed failovers. The fleet fails if 8 of 24 in a row take longer than is usual.
@@ -208,6 +210,7 @@ type outcome struct {
 	stats   sim.Stats
 	asked   int // operations of the plan, without rests
 	vacuous bool
+	judged  lin.Stats
 	trace   uint64
 	failure *sim.Failure
 	sign    string   // its signature
@@ -219,7 +222,7 @@ type outcome struct {
 func (c *conditions) try(order int, seed uint64) outcome {
 	p := c.plan(seed)
 	r := c.world(p, sim.Options{})
-	o := outcome{order: order, seed: seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, trace: r.Trace, failure: r.Failure}
+	o := outcome{order: order, seed: seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, judged: r.Report.Stats, trace: r.Trace, failure: r.Failure}
 	for _, op := range p.Ops {
 		if op.Kind != sim.DoRest {
 			o.asked++

@@ -30,7 +30,9 @@ type tally struct {
 	Never       []sim.Mark            `json:"never"`  // common marks that none reached
 	Low         int                   `json:"low"`    // worlds that answered less than a fifth of what clients tried
 	Vacuous     int                   `json:"vacuous"`
-	Heat        map[string]hottest    `json:"heat"` // how near the worlds came to the limits of liveness
+	Judged      uint64                `json:"judged"`     // operations in the histories
+	Unmodelled  uint64                `json:"unmodelled"` // those of them that were refused for a reason that the judge has no model of
+	Heat        map[string]hottest    `json:"heat"`       // how near the worlds came to the limits of liveness
 	Novelty     []novelty             `json:"novelty"`
 	Newest      uint64                `json:"newest"` // the last seed that reached something for the first time
 	Canary      string                `json:"canary,omitempty"`
@@ -103,6 +105,8 @@ func (t *tally) add(o *outcome) (isNew bool) {
 	for _, name := range sim.Checkers() {
 		t.Checks[name] += o.stats.Checks.Of(name)
 	}
+	t.Judged += uint64(o.judged.Operations)
+	t.Unmodelled += uint64(o.judged.Outside)
 	if o.vacuous {
 		t.Vacuous++
 	}
@@ -180,7 +184,7 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 	}
 	if t.Seeds >= enoughSeeds {
 		t.hole(uint64(t.Low) > t.Seeds/10, "%d of %d worlds answer less than a fifth of what clients try", t.Low, t.Seeds)
-		t.hole(uint64(t.Vacuous) > t.Seeds/10, "%d of %d worlds show the judge too little", t.Vacuous, t.Seeds)
+		t.hole(t.Unmodelled > t.Judged/10, "%d of %d operations were refused for reasons that the judge has no model of", t.Unmodelled, t.Judged)
 	}
 	if t.Seeds >= manySeeds {
 		for _, m := range t.Never {

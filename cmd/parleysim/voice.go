@@ -168,7 +168,8 @@ func (t *tally) String() string {
 	}
 	last := t.Novelty[len(t.Novelty)-1]
 	line("novelty", "%d marks, %d pairs of them; seed %d was the last with a new one; after%s", last.Marks, last.Pairs, t.Newest, t.curve())
-	line("thin", "%d worlds answer less than a fifth, %d show the judge too little", t.Low, t.Vacuous)
+	line("thin", "%d worlds answer less than a fifth, %d show the judge too little; it has no model of %d of %d answers",
+		t.Low, t.Vacuous, t.Unmodelled, t.Judged)
 	if t.Canary != "" {
 		line("canary", "%s", t.Canary)
 	}

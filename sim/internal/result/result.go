@@ -22,7 +22,7 @@ type Result struct {
 	Begun   []int  // ops, by client
 	History *lin.History
 	Report  lin.Report
-	Vacuous bool     // the judge saw too little that it has a model for; a sweep allows few of these
+	Vacuous bool     // the judge saw too little that it has a model for; Report.Stats says how much
 	LowUse  bool     // less than a fifth of what was tried was answered before all healed
 	Failure *Failure // nil: nothing was found
 	Stopped string   // at Options.Until: the state of everybody
