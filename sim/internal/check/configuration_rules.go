@@ -347,24 +347,6 @@ func calledWith(in replica.Input) uint64 {
 	return 0
 }
 
-// putsOff demands a reason of a leader that tells an operator to ask again.
-func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
-	f, from, applied := &k.facts[s.ID], s.InForce(), s.Status.Applied
-	if s.Leads() == 0 || from != f.members || from.Joint() || from.Index > applied || applied < f.leading.first || f.resigning || f.condemned {
-		return
-	}
-	level := k.levels.at(applied)
-	switch r := rule(from, c, dateMs, level); {
-	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
-		k.fail(ofLevels, "n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s", s.ID, describe.Change(c))
-	case code != replica.Busy:
-	case r.against != "":
-		k.fail(ofConfiguration, "n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s", s.ID, describe.Change(c), r.against)
-	case c.Kind != replica.Lead && why == "" && s.Status.Raft.Transfer == 0 && k.levelInLog(s) <= level:
-		k.fail(ofConfiguration, "n%d tells an operator to ask again, and nothing is in the way\nit was asked to %s", s.ID, describe.Change(c))
-	}
-}
-
 // answersChange says that a reply is for an operator's change.
 func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
 	return slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool {

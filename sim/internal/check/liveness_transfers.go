@@ -26,6 +26,9 @@ type leaderFacts struct {
 	transfer raft.ID                             // under way after the last step
 	tried    raft.ID                             // the last successor that an operator has asked for …
 	triedAt  time.Duration                       // … and when that transfer began
+	wished   [plan.MaxMachines + 1]time.Duration // by successor: when it last acted on an operator's wish
+	giveUpAt time.Duration                       // the transfer is over with the first tick from then on
+	ordered  bool                                // its successor was told to stand
 
 	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
 	raftAt   time.Duration
@@ -37,9 +40,10 @@ type leaderFacts struct {
 }
 
 type lastAnswer struct {
-	at    time.Duration
-	saved raft.Index
-	full  bool
+	at      time.Duration
+	saved   raft.Index
+	full    bool
+	probing bool // it has rejected entries since its last acknowledgement, or its link has broken
 }
 
 // In election timeouts: how long an operator's transfer is not tried again, and how long a leader counts as having just failed.
@@ -55,9 +59,13 @@ func (k *Checks) hears(step view.Step) {
 	if t := s.Leads(); t != 0 && t != l.term {
 		l.term, l.first, l.wonAt, l.tried = t, k.facts[s.ID].last+1, k.w.LocalTime(s), 0
 		clear(l.answers[:])
+		clear(l.wished[:])
 		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
 			l.leader = 0 // it has not just failed, or is back
 		}
+	}
+	if down, ok := in.(replica.PeerDown); ok {
+		l.answers[down.Peer].probing = true
 	}
 	p, ok := in.(replica.Peer)
 	if _, tick := in.(replica.Tick); tick || ok && p.Message.Raft != nil {
@@ -80,7 +88,9 @@ func (k *Checks) hears(step view.Step) {
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
 		a := &l.answers[m.From]
 		if a.at, a.full = now, m.Full; !m.Reject {
-			a.saved = max(a.saved, m.Index)
+			a.saved, a.probing = max(a.saved, m.Index), false
+		} else if m.Index >= a.saved { // else an acknowledgement has overtaken it
+			a.probing = true
 		}
 	}
 }
@@ -100,7 +110,7 @@ func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
 	return ""
 }
 
-// transfers looks at a transfer that a step has begun.
+// transfers looks at a transfer that is under way after a step.
 func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	f, to := &k.facts[s.ID], s.Status.Raft.Transfer
 	l := &f.leading
@@ -108,18 +118,25 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	if asked != nil && asked.Kind == replica.Lead && asked.IDs[0] != l.tried {
 		l.tried = 0 // only the last wish is remembered
 	}
-	begun := to != 0 && to != l.transfer
-	if l.transfer = to; !begun {
+	begun := to != l.transfer
+	if l.transfer = to; to == 0 {
 		return
 	}
 	k.Looked(ofLiveness)
 	c, now := s.InForce(), k.w.LocalTime(s)
+	if asked != nil && asked.Kind == replica.Lead && k.handsTo(s, asked.IDs[0]) {
+		l.wished[asked.IDs[0]] = now
+	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
+	mustGo := f.resigning || f.short || f.condemned || f.busySince != 0 && now-f.busySince >= timing.ElectionBase
+	if k.givesUp(s, in, begun || mustGo || leaves); !begun {
+		return
+	}
 	why := ""
 	switch {
 	case !c.Votes(to):
 		why = "that is no voter"
-	case f.resigning, f.short, f.condemned, f.busySince != 0 && now-f.busySince >= timing.ElectionBase:
+	case mustGo:
 	case leaves && slices.Contains(c.Voters, to):
 	case asked != nil && asked.Kind == replica.Lead && asked.IDs[0] == to:
 		if why = k.unanswering(s, to); l.tried == to && now < l.triedAt+transferEvery*timing.ElectionBase {
@@ -138,6 +155,23 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	}
 	if why != "" {
 		k.fail(ofLiveness, "needless transfer: n%d stops taking writes to hand over to n%d: %s", s.ID, to, why)
+	}
+}
+
+// givesUp demands that a transfer ends. A successor has an election timeout to catch up, and another from when it is told to
+// stand. A leader that has to go may give up and begin anew in one step.
+func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
+	l, now := &k.facts[s.ID].leading, k.w.LocalTime(s)
+	if _, tick := in.(replica.Tick); tick && !mayBeNew && now >= l.giveUpAt+clockStep {
+		k.fail(ofLiveness, "endless transfer: n%d takes no writes while it waits for n%d, and had to give that up %v ago", s.ID, l.transfer, now-l.giveUpAt)
+	}
+	if mayBeNew {
+		l.giveUpAt, l.ordered = now+timing.ElectionBase, false
+	}
+	if !l.ordered && slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
+		return p.Raft != nil && p.Raft.Kind == raft.TimeoutNow && p.To == l.transfer
+	}) {
+		l.giveUpAt, l.ordered = now+timing.ElectionBase, !mayBeNew // else it may be an order of the transfer before
 	}
 }
 

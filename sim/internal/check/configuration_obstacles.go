@@ -1,0 +1,134 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// More of the checker "configuration": a leader tells an operator to ask again only while something is in the way. The checker finds
+// the obstacles in the inputs that the leader took. The reason that the leader gives must be one of them.
+
+// obstacle is something that keeps a leader from a change.
+type obstacle struct {
+	says    string // the leader's reason has these words; empty: it needs to give none
+	servers Group  // that the reason may name after these words
+}
+
+// The words by which the checker tells the leader's reasons apart.
+const (
+	saysNoRoom     = "disks are full"
+	saysNoMajority = "no majority without"
+	saysAway       = "is down, behind or out of room"
+	saysNotTaken   = "has not taken over"
+)
+
+// clockStep is more than a drifting clock of the simulator goes back between two readings.
+const clockStep = time.Millisecond
+
+// putsOff looks at a leader's answer to a change that it has not carried out.
+func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
+	f, from, applied := &k.facts[s.ID], s.InForce(), s.Status.Applied
+	changing := from != f.members || from.Index > applied || from.Joint() && c.Kind != replica.Lead
+	if s.Leads() == 0 || changing || applied < f.leading.first || f.resigning || f.condemned {
+		return
+	}
+	switch r := rule(from, c, dateMs, k.levels.at(applied)); {
+	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
+		k.fail(ofLevels, "n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s", s.ID, describe.Change(c))
+	case code != replica.Busy:
+	case r.against != "":
+		k.fail(ofConfiguration, "n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s", s.ID, describe.Change(c), r.against)
+	case c.Kind == replica.Lead:
+		k.namesObstacle(s, c, why, k.obstaclesToLead(s, c.IDs[0]))
+	default:
+		k.namesObstacle(s, c, why, k.obstaclesToChange(s, c, r.to))
+	}
+}
+
+// namesObstacle demands that a reason is one of the obstacles.
+func (k *Checks) namesObstacle(s *view.Server, c *replica.Change, why string, obstacles []obstacle) {
+	k.Looked(ofConfiguration)
+	switch {
+	case len(obstacles) == 0:
+		k.fail(ofConfiguration, "n%d tells an operator to ask again, and nothing is in the way\nit was asked to %s, and says: %q", s.ID, describe.Change(c), why)
+	case !slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.explains(why) }):
+		k.fail(ofConfiguration, "n%d tells an operator to ask again, and gives a wrong reason\nit was asked to %s, and says: %q; not answering are %v",
+			s.ID, describe.Change(c), why, k.mayBeAway(s).IDs())
+	}
+}
+
+func (o obstacle) explains(why string) bool {
+	if o.says == "" {
+		return why == ""
+	}
+	_, rest, found := strings.Cut(why, o.says)
+	for _, word := range strings.Fields(rest) {
+		if kind, id := plan.Target(strings.Trim(word, ",.")).Place(); kind == 'n' && o.servers&GroupOf(raft.ID(id)) == 0 {
+			return false
+		}
+	}
+	return found
+}
+
+// obstaclesToChange lists what keeps a leader from appending the configuration that a change leads to; nil: it is in force.
+func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.Members) (list []obstacle) {
+	if to == nil {
+		return nil
+	}
+	f, from := &k.facts[s.ID], s.InForce()
+	if f.leading.transfer != 0 || c.Kind == replica.Join && c.Level < k.levelInLog(s) {
+		list = append(list, obstacle{})
+	}
+	full := k.those(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.answers[o.ID].full })
+	if f.full || full != 0 && !(^(full | k.silentTo(s))).Decides(from) {
+		list = append(list, obstacle{says: saysNoRoom})
+	}
+	if away := k.mayBeAway(s); !slices.Equal(from.Voters, to.Voters) && !(^away).Decides(to) {
+		list = append(list, obstacle{saysNoMajority, away & GroupOf(to.Voters...)})
+	}
+	return list
+}
+
+// obstaclesToLead lists what keeps a leader from saying that a voter leads.
+func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
+	l := &k.facts[s.ID].leading
+	if k.mayBeAway(s)&GroupOf(id) != 0 {
+		list = append(list, obstacle{says: saysAway})
+	}
+	triedLately := l.wished[id] != 0 && k.w.LocalTime(s) < l.wished[id]+transferEvery*timing.ElectionBase+clockStep
+	if id == s.ID && l.transfer != 0 || id != s.ID && (k.handsTo(s, id) || triedLately) {
+		list = append(list, obstacle{says: saysNotTaken})
+	}
+	return list
+}
+
+// handsTo says that a leader has acted on the wish for a successor. One that is short of space may choose another in the same step.
+func (k *Checks) handsTo(s *view.Server, id raft.ID) bool {
+	to := s.Status.Raft.Transfer
+	return to == id || to != 0 && k.facts[s.ID].short
+}
+
+// silentTo are the peers that have not answered a leader for an election timeout, which is the least that it waits.
+func (k *Checks) silentTo(s *view.Server) Group {
+	l, now := &k.facts[s.ID].leading, k.w.LocalTime(s)
+	return k.those(func(o *view.Server) bool { return o != s && now-l.answers[o.ID].at >= timing.ElectionBase-clockStep })
+}
+
+// mayBeAway are the members on which a leader need not count. They are silent or full, lack the first entry of its term, need a
+// snapshot, or have yet to confirm where their logs agree with its own.
+func (k *Checks) mayBeAway(s *view.Server) Group {
+	l := &k.facts[s.ID].leading
+	behind := k.those(func(o *view.Server) bool {
+		a := &l.answers[o.ID]
+		return o != s && (a.full || a.probing || a.saved < max(l.first, s.Status.Raft.Compact.Index))
+	})
+	return (behind | k.silentTo(s)) & GroupOf(s.InForce().IDs()...)
+}
