@@ -1,7 +1,6 @@
 package check
 
 import (
-	"maps"
 	"slices"
 
 	"parley/core/raft"
@@ -37,6 +36,8 @@ type comparisons struct {
 // comparedFacts is one replica's part in them.
 type comparedFacts struct {
 	newest  *comparison
+	recent  []*comparison // the last surelyKept that it has heard of, by index
+	unseen  bool          // it has stopped writes, perhaps for a digest of its own that it had nobody to tell
 	told    []*comparison // at which it has told the digest of the rows that it has, while they are a copy or it keeps one aside
 	shared  bool          // a majority is known to hold all that it keeps aside
 	splitAt *comparison   // the last at which it has found nobody to be right …
@@ -102,8 +103,13 @@ const (
 // verdictOf counts the voices that a server has heard. Each voter that has made its own rows has one, also if it has not told. Copies
 // have one together, if no such voter holds their digest.
 func (k *Checks) verdictOf(s *view.Server, c *comparison) verdict {
-	members := k.MembersAt(c.index)
-	voters, known := GroupOf(members.Voters...)|GroupOf(members.Old...), k.comparisons.knownTo(s.ID, c)
+	return k.verdictAmong(s, c, votersOf(k.MembersAt(c.index)))
+}
+
+func votersOf(c *raft.Members) Group { return GroupOf(c.Voters...) | GroupOf(c.Old...) }
+
+func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdict {
+	known := k.comparisons.knownTo(s.ID, c)
 	var own row.Digest
 	digests, originals := make([]row.Digest, 0, plan.MaxMachines), [plan.MaxMachines]int{}
 	for _, v := range c.said {
@@ -149,14 +155,7 @@ func (k *Checks) compares(s *view.Server, in replica.Input) {
 	if f.copy && !st.Copy && (alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
 		f.copy, f.compared.unsaved = false, true
 	}
-	if f.split = st.Diverged; f.split && !wasSplit && !slices.ContainsFunc(all.differing, func(c *comparison) bool { return all.knownTo(s.ID, c).Size() > 1 }) {
-		k.fail(ofQuarantine, "n%d stops writes because replicas differ, and it has heard of no two that do", s.ID)
-	}
-	if c := f.compared.splitAt; wasSplit && !f.split && c != nil {
-		if f.compared.splitAt = nil; !k.w.MembersMayChange() && !s.Older && !k.settled(s, f.compared.since) {
-			k.fail(ofQuarantine, "n%d lets writes go on, but it has not heard again from all who differed at entry %d, and none is known to be right", s.ID, c.index)
-		}
-	}
+	k.followsSplit(s, in, alone)
 	if f.keepsAside {
 		k.releases(s, alone)
 	}
@@ -188,58 +187,6 @@ func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.Vo
 	return c.said[i], true
 }
 
-// settled says that a split is over, by the comparisons from there on. A later split takes the place of the one before.
-func (k *Checks) settled(s *view.Server, since []*comparison) bool {
-	return slices.ContainsFunc(since, func(split *comparison) bool {
-		return (split == since[0] || split.differ) &&
-			slices.ContainsFunc(since, func(c *comparison) bool { return c.index >= split.index && k.settles(s, split, c) })
-	})
-}
-
-// settles says that a comparison may end a split. Most voices agree there, or all who have told do, and the rows of each who took
-// part in the split are among them: its own, or the same ones of another that is no copy.
-func (k *Checks) settles(s *view.Server, split, c *comparison) bool {
-	if split.unclear || c.unclear || k.verdictOf(s, c) >= outvoted {
-		return true
-	}
-	heard := k.comparisons.knownTo(s.ID, c).IDs()
-	for _, id := range k.comparisons.knownTo(s.ID, split).IDs() {
-		then, _ := k.digestAt(s, split, id)
-		if !slices.ContainsFunc(heard, func(o raft.ID) bool {
-			now, _ := k.digestAt(s, c, o)
-			before, told := k.digestAt(s, split, o)
-			return o == id || !now.Copy && told && before.Digest == then.Digest
-		}) {
-			return false
-		}
-	}
-	return c != split
-}
-
-// SplitAwaits says that a server knows of a split which cannot be settled without one who is away. That one took part in it, and
-// nobody else stands for its rows: those who had the same ones are away too, or hold a copy.
-func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
-	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
-		if !split.unclear && k.verdictOf(s, split) != nobodyRight {
-			return false
-		}
-		for _, index := range slices.Sorted(maps.Keys(k.comparisons.at)) {
-			c := k.comparisons.at[index]
-			if c.index > split.index && !c.unclear && !split.unclear && k.settles(s, split, c) {
-				return false
-			}
-		}
-		heard := k.comparisons.knownTo(s.ID, split) & GroupOf(k.Members().Voters...)
-		return slices.ContainsFunc((heard & away).IDs(), func(id raft.ID) bool {
-			its, _ := k.digestAt(s, split, id)
-			return !slices.ContainsFunc((heard &^ away).IDs(), func(o raft.ID) bool {
-				other, _ := k.digestAt(s, split, o)
-				return other.Digest == its.Digest && !k.RowsAreCopy(o)
-			})
-		})
-	})
-}
-
 // releases demands that a replica lets go of what it has set aside only when it has heard that most voters hold its rows, as of
 // the end of that log or later.
 func (k *Checks) releases(s *view.Server, alone bool) {
@@ -249,8 +196,7 @@ func (k *Checks) releases(s *view.Server, alone bool) {
 			return false
 		}
 		own, _ := k.digestAt(s, c, s.ID)
-		members := k.MembersAt(c.index)
-		voters := GroupOf(members.Voters...) | GroupOf(members.Old...)
+		voters := votersOf(k.MembersAt(c.index))
 		same := k.those(func(o *view.Server) bool { v, told := k.digestAt(s, c, o.ID); return told && v.Digest == own.Digest })
 		return c.unclear || 2*(same&voters).Size() > voters.Size()
 	})
@@ -270,6 +216,7 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		if all.note(s.ID, c, v); f.compared.newest == nil || c.index > f.compared.newest.index {
 			f.compared.newest = c
 		}
+		f.compared.keep(c)
 		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.since, c) {
 			f.compared.since = append(f.compared.since, c)
 		}

@@ -115,9 +115,19 @@ func (a atlas) wouldTell(s *Server, boot uint64) bool {
 // majority is left that has not halted, with one among them that could serve; or nobody can know whose rows are
 // right. Where members change, a plan that goes beyond is held to safety alone.
 func (a atlas) excused() bool {
-	differ := func(s *Server) bool { return s.Up && a.w.Checks.WritesStopped(s.ID) }
 	return slices.ContainsFunc(a.w.astray, a.even) || a.stoppedByDamage() || a.stoppedForAbsent() ||
-		a.w.Plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.Servers, a.couldServe) || slices.ContainsFunc(a.w.Servers, differ))
+		a.w.Plan.Beyond && (a.w.operators.active || !slices.ContainsFunc(a.w.Servers, a.couldServe) || slices.ContainsFunc(a.w.Servers, a.stopsWrites))
+}
+
+// stopsWrites says that a server knows of a split, and that no leader takes writes all the same. Followers pass commands on
+// whatever they know, so a split that only they have heard of excuses nothing.
+func (a atlas) stopsWrites(s *Server) bool {
+	k := a.w.Checks
+	if !s.Up || !k.WritesStopped(s.ID) {
+		return false
+	}
+	lead := a.w.leader()
+	return lead == nil || a.w.exiles.holds(lead.ID) || lead.Status.Quarantine != "" || k.WritesStopped(lead.ID)
 }
 
 // even says that nobody can know whether a row that went astray is right: neither those that have it nor those that
@@ -126,7 +136,7 @@ func (a atlas) even(r row.Row) bool {
 	core := a.w.voting(a.w.core())
 	with, without := a.voices(core, r)
 	stopped := slices.ContainsFunc(core, func(s *Server) bool { // by one that differed, and has left the core since
-		return s.Up && a.w.Checks.WritesStopped(s.ID) && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
+		return a.stopsWrites(s) && slices.ContainsFunc(a.w.voting(a.w.Servers), func(o *Server) bool {
 			return o.Disk.Holds(r) != s.Disk.Holds(r) || a.w.exiles.holds(o.ID) && a.w.lastHeardDiffered(s, o, r)
 		})
 	})
@@ -141,7 +151,7 @@ func (a atlas) stoppedByDamage() bool {
 	}
 	core, originals, stopped := a.w.voting(a.w.core()), 0, false
 	for _, s := range core {
-		stopped = stopped || s.Up && a.w.Checks.WritesStopped(s.ID)
+		stopped = stopped || a.stopsWrites(s)
 		if !a.w.Checks.RowsAreCopy(s.ID) {
 			originals++
 		}
@@ -153,14 +163,13 @@ func (a atlas) stoppedByDamage() bool {
 // The other voters have too few voices to settle it without them.
 func (a atlas) stoppedForAbsent() bool {
 	k := a.w.Checks
-	stopped := func(s *Server) bool { return s.Up && k.WritesStopped(s.ID) }
-	if !slices.ContainsFunc(a.w.Servers, stopped) {
+	if !slices.ContainsFunc(a.w.Servers, a.stopsWrites) {
 		return false
 	}
 	voters := a.w.those(func(s *Server) bool { return k.Members().Votes(s.ID) })
 	absent := a.w.those(func(s *Server) bool { return a.w.exiles.holds(s.ID) || s.Halted != "" })
 	originals := a.w.those(func(s *Server) bool { return !k.RowsAreCopy(s.ID) })
-	waiting := a.w.those(func(s *Server) bool { return stopped(s) && k.SplitAwaits(&s.Server, voters&absent) })
+	waiting := a.w.those(func(s *Server) bool { return a.stopsWrites(s) && k.SplitAwaits(&s.Server, voters&absent) })
 	return voters&waiting&^absent != 0 && (voters&originals&^absent).Size() <= (voters&absent).Size()
 }
 
