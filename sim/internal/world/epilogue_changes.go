@@ -59,11 +59,29 @@ func (w *World) timeChanges() {
 	w.Plan.Network.Streams, w.operators.timed = true, true
 	w.restartAll() // nobody remembers who was slow
 	r := w.dice.Roll(lifePurpose, plan.HashText("timed changes"))
+	w.openDevice()
 	for i := 0; i < 3 && w.calm(); i++ {
 		if w.run(max(w.now, w.leader().won+timing.PreferWithin+timing.ElectionBase)); w.calm() {
 			w.timeSomeChange(r, plan.Fault{ID: 1<<20 + uint64(i), For: plan.Span(changeTime)})
 		}
 	}
+}
+
+// openDevice has a new client sign up if no device is open, as after months of cluster time. The timed writes need one.
+func (w *World) openDevice() {
+	if len(w.Checks.Ledger.Open(0)) > 0 || !w.calm() {
+		return
+	}
+	n := len(w.Clients)
+	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), user: user{Account: n, signup: true}}
+	c.script, c.up = []plan.Op{{ID: uint64(n)<<32 + 1, Client: n, Kind: plan.DoList}}, true
+	c.dev.count = 1 << 16 // before a rollback, a probe may have had the same number and the same device ids
+	w.Clients = append(w.Clients, c)
+	c.next()
+	if !w.runUntil(time.Minute, func() bool { return c.finished }) || len(w.Checks.Ledger.Open(0)) == 0 {
+		w.fail("liveness", "a minute without faults, and a new client cannot log in: %s", c.state())
+	}
+	w.dismiss()
 }
 
 func (w *World) timeSomeChange(r *plan.Roll, f plan.Fault) {
@@ -107,9 +125,10 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 	w.announce("a change is timed while n%d leads: %s", lead.ID, what)
 	w.Mark(coverage.ChangeTimed, lead.Name)
 	k.Looked("liveness")
+	writers := k.Ledger.Open(0)
 	begin()
 	for over := false; !over && w.failure == nil; w.run(w.now + writeEvery) {
-		took := w.timeWrite(pause)
+		took := w.timeWrite(writers, pause)
 		why := w.unfinishedChange()
 		newest := term
 		for _, s := range w.members() {
@@ -133,19 +152,18 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 	}
 }
 
-// timeWrite gives the leader a command, again whenever it is refused, and says how long it took until one was committed. It gives
-// up after a limit.
-func (w *World) timeWrite(limit time.Duration) time.Duration {
+// timeWrite gives the leader a command of one of the devices, again whenever it is refused, and says how long it took until one
+// was committed. It gives up after a limit.
+func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Duration {
 	k, began, before := w.Checks, w.now, len(w.Checks.Log)
-	open := k.Ledger.Open(0)
 	var asked *Server
-	for len(open) > 0 && w.failure == nil && w.now-began <= limit {
+	for w.failure == nil && w.now-began <= limit {
 		if i := slices.IndexFunc(k.Log[before:], isVoid); i >= 0 {
 			return k.CommittedAt[before+i] - began
 		}
 		if lead := w.leader(); lead != nil && (asked != lead || !slices.ContainsFunc(k.Calls[lead.ID], func(c *check.OpenCall) bool { return c.Command != nil })) {
 			asked = lead
-			lead.void(open[w.calls%uint64(len(open))], farAhead+w.calls)
+			lead.void(writers[w.calls%uint64(len(writers))], farAhead+w.calls)
 		}
 		w.run(w.now + lookEvery)
 	}

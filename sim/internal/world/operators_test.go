@@ -1,6 +1,7 @@
 package world
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,5 +61,16 @@ func TestChangesAreTimed(t *testing.T) {
 		if r := run(p); r.Failure != nil || r.Stats.Marks[coverage.ChangeTimed] == 0 || r.Stats.ChangeHeat < 5 {
 			t.Errorf("seed %d: %d changes were timed, and came to %d %% of a limit; failure: %v", seed, r.Stats.Marks[coverage.ChangeTimed], r.Stats.ChangeHeat, r.Failure)
 		}
+	}
+}
+
+// A change is timed with real writes, also in a cluster that has no device left.
+func TestChangesAreTimedWithoutOpenDevices(t *testing.T) {
+	p := calm(1)
+	p.Spares, p.Faults = 2, []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
+	w := start(p)
+	w.dismiss()
+	if w.timeChanges(); w.failure != nil || !slices.ContainsFunc(w.Checks.Log, isVoid) {
+		t.Errorf("no write was timed among %d entries; failure: %v", len(w.Checks.Log), w.failure)
 	}
 }
