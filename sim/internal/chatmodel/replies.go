@@ -186,6 +186,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return m.accountsDifference(c.Query.(replica.ListAccounts), r.Accounts.Accounts, uint64(r.Pos.Index))
 	case r.Rooms != nil:
 		return m.roomsDifference(c.Query.(replica.ListAllRooms), r.Rooms.Rooms, uint64(r.Pos.Index))
+	case r.Settings != nil:
+		return m.settings.difference(r.Settings.Settings, uint64(r.Pos.Index))
 	case r.Invites != nil:
 		return m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index))
 	}

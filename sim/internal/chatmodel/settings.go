@@ -3,6 +3,7 @@ package chatmodel
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -22,7 +23,8 @@ type settings struct {
 	sendRate, maxBody, maxQueue, maxDevices int
 	lease                                   int64
 
-	limits map[string]int // those of docs/limits.md; looked up only
+	limits map[string]int          // those of docs/limits.md
+	texts  map[string]past[string] // all settings, as administrators are shown them
 }
 
 func newSettings(founded chat.Settings) settings {
@@ -34,6 +36,13 @@ func newSettings(founded chat.Settings) settings {
 			"max-added-person": 1000, "max-added-room": 500, "max-members": 1000, "max-invites": 200, "max-blocked": 1000,
 			"max-logins": 1000, "cluster-rooms": 100_000, "cluster-memberships": 1_000_000,
 		},
+	}
+	s.texts = map[string]past[string]{"contact": nil}
+	for _, f := range founded.Describe() {
+		s.show(0, f.Name, f.Value)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.limits)) {
+		s.show(0, name, strconv.Itoa(s.limits[name]))
 	}
 	s.multi.set(0, founded.MultiLogin)
 	s.pageAccounts.set(0, founded.PageAccounts)
@@ -81,12 +90,35 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 			}
 		}
 	default:
-		if _, isLimit := s.limits[c.Name]; !isLimit {
+		if _, isLimit := s.limits[c.Name]; isLimit {
+			s.limits[c.Name] = n
+		} else if got.Code != chat.OK {
 			return refusal(got.Code)
 		}
-		s.limits[c.Name] = n
 	}
+	s.show(m.at.Index, c.Name, c.Value)
 	return chat.Result{}
+}
+
+// show notes the value that a setting has from an entry on.
+func (s *settings) show(pos uint64, name, value string) {
+	text := s.texts[name]
+	text.set(pos, value)
+	s.texts[name] = text
+}
+
+// difference compares an administrator's list with the settings as of an entry.
+func (s *settings) difference(got []chat.Setting, pos uint64) *difference {
+	var have, want []string
+	for _, f := range got {
+		have = append(have, f.Name+"="+f.Value)
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.texts)) {
+		want = append(want, name+"="+s.texts[name].at(pos))
+	}
+	slices.Sort(have)
+	slices.Sort(want)
+	return listsDiffer(have, want, fields)
 }
 
 // reached says that a limit is in force, and that who has so many may have no more.
