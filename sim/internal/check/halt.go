@@ -1,9 +1,6 @@
 package check
 
-import (
-	"parley/core/replica"
-	"parley/sim/internal/view"
-)
+import "parley/sim/internal/view"
 
 const ofHalt = "halt"
 
@@ -11,9 +8,6 @@ func haltChecker() Checker {
 	return Checker{
 		Name:   ofHalt,
 		Demand: "a replica stops itself only for damage",
-		Begin: func(k *Checks) Hooks {
-			return Hooks{Saved: func(*view.Server, replica.Saved) { k.Looked(ofHalt) }} // it has come so far without stopping
-		},
 	}
 }
 
