@@ -57,9 +57,6 @@ func (s *scenario) newDevice() *device {
 	n := len(s.accounts)
 	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)}, token: session.Token{1, byte(n)},
 		follows: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)], box: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
-	if s.blind { // a device may then fill a lost number with a Void, which goes out beside a full window
-		d.window = session.MaxAhead
-	}
 	s.accounts = append(s.accounts, d.name)
 	d.begin()
 	d.submit(session.Submit{First: true}, func(text string) chat.Command {
