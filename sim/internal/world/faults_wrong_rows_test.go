@@ -216,6 +216,24 @@ func TestTwoThatAreLeftAndDifferAreExcused(t *testing.T) {
 	}
 }
 
+// Only a leader refuses commands for a split. While just a follower has heard of it, the cluster owes all that it did before.
+func TestASplitExcusesNothingWhileTheLeaderTakesWrites(t *testing.T) {
+	w := underWay(t, 1, func(p *plan.Plan) { p.Beyond, p.Knobs.DigestEvery = true, 16 })
+	lead, other := w.leader(), follower(w)
+	w.Servers[6-int(lead.ID)-int(other.ID)-1].crash()
+	other.Disk.Put(anyMessage(t, other), nil)
+	w.without = []string{"digest"} // it knows at once
+	if !w.runUntil(time.Minute, func() bool { return other.Status.Diverged }) || lead.Status.Diverged {
+		t.Fatalf("the follower is not the first to notice; %v", w.failure)
+	}
+	if w.atlas.excused() {
+		t.Error("excused while the leader takes writes")
+	}
+	if !w.runUntil(time.Minute, func() bool { return lead.Status.Diverged }) || !w.atlas.excused() {
+		t.Errorf("not excused when the leader has stopped writes; %v", w.failure)
+	}
+}
+
 // No two replicas hold the same state, so nobody knows who is right. A person stops all but one and condemns their
 // rows (parleyd condemn): the one fills them again, whoever of them has the longest log, and nothing that was
 // acknowledged is missing.
