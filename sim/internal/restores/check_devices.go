@@ -32,7 +32,7 @@ type knowledge struct {
 	seen      point      // the last that it was served since it crossed
 	highest   raft.Index // of all answers since then, also those that no caller was told
 	left      uint64     // the epoch that it left last
-	strayed   bool       // since it crossed, a late answer has shown it a position of a lost history
+	strayed   bool       // while or since it crossed, an answer has shown it a position of a lost history
 	crossings uint64
 }
 
@@ -44,6 +44,7 @@ type observed struct {
 	wentBack     bool     // it has noted a rollback since it last crossed
 	refusedBy    *history // the last that said E_OTHER_HISTORY
 	sent         attempt  // that is being answered
+	shown        point    // the position that its requests show, if an answer in this life gave it
 	partings     int      // how often it has begun to cross in this life
 	probing      bool     // it has asked which number is free, and has no answer
 	parted       bool     // it has asked that since it last crossed
@@ -167,11 +168,18 @@ func (d *device) checkCrossing(st *step) {
 	}
 	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
 	s.markIf(from != nil && from.falseEpoch && !to.falseEpoch, leftFalseEpoch)
-	d.knows = knowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1}
+	d.knows = knowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1, strayed: d.crossedWithLostPosition(st)}
 	if to.epoch != st.epoch {
 		d.knows.left = st.epoch
 	}
 	d.unsaved, d.wentBack, d.parted = true, false, false
+}
+
+// crossedWithLostPosition says that the cluster went back in time during the crossing. The device keeps the highest position that it
+// was told meanwhile, so it may learn of that rollback later, and cross again.
+func (d *device) crossedWithLostPosition(st *step) bool {
+	p, to, answer := d.shown, st.from, st.in.(session.Answered).Reply.Pos
+	return p.in != nil && p.in.epoch == to.epoch && p.in.number < to.number && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
 // checkHeldBack demands that a fenced device which has just crossed lets nobody wait for what it will not send.
@@ -261,6 +269,9 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 	d.probing = d.probing && r.DSeq != probeNumber
 	if d.knows.history == nil && d.machine.Pos().Epoch != 0 {
 		d.knows.history = st.from
+	}
+	if pos, _ := d.machine.Shown(); pos == r.Pos {
+		d.shown = point{st.from, raft.Index(pos.Index)}
 	}
 	// A device keeps one anchor, the highest. If answers of two histories overtake each other, it may be of either.
 	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest && (k.crossings == 0 || st.from.number >= k.history.number) {

@@ -31,6 +31,18 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
+// Scenarios that reach what hardly any other does pass, too.
+func TestRareScenarios(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{
+		26389113262718, // the cluster goes back in time while a device crosses to it
+	} {
+		if r := Run(seed); r.Failure != "" {
+			t.Errorf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
+		}
+	}
+}
+
 // Telling the story of a scenario does not change it.
 func TestStoryChangesNothing(t *testing.T) {
 	t.Parallel()
