@@ -166,12 +166,18 @@ func (w *World) invite(f plan.Fault, insteadOf raft.ID, n int) {
 	w.request(f, token, func(*raft.Members) {
 		for range n {
 			join := w.newMachine(token)
-			if insteadOf != 0 && w.atlas.broken(w.server(insteadOf)) { // on the same machine
+			if insteadOf != 0 && w.atlas.broken(w.server(insteadOf)) && !w.sharesAddress(w.server(insteadOf)) { // on the same machine
 				join.Server.Address = w.server(insteadOf).Self.Address
 			}
 			w.join(f, join)
 		}
 	})
+}
+
+// sharesAddress says that another member has the address of s, too. A cluster cannot refuse a newcomer the address of a founder
+// that has not announced itself yet. It refuses that address to whoever comes instead of either.
+func (w *World) sharesAddress(s *Server) bool {
+	return slices.ContainsFunc(w.members(), func(o *Server) bool { return o != s && replica.SameAddress(o.Self.Address, s.Self.Address) })
 }
 
 func (w *World) replaceServer(f plan.Fault) {
