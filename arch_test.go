@@ -119,7 +119,7 @@ var rooms = []room{
 	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
-	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport") + machines + " realnet/trust realnet/wire",
+	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted socket succession transport") +
@@ -165,7 +165,7 @@ var rooms = []room{
 		"core/chat core/raft core/replica linearizability realnet realnet/client realnet/loopback realnet/recording"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
-		"core/chat core/replica realnet/client", tests: inParley("verbs") + "core/session"},
+		"core/chat core/replica internal/emoji realnet/client", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode problem profile render safe textinput") +
 		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/hinttest golang.org/x/text"},

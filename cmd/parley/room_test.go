@@ -90,7 +90,7 @@ func TestReceiptsFollowEdits(t *testing.T) {
 	}
 }
 
-// A search goes through its pages, newest first, and stays in the conversation that is named.
+// A search goes through its pages, newest first, and keeps to the conversation that is named and to its filters.
 func TestSearchPrintsNewestFirst(t *testing.T) {
 	p := newInProcess(t)
 	p.stdin = strings.Repeat("deploy\n", cluster.HistoryPage+1)
@@ -106,6 +106,24 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(found), "\n")
 	if len(lines) != 102 || !strings.Contains(lines[0], `"conv":"#ops","seq":102,`) || !strings.Contains(lines[101], `"hits":101,"more":false`) {
 		t.Errorf("found\n%s", found)
+	}
+	for typed, want := range map[string]string{
+		"from:@ada in:#ops after:2020-01-01": `"hits":101,"more":false`, "deploy in:@ada": `"hits":1,`, "from:me": `"hits":0,`, "deploy before:2020": `"hits":0,`,
+	} {
+		if found, _ := p.as("bob", 0, "search --limit 0 --json "+typed); !strings.Contains(found, want) {
+			t.Errorf("%s finds\n%s", typed, found)
+		}
+	}
+	for _, c := range []struct {
+		typed, want string
+		code        int
+	}{
+		{"before:lunch", "before: needs a date", exit.Data}, {"from:@eve", "from: names nobody", exit.Data},
+		{"in:#none", "no such room #none", exit.NoSuch}, {"in:#ops --in ada", "give one", exit.Usage},
+	} {
+		if _, said := p.as("bob", c.code, "search "+c.typed); !strings.Contains(said, c.want) {
+			t.Errorf("to %s parley says %q", c.typed, said)
+		}
 	}
 }
 

@@ -1,6 +1,10 @@
 package chat
 
-import "parley/core/row"
+import (
+	"slices"
+
+	"parley/core/row"
+)
 
 // What a search index needs to know of the rows, and of an account's rights.
 
@@ -45,6 +49,20 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 		}
 	}
 	return list
+}
+
+// LastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.
+func (s *State) LastCalled(name string) (UID, bool) {
+	key := fold(name)
+	if _, deleted := s.deleted[key]; !deleted || s.names[key] != nil {
+		return s.Lookup(name)
+	}
+	for _, a := range slices.Backward(s.accounts) {
+		if a.key == key {
+			return a.uid, true
+		}
+	}
+	return 0, false
 }
 
 // Blocks says whether one account blocks another.

@@ -40,7 +40,8 @@ type fetch struct {
 	editing bool
 	edits   edits
 
-	load *load // a feed's Load
+	load   *load  // a feed's Load
+	filter Filter // a Search's
 
 	place    int // whose turn it was
 	loading  int // messages that this piece counts for

@@ -11,14 +11,20 @@ import (
 )
 
 // A search has two steps. The shell's index names entries (Match, Matched); then their messages are fetched as for a History.
-// The index is not trusted: texts and rights come from the replicated state.
+// The index is not trusted: texts, authors, dates and rights come from the replicated state.
 
-// Search asks for the messages that hold all of some words, among those that the device's account may read.
+// Search asks for the messages that hold all of some words, among those that the device's account may read. Words may be empty
+// if In or a filter is set. A server never looks for filters in Words: client.ParseSearch does that.
 type Search struct {
 	Words  string // "two words" is a phrase, dep* a prefix
 	In     string // see chat.ParseWhere; empty: everywhere
 	Before uint64 // Found.Next of the page before; 0: the newest
 	Limit  int
+
+	// The filters. The zero value of each lets all messages pass.
+	From  string // the author's name; if no account has it, the last one that had it
+	Since int64  // Message.Date is at least this …
+	Until int64  // … and below this
 }
 
 func (Search) level() uint8                             { return chat.FirstLevel }
@@ -54,6 +60,17 @@ type Match struct {
 	Before  uint64      // only entries below
 	Limit   int
 	Through raft.Index // the store will soon be here; the index should wait for that
+	Filter  Filter
+}
+
+// Filter has the filters of a Search, with the author's name looked up.
+type Filter struct {
+	Author       chat.UID
+	Since, Until int64
+}
+
+func (f Filter) passes(m *chat.Message) bool {
+	return (f.Author == 0 || m.Author == f.Author) && (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
 }
 
 // Matched answers a Match.
@@ -77,7 +94,13 @@ func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
 // search begins to answer a Search.
 func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) {
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: &Found{Indexed: m.applied}}
-	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied}
+	author, known := m.chat.LastCalled(q.From)
+	if q.From != "" && !known {
+		m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch), Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
+		return
+	}
+	f.filter = Filter{Author: author, Since: q.Since, Until: q.Until}
+	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied, Filter: f.filter}
 	if q.Before != 0 {
 		match.Before = min(match.Before, q.Before)
 	}
@@ -160,6 +183,9 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	for _, stored := range slices.Backward(rows) {
 		msg, err := chat.MessageOf(stored)
+		if !f.filter.passes(&msg) {
+			continue
+		}
 		msg = f.edits.applied(msg)
 		in, code := m.chat.Find(uid, chat.Where{ID: msg.Conversation})
 		switch {

@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -39,4 +40,60 @@ func TestSearchDoesNotRelyOnTheIndex(t *testing.T) {
 	if hits := a.replies[len(a.replies)-1].Found.Hits; len(hits) != 1 || hits[0].Message.Body != "hit" {
 		t.Errorf("hits %+v, want one", hits)
 	}
+}
+
+// The index is asked with a search's filters, and what it names against them is left out. An author is the last account of a name.
+func TestSearchFilters(t *testing.T) {
+	a, ada, bob, namesake := start(t, nil), device(1), device(2), device(3)
+	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
+	a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
+	a.do(ada, chat.Signup{Name: "ada", Token: chat.Token(ada.tok)})
+	a.do(bob, chat.Signup{Name: "bob", Token: chat.Token(bob.tok)})
+	a.do(bob, chat.Send{To: "bob", Body: "secret"})
+	say := func(date int64, p *person, to, body string) {
+		a.step(replica.Calls{List: []replica.Call{{Conn: 3, Device: p.dev, Token: p.tok, DSeq: p.next, Through: p.next - 1, Date: date, Command: chat.Send{To: to, Body: body}}}})
+		a.wait(time.Second)
+		p.next++
+	}
+	say(1000, bob, "ada", "one")
+	say(2000, ada, "bob", "two")
+	say(3000, bob, chat.General, "three")
+	finds := func(q replica.Search, want string) {
+		t.Helper()
+		var out replica.Output
+		a.m.Step(a.now, replica.Calls{List: []replica.Call{{Conn: 2, Device: ada.dev, Token: ada.tok, Stale: true, Query: q}}}, &out)
+		for _, in := range a.perform(&out) {
+			a.step(in)
+		}
+		for _, m := range out.Matches {
+			if f := m.Filter; f.Since != q.Since || f.Until != q.Until || (f.Author == 0) != (q.From == "") {
+				t.Errorf("%+v: the index is asked with %+v", q, f)
+			}
+			answer := replica.Matched{ID: m.ID, Indexed: m.Through}
+			for entry := m.Before - 1; entry > 0; entry-- {
+				answer.Entries = append(answer.Entries, entry)
+			}
+			a.step(answer)
+		}
+		r := a.replies[len(a.replies)-1]
+		got := r.Code
+		for i := 0; r.Found != nil && i < len(r.Found.Hits); i++ {
+			got += r.Found.Hits[i].Message.Body + ";"
+		}
+		if got != want {
+			t.Errorf("%+v finds %q, want %q", q, got, want)
+		}
+	}
+	finds(replica.Search{From: "BOB"}, "three;one;")
+	finds(replica.Search{Since: 2000}, "three;two;")
+	finds(replica.Search{Since: 1000, Until: 2000}, "one;")
+	finds(replica.Search{From: "bob", Since: 1001}, "three;")
+	finds(replica.Search{From: "eve"}, "E_BAD_SEARCH")
+	a.do(bob, chat.DeleteAccount{})
+	finds(replica.Search{From: "bob"}, "three;one;")
+	a.do(namesake, chat.Signup{Name: "Bob", Token: chat.Token(namesake.tok)})
+	a.do(namesake, chat.Send{To: chat.General, Body: "four"})
+	finds(replica.Search{From: "bob"}, "four;")
+	a.do(namesake, chat.DeleteAccount{})
+	finds(replica.Search{From: "bob"}, "four;")
 }

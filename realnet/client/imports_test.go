@@ -17,7 +17,7 @@ func serverParts(t *testing.T, pkg string) []string {
 		t.Fatal(err)
 	}
 	allowed := strings.Fields(`/client /recording /trust /wire
-		/internal/filelock /internal/fingerprint /internal/hostport /internal/pasted /internal/socket /internal/transport`)
+		/internal/filelock /internal/fingerprint /internal/hostport /internal/pasted /internal/socket /internal/transport /internal/words`)
 	return slices.DeleteFunc(strings.Fields(string(out)), func(path string) bool {
 		if below, ok := strings.CutPrefix(path, "parley/realnet"); ok {
 			return slices.Contains(allowed, below)

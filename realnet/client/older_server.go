@@ -29,10 +29,10 @@ func (t *trunk) refuseUnknownCalls() {
 			return false
 		}
 		lacks, then := "", ""
-		if wire.LevelOf(w) > chat.Rooms {
+		if wire.LevelOf(w) > chat.Rooms && w.GetSearch() == nil { // filters work whatever level is in force
 			then = "; new features then wait for parleyd upgrade"
 		}
-		if wire.NeedsRooms(w) {
+		if wire.NeedsRooms(w) && knows < uint32(chat.Rooms) {
 			lacks = ", without rooms, edits, read marks, search and settings"
 		}
 		t.owner.post(l.client, refusedHere{l, &wire.Reply{

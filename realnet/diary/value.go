@@ -48,6 +48,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Config]():      {12, 15, 21, 24},
 	reflect.TypeFor[replica.Attach]():      {7, 7, 9, 9},
 	reflect.TypeFor[replica.History]():     {6, 6},
+	reflect.TypeFor[replica.Search]():      {4, 4, 4, 4},
+	reflect.TypeFor[replica.Match]():       {7, 7, 7, 7},
 	reflect.TypeFor[replica.Thread]():      {5, 5, 8, 8},
 	reflect.TypeFor[replica.Push]():        {8, 8, 11, 11},
 	reflect.TypeFor[replica.Attached]():    {6, 6, 6, 6},

@@ -18,8 +18,10 @@ type document struct {
 	entry        uint64
 	conversation chat.ConversationID
 	seq          uint64
-	body         string // empty: it was taken back
-	edited       bool   // the index may have an earlier text
+	body         string   // empty: it was taken back
+	edited       bool     // the index may have an earlier text
+	author       chat.UID // an edit has neither this …
+	date         int64    // … nor this
 }
 
 // batch is what the entries behind some index, up to through, change in the index.
@@ -73,7 +75,7 @@ func (b *batch) readMore(rows Rows) error {
 	}
 	for _, m := range messages {
 		if m.Index <= through && !m.Notice {
-			b.add(document{m.Index, m.Conversation, m.Seq, m.Body, false})
+			b.add(document{entry: m.Index, conversation: m.Conversation, seq: m.Seq, body: m.Body, author: m.Author, date: m.Date})
 		}
 	}
 	b.through, b.stored = raft.Index(through), view.Index
@@ -95,7 +97,7 @@ func (b *batch) readEdits(rows Rows, edits []chat.Revision) error {
 	}
 	newest, err := decodeAll(slices.Concat(view.Sets...), chat.RevisionOf)
 	for _, e := range newest {
-		b.add(document{e.Message, e.Conversation, e.Seq, e.Body, true})
+		b.add(document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, body: e.Body, edited: true})
 	}
 	return err
 }
@@ -103,6 +105,20 @@ func (b *batch) readEdits(rows Rows, edits []chat.Revision) error {
 func (b *batch) add(d document) {
 	b.documents = append(b.documents, d)
 	b.bytes += perDocument + len(d.body)
+}
+
+// entryRange is the entries from one on, and below another.
+type entryRange struct{ from, before uint64 }
+
+// days gives the range of the batch's new messages for each day, counted from 1970 in UTC.
+func (b *batch) days() map[int64]entryRange {
+	days := map[int64]entryRange{}
+	for _, d := range b.documents {
+		if day := d.date / dayMs; !d.edited {
+			days[day] = entryRange{cmp.Or(days[day].from, d.entry), d.entry + 1}
+		}
+	}
+	return days
 }
 
 func (b *batch) readAudiences(rows Rows) error {

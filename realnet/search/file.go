@@ -1,11 +1,13 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -24,17 +26,22 @@ import (
 
 const (
 	fileName = "index.db"
-	format   = "1/" + words.Version // of the schema and the terms; 0.2 has "1". A file of another one is built again
+	format   = "2/" + words.Version // of the schema and the terms; 0.2 has "1". A file of another one is built again
 )
 
 var errOtherFormat = errors.New("it is of another version")
 
-// A message's rowid is the index of its entry. No text is stored, only terms. The terms of who may read a message begin with
-// an underscore, which no word does. A power cut may lose the last transactions; progress goes back with them.
+// A message's rowid is the index of its entry. No text is stored, only terms. The terms of who wrote a message and of who may
+// read it begin with an underscore, which no word does. A power cut may lose the last transactions; progress goes back with them.
+//
+// Dates need not grow with the entries, because a clock may be put back. So day only narrows the entries that a search looks at,
+// and origin decides.
 const (
 	schema = `
 CREATE VIRTUAL TABLE IF NOT EXISTS message USING fts5(terms, content='', contentless_delete=1, tokenize="ascii tokenchars '_'");
 CREATE TABLE IF NOT EXISTS private(id INTEGER PRIMARY KEY, room INTEGER, seq INTEGER);
+CREATE TABLE IF NOT EXISTS origin(id INTEGER PRIMARY KEY, author INTEGER, date INTEGER);
+CREATE TABLE IF NOT EXISTS day(id INTEGER PRIMARY KEY, first INTEGER, last INTEGER);
 CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, through INTEGER);`
 
 	pragmas = "_pragma=busy_timeout(1000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)" +
@@ -42,11 +49,18 @@ CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, throug
 
 	// Materialized, so that all work is done in the first step, which a context can interrupt.
 	matchSQL = `
-WITH hit AS MATERIALIZED (SELECT rowid AS id FROM message WHERE message MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?)
+WITH hit AS MATERIALIZED (
+	SELECT rowid AS id FROM message WHERE message MATCH ?1 AND rowid >= ?2 AND rowid < ?3
+	AND (?5 OR (SELECT date >= ?6 AND date < ?7 FROM origin WHERE origin.id = message.rowid))
+	ORDER BY rowid DESC LIMIT ?4)
 SELECT id, ifnull(room, 0), ifnull(seq, 0) FROM hit LEFT JOIN private USING (id) ORDER BY id DESC`
 )
 
+const dayMs = 24 * 60 * 60 * 1000
+
 const publicTerm = "_public"
+
+func authorTerm(uid chat.UID) string { return "_a" + strconv.FormatUint(uint64(uid), 10) }
 
 func accountTerm(uid chat.UID) string { return "_u" + strconv.FormatUint(uint64(uid), 10) }
 
@@ -111,6 +125,11 @@ func (f file) write(b *batch) error {
 	for _, d := range b.documents {
 		if d.edited {
 			exec("DELETE FROM message WHERE rowid = ?", d.entry)
+			if err == nil {
+				d.author, err = authorOf(tx, d.entry)
+			}
+		} else {
+			exec("INSERT OR IGNORE INTO origin VALUES (?, ?, ?)", d.entry, d.author, d.date)
 		}
 		if d.body == "" {
 			continue
@@ -124,7 +143,10 @@ func (f file) write(b *batch) error {
 		default:
 			exec("INSERT OR IGNORE INTO private VALUES (?, ?, ?)", d.entry, d.conversation, d.seq)
 		}
-		exec("INSERT INTO message(rowid, terms) VALUES (?, ?)", d.entry, readers+" "+words.Terms(d.body))
+		exec("INSERT INTO message(rowid, terms) VALUES (?, ?)", d.entry, authorTerm(d.author)+" "+readers+" "+words.Terms(d.body))
+	}
+	for day, s := range b.days() {
+		exec("INSERT INTO day VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last", day, s.from, s.before-1)
 	}
 	if exec("UPDATE progress SET through = ?", b.through); err != nil {
 		return err
@@ -132,8 +154,42 @@ func (f file) write(b *batch) error {
 	return tx.Commit()
 }
 
-// find gives the newest messages that match an expression, among those that the asker may see.
+// authorOf gives 0 for a message whose row the store has lost.
+func authorOf(tx *sql.Tx, entry uint64) (author chat.UID, err error) {
+	err = tx.QueryRow("SELECT ifnull(max(author), 0) FROM origin WHERE id = ?", entry).Scan(&author)
+	return author, err
+}
+
+// scope is the entries and the dates that one query looks at.
+type scope struct {
+	entryRange
+	anyDate      bool
+	since, until int64
+}
+
+func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
+	s := scope{entryRange{before: q.Before}, q.Filter.Since == 0 && q.Filter.Until == 0, cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64)}
+	if s.anyDate {
+		return s, nil
+	}
+	const days = "SELECT ifnull(min(first), 0), min(ifnull(max(last) + 1, 0), ?) FROM day WHERE id BETWEEN ? AND ?"
+	err := f.QueryRowContext(ctx, days, q.Before, s.since/dayMs, s.until/dayMs).Scan(&s.from, &s.before)
+	return s, err
+}
+
+// find gives the newest messages that match an expression and q's filter, among those that the asker may see. The empty expression
+// matches all.
 func (f file) find(ctx context.Context, expression string, q *replica.Match) (entries []uint64, err error) {
+	within, err := f.scopeOf(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if q.Filter.Author != 0 {
+		expression += " " + authorTerm(q.Filter.Author)
+	}
+	if expression != "" {
+		expression = "(" + expression + ") AND "
+	}
 	first := map[string]uint64{} // by the term that gives access: the first number that may be read
 	if q.Account != 0 {
 		first[publicTerm], first[accountTerm(q.Account)] = 0, 0
@@ -141,14 +197,14 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	for _, s := range q.Spans {
 		first[conversationTerm(s.Conversation)] = s.First
 	}
-	for before := q.Before; len(first) > 0 && len(entries) < q.Limit; {
+	for len(first) > 0 && len(entries) < q.Limit {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
-		hits, err := f.match(ctx, "("+expression+") AND ("+readers+")", before, q.Limit)
+		hits, err := f.match(ctx, expression+"("+readers+")", within, q.Limit)
 		if err != nil {
 			return nil, err
 		}
 		for _, h := range hits {
-			before = h.entry
+			within.before = h.entry
 			if from, open := first[conversationTerm(h.conversation)]; h.conversation == 0 || open && h.seq >= from {
 				entries = append(entries, h.entry)
 			} else { // the rest of this room is from before the account joined, too
@@ -163,8 +219,8 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 }
 
 // match runs one query. Only hits in private rooms have a conversation and a number.
-func (f file) match(ctx context.Context, expression string, before uint64, limit int) (hits []document, err error) {
-	rows, err := f.QueryContext(ctx, matchSQL, expression, before, limit)
+func (f file) match(ctx context.Context, expression string, s scope, limit int) (hits []document, err error) {
+	rows, err := f.QueryContext(ctx, matchSQL, expression, s.from, s.before, limit, s.anyDate, s.since, s.until)
 	if err != nil {
 		return nil, err
 	}

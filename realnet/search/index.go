@@ -239,7 +239,7 @@ func (x *Index) publish(through raft.Index, off error) {
 func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) replica.Matched {
 	answer := replica.Matched{ID: q.ID}
 	query, err := words.ParseQuery(q.Words)
-	if err != nil {
+	if isNarrowed := q.Account == 0 || q.Filter != (replica.Filter{}); err != nil && (q.Words != "" || !isNarrowed) {
 		answer.Code, answer.Why = replica.BadSearch, err.Error()
 		return answer
 	}

@@ -26,6 +26,7 @@ type fixture struct {
 	tables map[*row.Table][]row.Row // by key
 	at     chat.Stamp
 	spare  int64
+	filter replica.Filter // of the next searches
 }
 
 func newFixture(t testing.TB, names ...string) *fixture {
@@ -79,7 +80,7 @@ func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
 
 func (f *fixture) query(who string) *replica.Match {
 	uid, _ := f.chat.Lookup(who)
-	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1, Limit: 3}
+	return &replica.Match{Account: uid, Spans: f.chat.PrivateRooms(uid), Before: f.at.Index + 1, Limit: 3, Filter: f.filter}
 }
 
 // finds demands that the index, once it is level, gives exactly these as its first three hits.
@@ -89,7 +90,7 @@ func (f *fixture) finds(who, query string, want ...*chat.Message) {
 		f.Fatalf("the index is not level: %v", err)
 	}
 	parsed, err := words.ParseQuery(query)
-	if err != nil {
+	if err != nil && query != "" {
 		f.Fatal(err)
 	}
 	got, err := f.file.find(f.Context(), parsed.FTS5(), f.query(who))
@@ -163,6 +164,44 @@ func TestEveryScript(t *testing.T) {
 			}
 		}
 		f.do("ada", chat.Unsend{In: chat.Where{Name: "ada"}, Seq: m.Seq}, m)
+	}
+}
+
+// The index filters by author and date, with words and without, so its pages are full. That holds for edited messages, and after a
+// clock was put back. No filter opens a conversation of others.
+func TestFilters(t *testing.T) {
+	f := newFixture(t, "ada", "bob", "eve")
+	say := func(date int64, who, to string) *chat.Message {
+		f.at.Date = date
+		return f.say(who, to, "plan")
+	}
+	first, second := say(dayMs, "bob", "ada"), say(dayMs+1, "ada", chat.General)
+	f.finds("ada", "plan", second, first) // so the day goes on in another batch
+	third, ahead, back := say(dayMs+2, "bob", chat.General), say(9*dayMs, "bob", "ada"), say(2*dayMs, "ada", "bob")
+	f.do("bob", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#closed"}, Private: true}, nil)
+	say(2*dayMs, "bob", "#closed")
+	f.do("bob", chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#closed"}, User: "ada"}, nil)
+	say(2*dayMs, "bob", "eve")
+	for range 4 {
+		say(3*dayMs, "eve", chat.General)
+	}
+	f.do("bob", chat.Edit{In: chat.Where{Name: "ada"}, Seq: first.Seq, Body: "another plan"}, first)
+	for _, c := range []struct {
+		filter replica.Filter
+		want   []*chat.Message
+	}{
+		{replica.Filter{Author: first.Author}, []*chat.Message{ahead, third, first}},
+		{replica.Filter{Until: 3 * dayMs}, []*chat.Message{back, third, second}},
+		{replica.Filter{Until: dayMs + 1}, []*chat.Message{first}},
+		{replica.Filter{Since: dayMs + 1, Until: dayMs + 3}, []*chat.Message{third, second}},
+		{replica.Filter{Since: 4 * dayMs}, []*chat.Message{ahead}},
+		{replica.Filter{Author: second.Author, Since: 2 * dayMs}, []*chat.Message{back}},
+		{replica.Filter{Since: 10 * dayMs}, nil},
+	} {
+		f.filter = c.filter
+		f.finds("ada", "plan", c.want...)
+		f.finds("ada", "", c.want...)
+		f.finds("ada", fmt.Sprint("_a", first.Author))
 	}
 }
 

@@ -100,6 +100,12 @@ func TestSearchThroughServers(t *testing.T) {
 	finds(replica.Search{Words: "lunch", In: "u2"}, "")
 	finds(replica.Search{Words: "lunch", In: "#none"}, "E_NO_SUCH_ROOM")
 	finds(replica.Search{Words: "?"}, "E_BAD_SEARCH")
+	finds(replica.Search{}, "E_BAD_SEARCH")
+	finds(replica.Search{Words: "?", From: "u1"}, "E_BAD_SEARCH")
+	finds(replica.Search{From: "u1", Limit: 1}, "u1 u1: lunch at one")
+	finds(replica.Search{In: chat.General}, "#general u2: Lunch!")
+	finds(replica.Search{Words: "lunch", Until: 1}, "")
+	finds(replica.Search{Words: "lunch from:u1"}, "") // to a server, these are words
 	done(t, u2.Submit(chat.Block{Name: "u1"}))
 	finds(lunch, "#general u2: Lunch!")
 	finds(replica.Search{Words: "lunch", In: "u1"}, "u1 u1: lunch at one")
@@ -140,6 +146,7 @@ func BenchmarkSearch(b *testing.B) {
 	for _, q := range []replica.Search{
 		{Words: "w0"}, {Words: "w40000"}, {Words: "w0 w1 w2"}, {Words: "w0 w40000"}, {Words: "w300 w301"}, {Words: `"w20 w21 w22"`},
 		{Words: "w12*"}, {Words: "w0", In: "u1"}, {Words: "w0", Before: 1000},
+		{From: "u3"}, {Words: "w0", From: "u3"}, {Until: begin.Add(time.Second).UnixMilli()}, {Words: "w0", Until: begin.UnixMilli() - 48*3600_000},
 	} {
 		b.Run(fmt.Sprint(q), func(b *testing.B) {
 			var took []time.Duration

@@ -236,6 +236,9 @@ declare namespace Sent {
     in?: string;
     before?: number | `${bigint}`;
     limit?: number;
+    from?: string;
+    since?: number | `${bigint}`;
+    until?: number | `${bigint}`;
   };
 
   type RevokeInvite = {

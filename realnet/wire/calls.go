@@ -15,7 +15,7 @@ type callRow struct {
 	encode     func(any) isCall_What
 	decode     func(*Call) (any, error)
 	check      func(any) error
-	level      uint8 // see since
+	level      func(any) uint8 // see since; may be nil
 }
 
 // call makes the row of the command or query C. check refuses texts that no honest client sends: see Check.
@@ -30,6 +30,11 @@ func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error),
 
 // since names the level that brought a query which is answered whatever level is in force.
 func (r *callRow) since(level uint8) *callRow {
+	return r.sinceBy(func(any) uint8 { return level })
+}
+
+// sinceBy is since for a query that has gained fields.
+func (r *callRow) sinceBy(level func(query any) uint8) *callRow {
 	r.level = level
 	return r
 }
@@ -198,14 +203,21 @@ var callRows = []*callRow{
 	),
 	call(
 		func(q replica.Search) *Call_Search {
-			return &Call_Search{&Search{Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit)}}
+			return &Call_Search{&Search{
+				Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit), From: q.From, Since: q.Since, Until: q.Until,
+			}}
 		},
 		func(w *Call) (replica.Search, error) {
 			m := w.GetSearch()
-			return replica.Search{Words: m.GetWords(), In: m.GetIn(), Before: m.GetBefore(), Limit: limit(m.GetLimit())}, nil
+			return replica.Search{
+				Words: m.GetWords(), In: m.GetIn(), Before: m.GetBefore(), Limit: limit(m.GetLimit()),
+				From: m.GetFrom(), Since: m.GetSince(), Until: m.GetUntil(),
+			}, nil
 		},
-		func(q replica.Search) error { return errors.Join(text("words", q.Words), text("in", q.In)) },
-	).since(chat.Rooms),
+		func(q replica.Search) error {
+			return errors.Join(text("words", q.Words), text("in", q.In), text("from", q.From))
+		},
+	).sinceBy(searchLevel),
 
 	// Blocking.
 	call(
@@ -416,8 +428,8 @@ func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 func LevelOf(w *Call) uint8 {
 	cmd, q, _ := decodeWhat(w)
 	level := replica.LevelOf(cmd, q)
-	if row, _ := rowOf(cmd, q); row != nil {
-		return max(level, row.level)
+	if row, what := rowOf(cmd, q); row != nil && row.level != nil {
+		return max(level, row.level(what))
 	}
 	return level
 }

@@ -4482,11 +4482,16 @@ func (x *Set) GetValue() string {
 }
 
 type Search struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Words         string                 `protobuf:"bytes,1,opt,name=words,proto3" json:"words,omitempty"`
-	In            string                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"`          // a name or a #room; empty: everywhere
-	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"` // next of the page before
-	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Words  string                 `protobuf:"bytes,1,opt,name=words,proto3" json:"words,omitempty"`
+	In     string                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"`          // a name or a #room; empty: everywhere
+	Before uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"` // next of the page before
+	Limit  uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The filters. A server whose hello names a level below 7 ignores them, and would find too much. With a filter or with in,
+	// words may be empty.
+	From          string `protobuf:"bytes,200,opt,name=from,proto3" json:"from,omitempty"`    // the author's name
+	Since         int64  `protobuf:"varint,201,opt,name=since,proto3" json:"since,omitempty"` // the message's date is at least this; 0: any
+	Until         int64  `protobuf:"varint,202,opt,name=until,proto3" json:"until,omitempty"` // the message's date is below this; 0: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4545,6 +4550,27 @@ func (x *Search) GetBefore() uint64 {
 func (x *Search) GetLimit() uint32 {
 	if x != nil {
 		return x.Limit
+	}
+	return 0
+}
+
+func (x *Search) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Search) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *Search) GetUntil() int64 {
+	if x != nil {
+		return x.Until
 	}
 	return 0
 }
@@ -10025,12 +10051,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\\\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x9f\x01\n" +
 	"\x06Search\x12\x14\n" +
 	"\x05words\x18\x01 \x01(\tR\x05words\x12\x0e\n" +
 	"\x02in\x18\x02 \x01(\tR\x02in\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"Y\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x13\n" +
+	"\x04from\x18\xc8\x01 \x01(\tR\x04from\x12\x15\n" +
+	"\x05since\x18\xc9\x01 \x01(\x03R\x05since\x12\x15\n" +
+	"\x05until\x18\xca\x01 \x01(\x03R\x05until\"Y\n" +
 	"\x05Found\x12\"\n" +
 	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x18\n" +

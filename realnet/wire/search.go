@@ -3,9 +3,18 @@ package wire
 import (
 	"errors"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 )
+
+// searchLevel keeps a search from a server of version 0.2 if that would ignore its filters, or demand words.
+func searchLevel(query any) uint8 {
+	if q := query.(replica.Search); q.From != "" || q.Since != 0 || q.Until != 0 || q.Words == "" && q.In != "" {
+		return chat.Teams
+	}
+	return chat.Rooms
+}
 
 func encodeFound(f *replica.Found) *Found {
 	w := &Found{Next: f.Next, Indexed: uint64(f.Indexed)}

@@ -248,6 +248,9 @@ func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 
 // searchScope is where the index is to look for a search.
 func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywhere bool, spans []chat.Span, code chat.Code) {
+	if q.From != "" && m.searchFilter(q, pos).Author == 0 {
+		return false, nil, replica.BadSearch
+	}
 	list := filter(m.rooms, func(v *Conversation) bool { return v.Private && v.readableBy(a, pos) })
 	if q.In != "" {
 		v, code := m.Find(a, parseWhere(q.In), pos)
@@ -262,8 +265,19 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 	return q.In == "", spans, chat.OK
 }
 
+// searchFilter has the last account that had got the author's name by a position.
+func (m *Model) searchFilter(q replica.Search, pos uint64) replica.Filter {
+	f := replica.Filter{Since: q.Since, Until: q.Until}
+	for _, a := range m.bearers(q.From) {
+		if a.since <= pos {
+			f.Author = a.UID
+		}
+	}
+	return f
+}
+
 // hits gives those messages of an index's answer that an account may see at a moment. The index knows the log up to indexed.
-func (m *Model) hits(a *Account, q replica.Search, entries []uint64, indexed uint64, at moment) (hits []replica.Hit) {
+func (m *Model) hits(a *Account, q replica.Search, f replica.Filter, entries []uint64, indexed uint64, at moment) (hits []replica.Hit) {
 	pos := at.pos
 	for _, index := range entries {
 		said := m.MessageOf(index)
@@ -273,6 +287,7 @@ func (m *Model) hits(a *Account, q replica.Search, entries []uint64, indexed uin
 		v := m.Conversation(said.Conversation)
 		switch msg := at.text(v, said); {
 		case !v.readableBy(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
+		case f.Author != 0 && msg.Author != f.Author, f.Since != 0 && msg.Date < f.Since, f.Until != 0 && msg.Date >= f.Until:
 		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):
 		default:
 			hits = append(hits, replica.Hit{Message: msg, In: v.NameFor(a, pos), Author: m.authorName(msg.Author, pos)})

@@ -120,6 +120,33 @@ func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 	}
 }
 
+// A search shows no message that its filters exclude, and asks the index with them.
+func TestSearchKeepsToItsFilters(t *testing.T) {
+	const wrong = "n1 shows an account something else than it may see"
+	for _, c := range []struct {
+		from  string
+		since int64
+		asked replica.Filter
+		want  []string
+	}{
+		{"ANN", 0, replica.Filter{Author: 2}, nil},
+		{"ann", 0, replica.Filter{}, []string{wrong}},
+		{"bob", 0, replica.Filter{Author: 3}, []string{wrong, `"first"`}},
+		{"", 1, replica.Filter{Since: 1}, []string{wrong, `"first"`}},
+		{"eve", 0, replica.Filter{}, []string{"n1 refuses or answers a query against the rules"}},
+	} {
+		l := inPrivateRoom()
+		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+		match := replica.Match{ID: 1, Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21, Filter: c.asked}
+		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
+		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
+		call := replica.Call{Device: session.DeviceID(bob), Query: replica.Search{From: c.from, Since: c.since}}
+		found := &replica.Found{Indexed: 6, Hits: []replica.Hit{{Message: l.said, In: "#ops", Author: "ann"}}}
+		server.Replied(chatmodel.Call{Call: &call}, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: found})
+		l.want(t, c.want...)
+	}
+}
+
 // Only a server of the version before may refuse a member the history of a room.
 func TestOlderServerReadsNoRoom(t *testing.T) {
 	for _, older := range []bool{false, true} {

@@ -283,11 +283,11 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		m.observer.Met(coverage.SearchHit)
 	}
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
-		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields),
+		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, m.searchFilter(q, pos), fields),
 		s.atSomeMoment(pos, func(at moment) *difference {
 			if !d.MayRead(at.pos) {
 				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}
 			}
-			return listsDiffer(r.Found.Hits, m.hits(d.Account, q, entries, uint64(x.Indexed), at), m.hitText)
+			return listsDiffer(r.Found.Hits, m.hits(d.Account, q, x.Filter, entries, uint64(x.Indexed), at), m.hitText)
 		}))
 }

@@ -110,7 +110,7 @@ var sentences = map[string]sentence{
 	"E_DAILY_LIMIT":    {exit.Refused, "this account has written as much as it may in a day", "it can write again within 24 hours; the limit is the setting daily-bytes"},
 	"E_TOO_LATE":       {exit.Refused, "a message can be changed or taken back only for a day", "send a correction as a reply"},
 	"E_UNSENT":         {exit.Refused, "that message was taken back", "it cannot be changed any more; send a new one"},
-	"E_BAD_SEARCH":     {exit.Data, "cannot search for that: {why}", `give a few words; "two words" is a phrase, dep* the beginning of a word`},
+	"E_BAD_SEARCH":     {exit.Data, "cannot search for that: {why}", `give words, "a phrase", dep* for a beginning, or from:@NAME in:#ROOM before:DAY after:DAY`},
 	"E_NO_SEARCH":      {exit.NotApplied, "the server cannot search now: {why}", "if it stays so, ask whoever runs the servers"},
 
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},

@@ -1,9 +1,11 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +19,8 @@ import (
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/client"
 )
 
 // usualHits is how many messages a search shows unless it is told otherwise.
@@ -28,8 +32,14 @@ func searchCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
 		Long: `Print the messages that have all these words, newest first, among all that you may read. Case and accents
-do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding nothing is no error.`,
-		Example:     "  parley search deploy friday\n  parley search 'roll*' --in '#ops'",
+do not count. '"two words"' is a phrase, 'dep*' the beginning of a word. Finding nothing is no error.
+
+Filters narrow the search, and need no words:
+  from:@ada  from:me     who wrote the message
+  in:#ops  in:@bob       where
+  before:DAY  after:DAY  when, in your time zone and without that day: 2026-03-14, 2026-03, 2026, today, yesterday, friday, march
+To find such a text itself, put it in quotes: '"from:ada"'.`,
+		Example:     "  parley search deploy friday\n  parley search 'roll*' --in '#ops'\n  parley search from:@ada in:#ops after:yesterday",
 		Annotations: map[string]string{takesText: "[--in CONV]"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			switch flags := cmd.Flags(); {
@@ -57,15 +67,31 @@ func typedSearch(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	return d.Run(search(strings.Join(words, " "), in, usualHits))
 }
 
-func search(words, in string, limit int) cluster.Job {
+// parseSearch reads what was typed. in is the conversation that was named apart from the text.
+func parseSearch(text, in, me string) (replica.Search, error) {
+	if p := textinput.Check("the search", text); p != nil {
+		return replica.Search{}, p
+	}
+	q, err := client.ParseSearch(text, me, time.Now())
+	switch {
+	case err != nil:
+		return q, problem.Refusal(session.Rejected, string(replica.BadSearch), problem.Details{Why: err}).Local()
+	case in != "" && q.In != "":
+		return q, problem.Usage("both %s and in: name a conversation: give one", in)
+	}
+	if q.In = cmp.Or(in, q.In); q.In != "" {
+		err = cluster.CheckConversation(q.In)
+	}
+	return q, err
+}
+
+func search(text, in string, limit int) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		if p := textinput.Check("the search", words); p != nil {
-			return r, p
-		}
-		if err := cluster.CheckConversation(in); in != "" && err != nil {
+		q, err := parseSearch(text, in, s.Profile.Device.Account)
+		if err != nil {
 			return r, err
 		}
-		hits, end, err := collectHits(ctx, s, replica.Search{Words: words, In: in}, limit)
+		hits, end, err := collectHits(ctx, s, q, limit)
 		s.AddQuotes(ctx, hits)
 		r.AddMessages(s.Painter(), hits)
 		r.Add(end, "")

@@ -51,7 +51,7 @@ var table = []verb{
 	{use: "unread [CONV]", short: "Count what you have read on none of your devices", group: groupMessages, arguments: []argument{argConversation}, command: unreadCommand,
 		line: `\unread`, help: "count what you have read on no device", section: linemode.Anywhere, typed: typedUnread},
 	{use: "search WORDS…", short: "Find messages, newest first", group: groupMessages, command: searchCommand,
-		line: `\search WORDS`, help: "find messages; #ROOM or @NAME may come first", section: linemode.Anywhere, typed: typedSearch},
+		line: `\search WORDS`, help: "find messages; knows from:, in:, before:, after:", section: linemode.Anywhere, typed: typedSearch},
 
 	{line: `\reply [N] TEXT`, help: "answer with a quote; alone, show the numbers", section: linemode.InConversation, typed: typedAboutMessage},
 	{use: "edit CONV SEQ|last TEXT…", short: "Change a message of yours, within a day", group: groupMessages, arguments: []argument{argConversation}, command: editCommand,

@@ -1,0 +1,119 @@
+package words
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// Filters is a search as a person has typed it, taken apart. The zero value of a field is no filter.
+type Filters struct {
+	Words string // all that is no filter
+	From  string // a name
+	In    string // a name or a #room
+	Since int64  // the first millisecond that is searched, counted from 1970
+	Until int64  // the first one that is not
+}
+
+// filterPattern matches a phrase in quotes, which is no filter, or a filter: its minus, its key and its value. A space may follow
+// the colon only before what is plainly a value, so "From: the team" stays words.
+var filterPattern = regexp.MustCompile(`(?i)"[^"]*"?|(?:^|[\s\pZ])(-?)(from|in|before|after):` +
+	`("[^"]*"?| [@#][^\s\pZ"]+| \d{4}[-/][^\s\pZ"]+| (?:me|today|yesterday)\b|[^\s\pZ"]+)`)
+
+// CutFilters takes from:, in:, before: and after: out of a search. me is the name of who searches, and now has their time zone.
+// Its errors are for that person.
+func CutFilters(text, me string, now time.Time) (Filters, error) {
+	var f Filters
+	plain, kept, end := keyboardSigns.Replace(text), "", 0
+	given := map[string]string{}
+	for _, at := range filterPattern.FindAllStringSubmatchIndex(plain, -1) {
+		if at[4] < 0 {
+			continue
+		}
+		key, value := strings.ToLower(plain[at[4]:at[5]]), strings.Trim(plain[at[6]:at[7]], `" `)
+		switch {
+		case at[2] < at[3]:
+			return Filters{}, fmt.Errorf("a filter cannot exclude: leave out the - before %s:", key)
+		case given[key] != "":
+			return Filters{}, fmt.Errorf("%s: is there twice, and a search takes one", key)
+		}
+		if err := f.set(key, value, me, now); err != nil {
+			return Filters{}, err
+		}
+		given[key], kept, end = value, kept+plain[end:at[0]]+" ", at[1]
+	}
+	if f.Until != 0 && f.Since >= f.Until {
+		return Filters{}, fmt.Errorf("no day is after %s and before %s: neither filter includes its own day", given["after"], given["before"])
+	}
+	if f.Words = text; end > 0 {
+		f.Words = strings.Join(strings.Fields(kept+plain[end:]), " ")
+	}
+	return f, nil
+}
+
+func (f *Filters) set(key, value, me string, now time.Time) error {
+	if strings.EqualFold(value, "me") && (key == "from" || key == "in") {
+		value = "@" + me
+	}
+	name, isPerson := strings.CutPrefix(value, "@")
+	switch key {
+	case "from":
+		if f.From = name; name == "" || name[0] == '#' {
+			return errors.New("from: needs a person, as in from:@ada or from:me")
+		}
+	case "in":
+		if f.In = name; !isPerson {
+			f.In = "#" + strings.TrimPrefix(name, "#")
+		}
+		if f.In == "" || f.In == "#" {
+			return errors.New("in: needs a room or a person, as in in:#ops or in:@bob")
+		}
+	default:
+		first, next, ok := period(strings.ToLower(value), now)
+		switch {
+		case !ok:
+			return fmt.Errorf("%s: needs a date, not %q. Write it as 2026-03-14, 2026-03, yesterday, friday or march", key, value)
+		case key == "before":
+			f.Until = startOf(first, now.Location())
+		default:
+			f.Since = startOf(next, now.Location())
+		}
+	}
+	return nil
+}
+
+// period reads a day, a month or a year. It gives the first day and the one that follows the last, as dates in UTC. A weekday or a
+// month without a year is the latest one that has begun. 3/4/2026 is refused, because countries read it differently.
+func period(text string, now time.Time) (first, next time.Time, ok bool) {
+	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
+	isCalled := func(name string) bool { return strings.EqualFold(text, name) || strings.EqualFold(text, name[:3]) }
+	for back := range 12 {
+		day, month := today.AddDate(0, 0, -back), today.AddDate(0, -back, 1-today.Day())
+		if isCalled(day.Weekday().String()) || back == 0 && text == "today" || back == 1 && text == "yesterday" {
+			return day, day.AddDate(0, 0, 1), true
+		}
+		if isCalled(month.Month().String()) {
+			return month, month.AddDate(0, 1, 0), true
+		}
+	}
+	text = strings.ReplaceAll(text, "/", "-")
+	if day, err := time.Parse("2006-1-2", text); err == nil {
+		return day, day.AddDate(0, 0, 1), true
+	}
+	if month, err := time.Parse("2006-1", text); err == nil {
+		return month, month.AddDate(0, 1, 0), true
+	}
+	year, err := time.Parse("2006", text)
+	return year, year.AddDate(1, 0, 0), err == nil
+}
+
+// startOf is the first millisecond of a day in a time zone. It is above 0, which would be no filter.
+func startOf(day time.Time, zone *time.Location) int64 {
+	t := time.Date(day.Year(), day.Month(), day.Day(), 0, 0, 0, 0, zone)
+	if t.Day() != day.Day() { // summer time has begun at midnight, and the day at one
+		_, t = t.ZoneBounds()
+	}
+	return max(t.UnixMilli(), 1)
+}

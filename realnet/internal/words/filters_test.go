@@ -1,0 +1,70 @@
+package words
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+)
+
+// Filters are read as people type them in Slack, with days in their time zone. What only looks like one stays words.
+func TestCutFilters(t *testing.T) {
+	zone, err := time.LoadLocation("America/Santiago") // 6 September 2026 has no midnight there
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Date(2026, 3, 31, 23, 30, 0, 0, zone) // a Tuesday, and April in UTC
+	date := func(ms int64) string {
+		if ms == 0 {
+			return ""
+		}
+		return strings.TrimSuffix(time.UnixMilli(ms).In(zone).Format(time.DateTime), " 00:00:00")
+	}
+	for text, want := range map[string]string{ // words|from|in|since|until, or a part of the error
+		"roll from:@ada back in:#ops":           "roll back|ada|#ops||",
+		"From:Me\u3000IN:@bob":                  "|eve|bob||",
+		"from:@me in:me":                        "|me|eve||",
+		"from:ada in:ops:57":                    "|ada|#ops:57||",
+		"from: @ada in: #ops after: 2026-03-01": "|ada|#ops|2026-03-02|",
+		"from: me before: yesterday":            "|eve|||2026-03-30",
+		`from:“ada” "roll back"`:                `"roll back"|ada|||`,
+		"after:2026/3/1 before:2026-03-03":      "|||2026-03-02|2026-03-03",
+		"after:yesterday":                       "|||2026-03-31|",
+		"after:wed before:Tuesday":              "|||2026-03-26|2026-03-31",
+		"after:april before:feb":                "|||2025-05-01|2026-02-01",
+		"after:2024 before:2026-02":             "|||2025-01-01|2026-02-01",
+		"before:2026-09-06":                     "||||2026-09-06 01:00:00",
+		"before:1900":                           "||||1969-12-31 21:00:00",
+
+		`“from:ada”  "a in:b`:              `“from:ada”  "a in:b||||`,
+		"From: meeting login:x a.in:b in:": "From: meeting login:x a.in:b in:||||",
+
+		"before:2026-02-30":                  `before: needs a date, not "2026-02-30". Write it as 2026-03-14`,
+		"after:3/4/2026":                     "after: needs a date",
+		"from:#ops":                          "from: needs a person",
+		`from:""`:                            "from: needs a person",
+		"in:#":                               "in: needs a room or a person",
+		"in:@":                               "in: needs a room or a person",
+		"in:#a in:#b":                        "in: is there twice",
+		"x -from:me":                         "cannot exclude",
+		"after:2026-03-01 before:2026-03-02": "no day is after 2026-03-01 and before 2026-03-02",
+	} {
+		f, err := CutFilters(text, "eve", now)
+		got := fmt.Sprintf("%s|%s|%s|%s|%s", f.Words, f.From, f.In, date(f.Since), date(f.Until))
+		if err == nil && got != want || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %s, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
+// A text without a filter stays as it is, and no range of dates is empty.
+func FuzzCutFilters(f *testing.F) {
+	f.Add(`a "in:b" from:@ada after:2026/3 before:dec`)
+	f.Fuzz(func(t *testing.T, text string) {
+		got, err := CutFilters(text, "eve", time.UnixMilli(1.8e12).UTC())
+		if err == nil && (got == Filters{Words: got.Words} && got.Words != text || got.Until != 0 && got.Since >= got.Until) {
+			t.Errorf("%q gives %+v", text, got)
+		}
+	})
+}
