@@ -3,14 +3,17 @@ package linemode
 import (
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/emoji"
 )
 
 // completeWithin is how long Tab may wait for names.
@@ -27,26 +30,33 @@ func (d Dialogue) roomFollows(line string) bool {
 
 // wordBefore is the word that Tab completes.
 func wordBefore(line string, pos int) (word string, first bool) {
-	begin := strings.LastIndexByte(line[:pos], ' ') + 1
+	begin := strings.LastIndexAny(line[:pos], " \n") + 1
 	return line[begin:pos], begin == 0
 }
 
-// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, and rooms.
+// lead matches what stays in front of a name: a filter of a search, or signs that open something.
+var lead = regexp.MustCompile(`^(?:(?i:from|in):|[(\["'*_~]*)`)
+
+// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, rooms, and emoji after a colon.
 func (d Dialogue) completions(line string, pos int, names func(prefix string) []string) []string {
 	word, first := wordBefore(line, pos)
-	mark := ""
-	if word != "" && strings.ContainsRune(`\/@`, rune(word[0])) {
+	front, mark := lead.FindString(word), ""
+	if word = word[len(front):]; word != "" && strings.ContainsRune(`\/@:`, rune(word[0])) {
 		mark, word = word[:1], word[1:]
 	}
 	var fit []string
 	switch {
-	case d.mode == atWork && mark == "" && d.roomFollows(line[:pos]):
+	case mark == ":":
+		for _, name := range emoji.Names(strings.ToLower(word)) {
+			fit = append(fit, name+":")
+		}
+	case d.mode == atWork && mark == "" && (d.roomFollows(line[:pos]) || strings.EqualFold(front, "in:")):
 		fit = names(format.Room(word))
-	case d.mode == atText, mark == "" && word == "":
+	case mark == "" && (d.mode == atText && !chat.IsRoom(word) || word == "" && !strings.EqualFold(front, "from:")):
 		return nil
 	case mark == "" || mark == "@":
 		fit = names(word)
-	case first && d.mode == atWork:
+	case first && front == "" && d.mode == atWork:
 		for _, name := range d.verbs.names() {
 			if strings.HasPrefix(name, word) {
 				fit = append(fit, name)
@@ -55,7 +65,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 	}
 	list := make([]string, len(fit))
 	for i, name := range fit {
-		list[i] = mark + name
+		list[i] = front + mark + name
 	}
 	return list
 }
@@ -101,8 +111,34 @@ func (m *shell) question() editor.Question {
 			if err != nil || reply.Page == nil {
 				return nil
 			}
-			return reply.Page.Names
+			return inFront(reply.Page.Names, membersOnTab(ctx, link, d.to))
 		})
 	}
 	return q
+}
+
+// membersOnTab names who else is in a conversation, if a server tells in time.
+func membersOnTab(ctx context.Context, link app.Link, conversation string) (names []string) {
+	if !chat.IsRoom(conversation) {
+		return []string{conversation}
+	}
+	if reply, err := link.Ask(ctx, replica.ListMembers{Room: chat.ParseWhere(conversation)}, true); err == nil && reply.Listing != nil {
+		for _, m := range reply.Listing.Members {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// inFront moves the members among some names to the front.
+func inFront(names, members []string) []string {
+	var front, rest []string
+	for _, name := range names {
+		if slices.ContainsFunc(members, func(member string) bool { return format.SameName(member, name) }) {
+			front = append(front, name)
+		} else {
+			rest = append(rest, name)
+		}
+	}
+	return append(front, rest...)
 }

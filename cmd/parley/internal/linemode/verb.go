@@ -108,7 +108,7 @@ func (list Verbs) sections(last Section) string {
 func (list Verbs) Help() string {
 	return list.sections(Section(len(headings)-1)) + `
 
-  Tab        completes commands, names and rooms; twice: shows them all
+  Tab        completes commands, names, rooms and :emoji:; twice: shows them all
   Ctrl+C     clears the line; logs out on an empty one
   Ctrl+D     leaves; you stay logged in
   Ctrl+R     searches what you typed earlier; Up and Down go through it
