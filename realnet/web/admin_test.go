@@ -42,21 +42,23 @@ func TestPageExplainsEverySetting(t *testing.T) {
 	}
 }
 
-// No file of a first visit imports one of the administration, which the browser would then load with it.
-func TestAdministrationLoadsOnDemand(t *testing.T) {
-	imports := regexp.MustCompile(`(?m)^(import|export) .*'\.?/` + onDemandPrefix + `.*`)
+// No other file imports one of a part on demand, which the browser would then load with it.
+func TestPartsLoadOnDemand(t *testing.T) {
 	entries, err := embedded.ReadDir("page")
 	check(t, err)
-	for _, e := range entries {
-		line := imports.FindString(pageSource(t, e.Name()))
-		if line != "" && !strings.HasPrefix(e.Name(), onDemandPrefix) || line == "" && e.Name() == "admin.js" {
-			t.Errorf("%s imports of the administration: %q", e.Name(), line)
-		}
-	}
 	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
-	contains(t, template, "/admin.js", "/admin.css")
-	if link := regexp.MustCompile(`/v/\w+/` + onDemandPrefix).FindString(first); link != "" {
-		t.Errorf("index.html has %s outside the template", link)
+	for _, prefix := range onDemandPrefixes {
+		imports := regexp.MustCompile(`(?m)^(import|export) [^(\n]*'\.?/` + prefix + `.*`)
+		for _, e := range entries {
+			line := imports.FindString(pageSource(t, e.Name()))
+			if line != "" && !strings.HasPrefix(e.Name(), prefix) || line == "" && e.Name() == prefix+".js" {
+				t.Errorf("%s imports of the part %s: %q", e.Name(), prefix, line)
+			}
+		}
+		contains(t, template, "/"+prefix+".js", "/"+prefix+".css")
+		if link := regexp.MustCompile(`/v/\w+/` + prefix).FindString(first); link != "" {
+			t.Errorf("index.html has %s outside the template", link)
+		}
 	}
 }
 

@@ -4,7 +4,7 @@ package web
 //
 // A version is the hash of all files. index.html names scripts and styles as /v/VERSION/NAME, each with its own hash, and a server of
 // another version does not have these. page/start.js then tries again. page/update.js decides when a browser changes its version.
-// The files of the administration stand in a template, so a browser fetches them only when page/on_demand.js asks for them.
+// The files of onDemandPrefixes stand in a template, so a browser fetches them only when page/on_demand.js asks for them.
 
 import (
 	"bytes"
@@ -48,8 +48,8 @@ const versionsPath = "/v/"
 // emojiPath is where page/emoji.js fetches its table. Pages of all versions do, so its form may only gain fields.
 const emojiPath = "/emoji.json"
 
-// onDemandPrefix begins the names of the files that are not part of a first visit.
-const onDemandPrefix = "admin"
+// onDemandPrefixes begin the names of the files that the page starts without.
+var onDemandPrefixes = []string{"admin", "find"}
 
 // pageVersion is the page as a server sends it.
 type pageVersion struct {
@@ -88,7 +88,7 @@ func linkPage(sources map[string]string) pageVersion {
 		switch {
 		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
-		case strings.HasPrefix(name, onDemandPrefix):
+		case slices.ContainsFunc(onDemandPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }):
 			onDemand += tag
 		case path.Ext(name) == ".js":
 			imports[plain] = versioned

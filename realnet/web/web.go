@@ -223,6 +223,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("POST /api/session", h.ownPageOnly(h.signIn))
 	h.routes.HandleFunc("DELETE /api/session", h.ownPageOnly(h.forgetDevice))
 	h.routes.HandleFunc("GET /api/socket", h.ownPageOnly(h.socket))
+	h.routes.HandleFunc("POST /api/filters", h.ownPageOnly(h.filters))
 	h.routes.HandleFunc("POST /api/matches", h.ownPageOnly(h.matches))
 	h.routes.HandleFunc("GET /api/cluster", h.cluster)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {

@@ -9,10 +9,12 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -99,14 +101,15 @@ func FuzzPageFrame(f *testing.F) {
 	})
 }
 
-// A first visit is below 250 kB, even for a browser that takes no gzip, and the administration below 60 kB. A second visit transfers nothing.
+// A first visit is below 250 kB, even for a browser that takes no gzip, and each part on demand below 60 kB. A second visit transfers nothing.
 func TestPageSize(t *testing.T) {
-	v, total, onDemand := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0, 0
+	v, total, onDemand := visit(t, start(t, Config{}, realnettest.Options{}), 0), 0, map[string]int{}
 	_, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for path := range thePage().texts {
 		answer, text := v.request("GET", path, "")
 		if strings.Contains(template, `"`+path+`"`) {
-			onDemand += len(text)
+			part := slices.IndexFunc(onDemandPrefixes, func(prefix string) bool { return strings.Contains(path, "/"+prefix) })
+			onDemand[onDemandPrefixes[part]] += len(text)
 		} else {
 			total += len(text)
 		}
@@ -115,8 +118,8 @@ func TestPageSize(t *testing.T) {
 		}
 		v.with("If-None-Match", answer.Header.Get("ETag")).want(http.StatusNotModified, "GET", path, "")
 	}
-	t.Logf("a first visit has %d bytes, the administration %d", total, onDemand)
-	if total >= 250_000 || onDemand >= 60_000 {
+	t.Logf("a first visit has %d bytes, the parts on demand %v", total, onDemand)
+	if total >= 250_000 || slices.Max(slices.Collect(maps.Values(onDemand))) >= 60_000 {
 		t.Error("that is too much")
 	}
 	for _, path := range []string{"/web.go", "/wire.d.ts", "/tsconfig.json"} {

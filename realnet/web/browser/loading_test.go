@@ -148,7 +148,7 @@ func TestFileFailsToLoad(t *testing.T) {
 		{"main.js", "could not load main.js: the server answers with error 502", badGateway},
 		{"outbox.js", "could not load outbox.js", badGateway},
 		{"page.css", "could not load page.css", half},
-		{"search.js", "could not load search.js", func(w http.ResponseWriter, r *http.Request) {
+		{"keys.js", "could not load keys.js", func(w http.ResponseWriter, r *http.Request) {
 			f.edited(func(body []byte) []byte { return body })(wrongType{w}, r)
 		}},
 		{"page.css", "still waiting for page.css", hang},

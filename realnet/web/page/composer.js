@@ -3,12 +3,12 @@
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
 /** @import { Timeline } from './timeline.js' */
-import { askNow } from './connection.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, joined, pushedMessage } from './conversations.js';
 import { button, confirm, el, fill, reconcile, showError, toast } from './dom.js';
 import { confirmTarget, fetchTarget, isConfirmed, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
+import { finding } from './on_demand.js';
 import { changeRoom } from './rooms.js';
 import { aboutMessage, post } from './sender.js';
 import { isRoom, on, state } from './state.js';
@@ -37,6 +37,8 @@ export class Composer {
   /** @type {Draft} */
   #draft = { text: '' };
   #completed = ''; // the text at the last Tab: a second Tab leaves the field
+  /** @type {import('./find.js').Suggestions | null} */
+  #suggestions = null;
 
   /** @param {Timeline} timeline whose messages it replies to and edits */
   constructor(timeline) {
@@ -68,6 +70,7 @@ export class Composer {
     const nameIsTaken = c.archived && joined().some((o) => o.name === c.name && !o.archived);
     this.#draftName = [c.name, nameIsTaken && c.id, draftName].filter(Boolean).join('/');
     this.#draft = loadDraft(this.#draftName);
+    this.#suggestions?.close();
     this.#changed(c);
     showNamesake(this.#namesake, c);
     this.#refreshTarget();
@@ -90,11 +93,13 @@ export class Composer {
     this.#input.focus();
   }
 
-  // cancel ends the edit, or else the reply.
-  #cancel() {
+  // cancel ends the edit, or else the reply. It says whether one was shown.
+  cancel() {
     const { text, replyTo, edit } = this.#draft;
+    if (!this.#quote.firstChild) return false;
     this.#set({ text, replyTo: edit && replyTo });
     this.focus();
+    return true;
   }
 
   #load() {
@@ -113,6 +118,7 @@ export class Composer {
     const { edit } = this.#draft;
     const text = this.#input.value;
     this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
+    this.#loadSuggestions().catch(() => {}); // the next key tries again
   }
 
   // render holds the composer's height while it measures the field. Otherwise the list above would grow for a moment, and lose its end.
@@ -124,7 +130,10 @@ export class Composer {
     this.#hint.show(this.#conversation);
     this.#renderRights(written);
     this.#renderTarget();
-    if (input.value !== written) input.value = written;
+    if (input.value !== written) {
+      input.value = written;
+      this.#suggestions?.close();
+    }
     if (input.clientWidth) this.#fitField();
     this.element.style.minHeight = '';
   }
@@ -162,7 +171,7 @@ export class Composer {
     if (this.#send.textContent !== label) fill(this.#send, label);
     const parts = target ? [[this.#draft.edit ? 'Editing' : `Replying to ${target.name}`, [...target.body].slice(0, 200).join('')], []] : [];
     reconcile(this.#quote, parts, String,
-      ([title, body]) => (title ? el('p.quote', el('b', title), ' ', el('bdi', body)) : button('Cancel', () => this.#cancel(), '.quiet')));
+      ([title, body]) => (title ? el('p.quote', el('b', title), ' ', el('bdi', body)) : button('Cancel', () => this.cancel(), '.quiet')));
   }
 
   /** @param {Message} old @param {Message | undefined} today */
@@ -224,21 +233,20 @@ export class Composer {
     toast('Not sent: the page needs a connection to find the message that this is about. Your text is kept.');
   }
 
-  #nameBegun() {
-    const { value, selectionStart } = this.#input;
-    return value !== this.#completed && value.slice(0, selectionStart).match(/(?<![a-z0-9])@([\w.-]{1,32})$/i)?.[1];
+  // loadSuggestions does nothing before the text has a sign that opens a list.
+  async #loadSuggestions() {
+    if (this.#suggestions || !/[@#:＠＃：]/.test(this.#input.value)) return;
+    const { Suggestions } = await finding();
+    this.#suggestions ??= new Suggestions(this.#input, () => this.#conversation);
   }
 
-  /** @param {string} prefix */
-  async #completeName(prefix) {
-    const input = this.#input;
-    const end = input.selectionStart;
-    const text = this.#completed = input.value;
-    const page = await askNow({ list: { prefix, limit: 8 } }).then((reply) => reply.page, showError);
-    if (!page || input.value !== text) return;
-    if (page.names.length !== 1) return toast(page.names.join(', ') || 'No name begins like that.');
-    input.setRangeText(`${page.names[0]} `, end - prefix.length, end, 'end');
-    this.#edited();
+  // tabEarly completes a name whose list is still being loaded.
+  #tabEarly() {
+    const { value, selectionEnd } = this.#input;
+    if (this.#suggestions || value === this.#completed || !/(?<!\w)[@#:]\S{0,80}$/.test(value.slice(0, selectionEnd))) return false;
+    this.#completed = value;
+    this.#loadSuggestions().then(() => this.#input.value === value && this.#suggestions?.tab(), showError);
+    return true;
   }
 
   /** @param {Conversation} c */
@@ -254,11 +262,10 @@ export class Composer {
     const command = event.ctrlKey || event.metaKey;
     const inField = event.target === this.#input;
     const plain = inField && !shiftKey && !altKey && !command;
-    const prefix = plain && key === 'Tab' && this.#nameBegun();
+    if (inField && (this.#suggestions?.takes(event) || (plain && key === 'Tab' && this.#tabEarly()))) return event.preventDefault();
     const editable = plain && key === 'ArrowUp' && !this.#input.value && !targetOf(this.#draft) && this.#timeline.lastEditable();
     if (inField && key === 'Enter' && !shiftKey && (command || !isTouchScreen())) this.#submit();
-    else if (prefix) this.#completeName(prefix);
-    else if (key === 'Escape' && targetOf(this.#draft)) this.#cancel();
+    else if (key === 'Escape' && this.#quote.firstChild) this.cancel();
     else if (editable) this.compose('edit', editable);
     else return;
     event.preventDefault();

@@ -1,14 +1,20 @@
 // The keys that work wherever the focus is.
 
-import { $, theDialog } from './dom.js';
-import { showSearch } from './search.js';
+/** @import { Composer } from './composer.js' */
+/** @import { Timeline } from './timeline.js' */
+import { $, speak, theDialog } from './dom.js';
+import { showSearch } from './on_demand.js';
+import { aboutMessage, run } from './sender.js';
+import { state } from './state.js';
+
+const isApple = /Mac|iP/.test(navigator.platform); // there Ctrl+K deletes the rest of a line
 
 /**
  * isSearchKey goes by the key's position if the layout has no Latin letter there.
  * @param {KeyboardEvent} event
  */
 function isSearchKey({ key, code, ctrlKey, metaKey, altKey, shiftKey }) {
-  return (ctrlKey || metaKey) && !altKey && !shiftKey && (/^[ -~]$/.test(key) ? key.toLowerCase() === 'k' : code === 'KeyK');
+  return (metaKey || (ctrlKey && !isApple)) && !altKey && !shiftKey && (/^[ -~]$/.test(key) ? key.toLowerCase() === 'k' : code === 'KeyK');
 }
 
 /** @param {number} step */
@@ -18,11 +24,31 @@ function changeConversation(step) {
   links.at(current < 0 ? Math.min(step, 0) : (current + step) % links.length)?.click();
 }
 
+/** @param {Timeline} timeline */
+function markRead(timeline) {
+  const c = state.open;
+  if (!c?.member || c.unread + c.mentions === 0) return;
+  timeline.showLatest();
+  run({ markRead: { in: { id: c.id }, seq: c.last } }, null, aboutMessage({ index: c.lastIndex })).then(() => speak(`${c.name} is marked as read.`));
+}
+
+/**
+ * escape closes one thing. Only if there is none does it mark the conversation as read.
+ * @param {KeyboardEvent} event @param {Composer} composer @param {Timeline} timeline
+ */
+function escape({ target, repeat, keyCode, shiftKey, altKey, ctrlKey, metaKey }, composer, timeline) {
+  const leavesMessage = /** @type {Element} */ (target).closest('article');
+  if (leavesMessage || repeat || keyCode === 229 || shiftKey || altKey || ctrlKey || metaKey) return; // 229 has ended a composition
+  if ($('close-menu').offsetParent) $('close-menu').click();
+  else if (state.open && !composer.cancel()) markRead(timeline);
+}
+
 /**
  * listenForKeys starts the shortcuts. An open dialog keeps its keys, and with them what was typed into it.
- * @param {{focus(): void}} composer gets a letter that is typed outside any field
+ * @param {Composer} composer gets a letter that is typed outside any field @param {Timeline} timeline
  */
-export function listenForKeys(composer) {
+export function listenForKeys(composer, timeline) {
+  if (isApple) Object.assign($('search'), { ariaKeyShortcuts: 'Meta+K' }).lastElementChild?.replaceChildren('⌘K');
   document.addEventListener('keydown', (event) => {
     if ($('app').hidden || event.defaultPrevented || event.isComposing) return;
     if (isSearchKey(event)) {
@@ -30,6 +56,7 @@ export function listenForKeys(composer) {
       if (!theDialog().open) showSearch();
     }
     if (theDialog().open) return;
+    if (event.key === 'Escape') escape(event, composer, timeline);
     const step = event.altKey && !event.shiftKey && { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (step) {
       event.preventDefault();

@@ -8,13 +8,12 @@ import { findConversation, findPerson, joined, loadConversations, renderList } f
 import { $, avatar, closeDialog, el, fill, isolated, showError } from './dom.js';
 import { listenForKeys } from './keys.js';
 import './notifications.js';
-import { administration, hideAdministration, showAdministration, showOnDemand } from './on_demand.js';
+import { administration, hideAdministration, prefetch, showAdministration, showOnDemand, showSearch } from './on_demand.js';
 import { renderPending } from './pending.js';
 import { address, beginVisit } from './places.js';
 import './persist.js';
 import { explain } from './refusals.js';
 import { browseRooms, choosePerson, showDetails } from './rooms.js';
-import { showSearch } from './search.js';
 import { startSender, unsentTexts } from './sender.js';
 import { signIn } from './signin.js';
 import { emit, on, sleep, state, store, stored } from './state.js';
@@ -131,12 +130,12 @@ function showMenu(open) {
 function listen() {
   const goTo = (/** @type {string} */ hash) => (location.hash === hash ? route() : location.assign(hash));
   const clicks = {
-    search: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
+    search: showSearch, find: showSearch, 'add-room': browseRooms, 'add-person': choosePerson, details: showDetails, account: showAccount,
     administration: () => goTo('#/admin/accounts'), cluster: () => goTo('#/admin/cluster'), 'close-admin': () => goTo(lastConversation || '#/'),
     invite: () => showOnDemand('Invite people', 'showInvite'), 'open-menu': () => showMenu(true), 'close-menu': () => showMenu(false),
   };
   for (const [id, action] of Object.entries(clicks)) $(id).onclick = () => { action(); };
-  listenForKeys(composer);
+  listenForKeys(composer, timeline);
   addEventListener('click', (event) => {
     /** @type {HTMLAnchorElement | null} */
     const link = /** @type {Element} */ (event.target).closest('a[href^="#"]');
@@ -170,6 +169,7 @@ async function catchUp() {
 }
 
 on('online', catchUp);
+on('listed', prefetch);
 
 // A failover is over before the banner appears.
 on('offline', (why) => {

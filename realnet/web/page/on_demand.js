@@ -1,10 +1,10 @@
-// Loads the administration, the list of devices and the form of a reset link when one of them is opened.
+// Loads parts of the page when they are first used. admin*.js has the administration, the list of devices and the form of a reset link.
+// find*.js has the switcher, the search and the composer's lists.
 // Their files are those of this page's version: files.go names them in #on-demand.
 
-import { $, button, dialog, el, fill, load, thisDialog } from './dom.js';
+import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from './dom.js';
+import { remember, remembered } from './state.js';
 
-/** @type {Promise<typeof import('./admin.js')> | null} */
-let loading = null;
 /** @type {{section: string, end: AbortController} | null} */
 let shown = null;
 
@@ -22,18 +22,47 @@ function addLink(link) {
     && new Promise((resolve, reject) => Object.assign(copy, { onload: resolve, onerror: () => reject(new Error('Parley could not load its styles.')) }));
 }
 
-// loadFiles has all files whole before the browser sees a link to any, because a browser never tries a failed module again.
-async function loadFiles() {
-  const links = [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')];
-  await Promise.all(links.map(fetchFile));
-  await Promise.all(links.map(addLink));
-  return import('./admin.js');
-}
+/** @param {string} prefix */
+const linksOf = (prefix) => [.../** @type {HTMLTemplateElement} */ ($('on-demand')).content.querySelectorAll('link')]
+  .filter((link) => link.getAttribute('href')?.includes(`/${prefix}`));
 
-export function administration() {
-  return loading ??= loadFiles().catch((error) => {
+/**
+ * loader has all files whole before the browser sees a link to any, because a browser never tries a failed module again.
+ * @template T @param {string} prefix @param {() => Promise<T>} start
+ */
+function loader(prefix, start) {
+  /** @type {Promise<T> | null} */
+  let loading = null;
+  const links = linksOf(prefix);
+  return () => loading ??= Promise.all(links.map(fetchFile)).then(() => Promise.all(links.map(addLink))).then(start).catch((error) => {
     loading = null;
     throw new Error(`${error.message} If trying again does not help, or the servers were upgraded, reload the page.`);
+  });
+}
+
+export const administration = loader('admin', () => import('./admin.js'));
+export const finding = loader('find', () => import('./find.js'));
+
+// prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
+export const prefetch = () => Promise.allSettled(linksOf('find').map(fetchFile));
+
+// showSearch opens its field at once, so that no key is lost while the rest loads.
+export function showSearch() {
+  const meanwhile = { edited: false, entered: false };
+  const node = form(field('Room, person or words', 'words', { maxLength: 256, value: remembered('search'), enterKeyHint: 'go' }),
+    'Search', async (values) => (await finding()).search(values));
+  const [input] = textFields(node);
+  input.oninput = () => {
+    Object.assign(meanwhile, { edited: true, entered: false });
+    remember('search', input.value);
+  };
+  input.onkeydown = ({ key }) => !(meanwhile.entered = key === 'Enter'); // false prevents the default
+  const rest = el('div');
+  dialog('Search', node, rest);
+  input.select();
+  load(rest, async () => {
+    const { startSwitcher } = await finding();
+    return node.isConnected && startSwitcher(node, meanwhile);
   });
 }
 

@@ -21,6 +21,7 @@ import { sleep } from './state.js';
  * @typedef {object} Routes the answers to HTTP requests. repeated: another server may have carried the request out before
  * @property {{GET: SignIn, POST: Received.Reply & {device?: string, repeated?: boolean}, DELETE: {}}} session
  * @property {{GET: import('./admin_cluster.js').Cluster | Received.Reply}} cluster
+ * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters
  * @property {{POST: {matches?: [number, number][][]}}} matches
  */
 
@@ -226,7 +227,7 @@ async function exchangeTwice(method, path, body) {
 /**
  * request is for the few things that are HTTP. Refusals are answers, too.
  * @template {keyof Routes} R @template {keyof Routes[R] & string} M
- * @param {M} method @param {`/api/${R}`} path @param {Sent.Call | {words: string, texts: string[]}} [body] @returns {Promise<Routes[R][M]>}
+ * @param {M} method @param {`/api/${R}`} path @param {Sent.Call | {words: string, texts?: string[], now?: number}} [body] @returns {Promise<Routes[R][M]>}
  */
 export async function request(method, path, body) {
   /** @type {Record<string, (body?: object) => Promise<object>>} */

@@ -42,8 +42,8 @@ async function keep(page, replace) {
   const before = await versionOf(await cache.match('/', { ignoreVary: true }));
   if (before && before !== page.version && !replace) return;
   const kept = (await cache.keys()).map(({ url }) => new URL(url).pathname);
-  // Administrators need their files most when the page's own server is down.
-  const missing = page.files.filter(({ url, onDemand }) => !kept.includes(url) && (!onDemand || state.me.admin));
+  // Only administrators keep the administration. They need it most when the page's own server is down.
+  const missing = page.files.filter(({ url }) => !kept.includes(url) && (!url.includes('/admin') || state.me.admin));
   const responses = await Promise.all(missing.map((file) => Start.download(file)));
   try {
     await Promise.all(missing.map(({ url }, i) => cache.put(url, responses[i])));

@@ -1,60 +1,92 @@
-// The search dialog.
+// Searching, and the hits in the search dialog.
 
+/** @import { Values } from './dom.js' */
 import { askNow, request } from './connection.js';
 import { linkTo, pushedMessage } from './conversations.js';
-import { button, checkbox, dialog, el, field, fill, form, inputOf, textFields, theDialog } from './dom.js';
-import { on, remember, remembered, sleep, state } from './state.js';
+import { button, checkbox, el, fill, textFields, theDialog } from './dom.js';
+import { Refusal, explain } from './refusals.js';
+import { on, sleep, state } from './state.js';
 import { count, dateAndTime } from './text.js';
 
 const SNIPPET = 240; // characters
 const MATCHES_MS = 1500; // so long hits wait for their highlights
+const MAY_FILTER = /(from|in|before|after):/i; // spares most searches a request
 
 // The results stay while the dialog is closed, so that the user can go through them one by one, also without a connection.
 const status = el('p.hint', { role: 'status' });
-const hits = el('ul.rows');
+const hits = el('ul.rows.hits', { onkeydown: moveFocus });
 const more = el('div.buttons');
+const results = el('div.parts.results', status, hits, more);
 /** @type {Sent.Search} the last one that was asked for; answers to others are dropped */
 let newest = {};
 /** @type {HTMLElement | null} the hit that the user has followed */
 let followed = null;
+let typed = ''; // what newest was made of
+let place = ''; // the conversation to which the checkbox has narrowed it
 
-export function showSearch() {
+export const lastWords = () => typed;
+
+// searchParts gives what the dialog shows of the search.
+export function searchParts() {
   const here = state.open && !state.open.archived && state.open.name;
-  if (newest.in && newest.in !== here) clearResults();
-  /** @param {Event} event */
-  const oninput = (event) => remember('search', inputOf(event).value);
-  const fields = [
-    field('Words', 'words', { maxLength: 256, value: remembered('search'), oninput }, 'All must occur. "two words" is a phrase, dep* a beginning.'),
-    here && checkbox(`Only in ${here}`, 'in', { value: here, checked: newest.in === here }),
-  ];
-  const node = form(fields, 'Search', load);
-  node.onkeydown = hits.onkeydown = moveFocus;
-  dialog('Search', node, status, hits, more);
-  textFields(node)[0].select();
-  followed?.scrollIntoView({ block: 'nearest' });
+  if (place && place !== here) clearResults();
+  setTimeout(() => followed?.scrollIntoView({ block: 'nearest' }));
+  return { onlyHere: here ? checkbox(`Only in ${here}`, 'in', { value: here, checked: place === here }) : '', results };
+}
+
+/** @param {Values} values of the dialog's form */
+export async function search({ words, in: here = '' }) {
+  if (!state.online) throw new Refusal('E_OFFLINE');
+  clearResults();
+  const mine = newest;
+  const query = MAY_FILTER.test(words) ? await readFilters(words) : { words };
+  if (newest !== mine) return;
+  [typed, place] = [words, query.in ? '' : here];
+  const box = theDialog().querySelector('[name=in]');
+  if (box instanceof HTMLInputElement && !place) box.checked = false;
+  await load({ ...query, in: query.in || here });
+}
+
+// needFilters refuses where a server of version 0.2 would ignore the filters, and find too much.
+function needFilters() {
+  if (state.hello.level < 7) throw new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
+}
+
+/**
+ * readFilters has a server take the text apart, because only it has the rules. Its days are in UTC, and become the browser's here.
+ * @param {string} words @returns {Promise<Sent.Search>}
+ */
+async function readFilters(words) {
+  needFilters();
+  const answer = await request('POST', '/api/filters', { words, now: Date.now() - new Date().getTimezoneOffset() * 60000 });
+  if (!answer.search) throw new Error(answer.code === 'E_BAD_REQUEST' ? answer.why : explain(answer.code, answer));
+  /** @param {number} ms */
+  const local = (ms) => ms && Math.max(1, new Date(`${new Date(ms).toISOString().split('T')[0]}T00:00`).getTime());
+  return { ...answer.search, since: local(answer.search.since), until: local(answer.search.until) };
 }
 
 function clearResults() {
   newest = {};
+  place = '';
   for (const node of [status, hits, more]) fill(node);
 }
 
-/** @param {Sent.Search} search */
-async function load(search) {
-  newest = search;
-  const { found, index } = await askNow({ search });
+/** @param {Sent.Search} query */
+async function load(query) {
+  newest = query;
+  const { found, index } = await askNow({ search: query });
+  if (query.from || query.since || query.until) needFilters(); // another server may have answered
   const texts = found.hits.map((hit) => hit.message?.body ?? '');
-  const matches = await Promise.race([findMatches(search.words ?? '', texts), sleep(MATCHES_MS)]) ?? [];
-  if (newest !== search) return;
-  if (!search.before) fill(hits);
+  const matches = await Promise.race([findMatches(query.words ?? '', texts), sleep(MATCHES_MS)]) ?? [];
+  if (newest !== query) return;
   hits.append(...found.hits.map((hit, i) => renderHit(hit, matches[i] ?? [])));
-  fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : 'No message has these words.',
+  fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : `No ${found.next ? 'recent ' : ''}message matches.`,
     found.indexed < index && ' The index is catching up; newer messages may be missing.');
-  fill(more, found.next && button('Older messages', () => load({ ...search, before: found.next })));
+  fill(more, found.next && button('Older messages', () => load({ ...query, before: found.next })));
 }
 
 /** moveFocus lets Up and Down go through the field and the hits. @param {KeyboardEvent} event */
-function moveFocus(event) {
+export function moveFocus(event) {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
   if (!step || event.isComposing || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
   event.preventDefault();
@@ -79,7 +111,7 @@ on('changed', (c) => c.gone && hits.querySelector(`a[href^="${linkTo(c.id)}/"]`)
  */
 async function findMatches(words, texts) {
   try {
-    return (texts.length > 0 && (await request('POST', '/api/matches', { words, texts })).matches) || [];
+    return (words && texts.length > 0 && (await request('POST', '/api/matches', { words, texts })).matches) || [];
   } catch {
     return [];
   }

@@ -1,0 +1,175 @@
+package browser
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"parley/core/chat"
+)
+
+// offers waits for exactly these options. The one that the focused field names as active has a star in front.
+func (p *tab) offers(labels string) {
+	p.t.Helper()
+	p.until(`all('[role=option]').map((o) => (o.id === document.activeElement.getAttribute('aria-activedescendant') ? '*' : '')
+		+ o.querySelector('bdi').textContent).join() === $[0]`, labels)
+}
+
+func (p *tab) openSwitcher() {
+	p.t.Helper()
+	p.seesNo(".switcher")
+	p.do(chromedp.KeyEvent("k", chromedp.KeyModifiers(kb.ModifierCtrl)))
+}
+
+// lookIfAsked takes screenshots, for which -shots asks.
+func (p *tab) lookIfAsked(scene string) {
+	p.t.Helper()
+	if *shots != "" {
+		p.look(scene)
+	}
+}
+
+// Ctrl+K jumps, also without a server, and searches with filters in the browser's time zone. Escape marks a conversation as read
+// once it has nothing to close.
+func TestSwitcherFiltersAndEscape(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	again := c.serveAlone()
+	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#dev-ops", "ada")
+	bob.createRoom("#bobsleigh")
+	bob.say("#dev-ops", "the plan")
+	bob.say("#bobsleigh", "another plan")
+	ada.sees("#rooms .badge", "1")
+	ada.openSwitcher()
+	ada.keys("bob\r") // before the switcher is loaded, or a server has named anybody
+	ada.sees("#title", "bob")
+	ada.say("my plan")
+	ada.shows("my plan")
+	ada.openSwitcher()
+	ada.offers("*dev-ops,general,bobsleigh,ada")
+	ada.lookIfAsked("switcher")
+	ada.keys("bo")
+	ada.offers("*bob,bobsleigh,Search for “bo”")
+	ada.keys(kb.ArrowUp + "\r")
+	ada.sees(".results", "No message matches")
+	ada.write("[name=words]", "plan from:b")
+	ada.offers("bob")
+	ada.keys("\tin:#dev-ops")
+	ada.until("document.activeElement.value === 'plan from:@bob in:#dev-ops'")
+	finds := func(typed, hits string) {
+		t.Helper()
+		ada.submit("words", typed)
+		ada.until("!all('[aria-busy]').length && (texts('.results .hint').join('') && texts('.hits bdi').join() === $[0] || all('form button')[0].click())", hits)
+	}
+	finds("from:me", "my plan")
+	finds("plan from:@bob in:#dev-ops", "the plan")
+	ada.lookIfAsked("filters")
+	for zone, hours := range map[string]int{"Etc/GMT-14": 14, "Etc/GMT+12": -12} { // in one at least, today is not that of UTC
+		devtools(ada.tab, emulation.SetTimezoneOverride, `{"timezoneId":%q}`, zone)
+		day := time.UnixMilli(bob.say("#general", "dated").Date).In(time.FixedZone(zone, hours*3600))
+		finds(fmt.Sprintf("in:#dev-ops after:%s", day.AddDate(0, 0, 1).Format(time.DateOnly)), "")
+		ada.submit("words", fmt.Sprintf("dated after:%s before:%s", day.AddDate(0, 0, -1).Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly)))
+		ada.until("texts('.hits bdi').includes('dated') || all('form button')[0].click()")
+	}
+	ada.submit("words", "before:lunch")
+	ada.sees(".error", "before: needs a date")
+	ada.lookIfAsked("wrong-filter")
+	ada.until("(await import('/state.js')).state.hello.level = 6") // a server of 0.2 would ignore the filter
+	ada.submit("words", "plan from:me")
+	ada.sees(".error", "older version")
+	ada.click("Close")
+
+	ada.openConversation("#dev-ops")
+	ada.seesNo("[aria-current] .badge")
+	ada.act("the plan", "Mark unread")
+	ada.sees("[aria-current] .badge", "1")
+	ada.act("the plan", "Reply")
+	ada.keys("@")
+	ada.offers("*bob,ada")
+	ada.keys(kb.Escape)
+	ada.offers("")
+	ada.composes("@", "Replying to bob")
+	ada.keys(kb.Escape)
+	ada.composes("@", "")
+	ada.focusOn("the plan")
+	ada.keys(kb.Escape)
+	ada.openSwitcher()
+	ada.keys(kb.Escape)
+	ada.seesNo(".switcher")
+	ada.until("(await (await import('/sender.js')).run({markRead: {in: {name: '#dev-ops'}, seq: 0}})).class") // behind all that the keys have sent
+	ada.is("texts('[aria-current] .badge').join() === '1'")
+
+	ada.hasKept()
+	ada.reloadAndWait()
+	ada.openConversation("#general")
+	ada.openConversation("bob")
+	bob.say("#dev-ops", "more")
+	ada.sees("#rooms .badge", "2")
+	c.stop()
+	ada.isOnline(false)
+	ada.openSwitcher()
+	ada.keys("ops\r")
+	ada.sees("#title", "#dev-ops")
+	ada.keys(kb.Escape)
+	again()
+	ada.isOnline(true)
+	ada.sees("#spoken", "#dev-ops is marked as read")
+	ada.seesNo("[aria-current] .badge")
+}
+
+// The composer offers members first, rooms and emoji. That works with keys, and with a finger and a keyboard that only composes text.
+func TestComposerOffersNames(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := pane{open(t, c.url).signUp("ada"), "#talk"}, c.person(chat.Signup{Name: "bob"})
+	c.person(chat.Signup{Name: "bea"})
+	bob.createRoom("#ops", "ada")
+	bob.createRoom("#dev-ops")
+	ada.openConversation("#ops")
+	ada.keys("hi @b")
+	ada.offers("*bob,bea")
+	ada.lookIfAsked("mention")
+	ada.keys(kb.ArrowDown + "\r#op")
+	ada.offers("*ops,dev-ops")
+	ada.keys("\t:tad")
+	ada.offers("*:tada:,:stadium:")
+	ada.keys("\r@bob")
+	ada.offers("*bob")
+	ada.keys("\r") // the name is whole
+	ada.composes("", "")
+	ada.until("(await (await import('/connection.js')).ask({history: {with: '#ops', latest: true, limit: 1}})).thread.messages[0].body === 'hi @bea #ops :tada: @bob'")
+	for _, text := range []string{"me@b", "at 10:1", "`@b", "```\n#o", "https://a.example/@b"} {
+		ada.draft("@b")
+		ada.offers("*bob,bea")
+		ada.draft(text)
+		ada.offers("")
+	}
+	ada.draft("voici :")
+	ada.sees("[role=option]", ":+1:")
+	ada.lookIfAsked("emoji")
+	ada.keys("\r")
+	ada.sees(".body", "voici :")
+
+	ada.becomePhone()
+	ada.do(chromedp.EmulateViewport(360, 330, chromedp.EmulateTouch)) // what a keyboard leaves
+	ada.draft("@")
+	devtools(ada.tab, input.ImeSetComposition, `{"text":"be","selectionStart":2,"selectionEnd":2}`)
+	ada.offers("*bea")
+	ada.tap(value[[]float64](ada.tab, "((r) => [r.x + 40, r.y + r.height / 2])(all('[role=option]')[0].getBoundingClientRect())"), float64(time.Now().Unix()))
+	ada.composes("@bea ", "")
+	devtools(ada.tab, input.InsertText, `{"text":":s"}`)
+	ada.until("document.activeElement.value === '@bea :s' && all('[role=option]').length === 8 && all('.options')[0].getBoundingClientRect().top >= 0")
+	devtools(ada.tab, input.InsertText, `{"text":"mile"}`)
+	ada.sees("[aria-selected=true]", ":smile:")
+	devtools(ada.tab, input.DispatchKeyEvent, `{"type":"char","text":"\r"}`)
+	ada.composes("@bea :smile: ", "")
+	ada.click("Search")
+	ada.keys("DEV")
+	ada.offers("*dev-ops,Search for “DEV”")
+}

@@ -1,0 +1,33 @@
+package web
+
+import (
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"parley/realnet/internal/words"
+)
+
+// filters takes a search apart for the page, so the page needs no copy of the rules. Only the browser knows its time zone. So it
+// sends what its clock shows as if that were UTC, and reads the dates of the answer in the same way.
+func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
+	_, who := h.identify(r)
+	if who.GetCode() != "" {
+		writeJSON(w, statusOf(who), jsonOf(who))
+		return
+	}
+	var asked struct {
+		Words string
+		Now   int64
+	}
+	var f words.Filters
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&asked)
+	if err == nil {
+		f, err = words.CutFilters(asked.Words, who.GetIdentity().GetName(), time.UnixMilli(asked.Now).UTC())
+	}
+	if err != nil {
+		writeJSON(w, http.StatusBadRequest, badRequest(err))
+		return
+	}
+	writeJSON(w, http.StatusOK, object{"search": object{"words": f.Words, "from": f.From, "in": f.In, "since": f.Since, "until": f.Until}})
+}
