@@ -35,7 +35,7 @@ func CutFilters(text, me string, now time.Time) (Filters, error) {
 		key, value := strings.ToLower(plain[at[4]:at[5]]), strings.Trim(plain[at[6]:at[7]], `" `)
 		switch {
 		case at[2] < at[3]:
-			return Filters{}, fmt.Errorf("a filter cannot exclude: leave out the - before %s:", key)
+			return Filters{}, fmt.Errorf("%s: cannot exclude, so leave out the - before it", key)
 		case given[key] != "":
 			return Filters{}, fmt.Errorf("%s: is there twice, and a search takes one", key)
 		}
