@@ -61,7 +61,7 @@ func (m *Machine) Clone() *Machine {
 	c.fetches.out, c.turns = slices.Clone(m.fetches.out), m.turns.clone()
 	c.shares.full = maps.Clone(m.shares.full)
 	c.reads.pending = slices.Clone(m.reads.pending)
-	c.operations = slices.Clone(m.operations)
+	c.operations, c.operatorEntries = slices.Clone(m.operations), slices.Clone(m.operatorEntries)
 	c.log.marks = slices.Clone(m.log.marks)
 	return &c
 }
@@ -94,6 +94,11 @@ func (m *Machine) Hash() uint64 {
 	}
 	if ch := &m.changes; ch.count > 0 || ch.announceAt > 0 || len(ch.ready) > 0 {
 		fmt.Fprint(f, *ch)
+	}
+	for _, i := range m.operatorEntries {
+		if i > m.applied {
+			fmt.Fprint(f, i)
+		}
 	}
 	for _, o := range m.operations {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)

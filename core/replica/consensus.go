@@ -62,6 +62,7 @@ func (m *Machine) roleChanged(now time.Duration, role raft.Role, out *Output) {
 // new start by it.
 func (m *Machine) deposed() {
 	m.courier.deposed()
+	m.operatorEntries = nil
 	m.heard.items = nil
 	m.door.rates = nil
 }

@@ -53,8 +53,9 @@ type Machine struct {
 	aside       aside
 	mending     *mending // not nil: the log has holes, and there is no raft yet
 
-	operations []operation
-	changes    changes
+	operations      []operation
+	operatorEntries []raft.Index // where this leader has put commands of operators; some may be applied by now
+	changes         changes
 
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again

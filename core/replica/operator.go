@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/session"
 )
 
@@ -35,6 +36,10 @@ type operation struct {
 const (
 	forwardEvery  = 250 * time.Millisecond
 	operateWithin = 3 * time.Second
+
+	// maxOperatorEntries bounds a leader's entries of operators that are not applied. Most of them are copies with one number, so
+	// without a bound a slow log would get more copies, and become slower still.
+	maxOperatorEntries = 32
 )
 
 // operate takes a command once the state here is as new as the call.
@@ -81,8 +86,13 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 
 // proposeOperation is the leader's part. What it cannot take now is sent again.
 func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
+	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
+	if len(m.operatorEntries) >= maxOperatorEntries {
+		return
+	}
 	if m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && chat.LevelOf(cmd) <= m.chat.Level() {
 		m.proposeOwn(now, cmd, out)
+		m.operatorEntries = append(m.operatorEntries, m.raft.Status().Last.Index)
 	}
 }
 

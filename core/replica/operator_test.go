@@ -56,3 +56,32 @@ func TestStrangersRaiseNoLevel(t *testing.T) {
 		t.Errorf("level %d is in force", a.m.Level())
 	}
 }
+
+// Servers send an operator's command again until it is applied. A leader whose log moves slowly does not fill it with these copies,
+// and takes commands again when it has caught up.
+func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
+	c := newTrio(t, 0)
+	leader := c.signup(1).leader
+	for id := range raft.ID(3) {
+		c.tell(id+1, chat.NewestLevel)
+	}
+	c.require(leader)
+	c.wait(time.Second)
+	m := c.machines[leader]
+	forward := func(seq uint64) {
+		cmd := chat.ByOperator{Seq: seq, Command: chat.SetRole{Name: "u0", Admin: true}}
+		c.step(leader, replica.Peer{Message: &replica.PeerMessage{From: raft.ID((leader+1)%3 + 1), To: raft.ID(leader + 1), Operator: &cmd}})
+	}
+	c.loses = func(*replica.PeerMessage) bool { return true }
+	for range 100 {
+		forward(1)
+	}
+	if s := m.Status(); s.Raft.Last.Index-s.Applied != 32 {
+		t.Errorf("100 copies make %d entries, want 32", s.Raft.Last.Index-s.Applied)
+	}
+	c.loses = nil
+	c.wait(time.Second)
+	if forward(2); m.Chat().OperatorSeq() != 2 {
+		t.Errorf("%d commands of operators are applied, want 2", m.Chat().OperatorSeq())
+	}
+}
