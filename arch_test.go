@@ -39,6 +39,7 @@ const (
 
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe`
+	examples  = `internal/textexamples`
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -53,7 +54,7 @@ var rooms = []room{
 	{name: "core/raft", ours: "core/checksum", std: coreStd},
 	{name: "core/feed", std: coreStd, tests: rapid},
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
-	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid},
+	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " " + examples},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
@@ -69,7 +70,7 @@ var rooms = []room{
 	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
 	{name: "sim/internal/coverage", ours: ofSim("timing view"), std: simStd},
 	{name: "sim/internal/tape", ours: ofSim(""), std: simStd},
-	{name: "sim/internal/chatmodel", ours: ofSim("describe coverage") + "core/checksum", std: simStd},
+	{name: "sim/internal/chatmodel", ours: ofSim("describe coverage") + "core/checksum", std: simStd, tests: examples},
 	{name: "sim/internal/crowd", ours: ofSim("chatmodel"), std: simStd},
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
@@ -90,6 +91,7 @@ var rooms = []room{
 
 	// What people type, paste and save, for both programs and the page.
 	{name: "internal/emoji", modules: "github.com/kyokomi/emoji"},
+	{name: examples},
 
 	{name: "realnet/loopback"},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
@@ -136,7 +138,7 @@ var rooms = []room{
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
-	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + chromedp + " " + websocket},
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat realnet realnet/realnettest " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/diary realnet/realnettest " + websocket},
 
@@ -153,8 +155,9 @@ var rooms = []room{
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
-	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe") + "core/chat core/replica linearizability realnet/client",
-		tests: "core/session"},
+	{name: "cmd/parley/internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
+	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "core/chat core/replica internal/emoji linearizability realnet/client",
+		tests: "core/session " + examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
@@ -201,7 +204,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/realnettest sim/internal/simtest " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {

@@ -143,6 +143,7 @@ type room struct {
 	servers *servers
 	dir     string
 	ada     *sitter
+	flags   []string // ada's
 }
 
 func newRoom(t *testing.T, open bool) *room {
@@ -172,7 +173,7 @@ func (r *room) bob(args ...string) string {
 func (r *room) enter() {
 	r.Helper()
 	r.bob("signup", "bob")
-	r.ada = sit(r.T, filepath.Join(r.dir, "ada"), r.servers.addresses())
+	r.ada = sit(r.T, filepath.Join(r.dir, "ada"), r.servers.addresses(), r.flags...)
 	r.ada.see(askDoor)
 	r.ada.press("1|ada\r")
 	want := "1|ada\r\n" + render.SignupDone + "\r\n" + commands + "\r\n"
@@ -332,6 +333,21 @@ func TestT14TerminalHostileText(t *testing.T) {
 	r.bob("send", "ada", "\x1b[2J\x1b]0;title\x07\u009b31m\u202e\r\x08\x1b[?2004h")
 	r.want("a hostile message", r.ada.see("[@bob] "),
 		"\r\x1b[J15:04 "+`R[bob] \x1b[2J\x1b]0;title\x07\u009b31m\u202e\x0d\x08\x1b[?2004h`+"\r\n[@bob] ")
+}
+
+// At a terminal with colours, the texts of others and one's own are formatted. A pipe gets them as they were typed.
+func TestTerminalFormatsTexts(t *testing.T) {
+	r := newRoom(t, true)
+	r.flags = []string{"--color", "always"}
+	r.enter()
+	r.bob("send", "ada", "*hi* :tada:")
+	r.ada.see("] \x1b[1mhi\x1b[0m 🎉\r\n")
+	r.ada.see("[@bob] ")
+	r.ada.press("_so_\r")
+	r.ada.see("S[bob] \x1b[3mso\x1b[0m\r\n")
+	if got := r.bob("read"); got != "R[ada] _so_\n" {
+		t.Errorf("bob got %q", got)
+	}
 }
 
 // Pasting several lines asks once and sends one message.

@@ -31,6 +31,18 @@ type twinSaid struct {
 	author, body   string
 	time           int64
 	notice, unsent bool
+	teams          bool // it was said at level 7
+}
+
+// The texts that the twin knows. In the second list, the name is in code or in a link.
+var (
+	twinProse    = []string{"@%s", "@%s", "` @%s", "`x` @%s", "https://a.example @%s", "[@%s]"}
+	twinVerbatim = []string{"`@%s`", "```\n@%s```", "https://a.example/@%s", "[@%s](https://a.example)"}
+)
+
+func (said twinSaid) mentions(who string) bool {
+	form := strings.Replace(said.body, "@"+who, "@%s", 1)
+	return slices.Contains(twinProse, form) || !said.teams && slices.Contains(twinVerbatim, form)
 }
 
 type twinMember struct {
@@ -123,7 +135,7 @@ func (tw *roomTwin) apply(at Stamp, who string, cmd Command) Code {
 		if n := int(c.ReplyTo); n != 0 && (n < r.first(who) || n > len(r.said)) {
 			return NoSuchMessage
 		}
-		tw.say(r, twinSaid{author: who, body: c.Body, time: at.Time})
+		tw.say(r, twinSaid{author: who, body: c.Body, time: at.Time, teams: tw.teams})
 	case Edit:
 		return tw.revise(at, r, who, int(c.Seq), false)
 	case Unsend:
@@ -270,7 +282,7 @@ func (r *twinRoom) summary(who string) Summary {
 	for i := m.read; i < len(r.said); i++ {
 		said := r.said[i]
 		sum.Unread += bit(said.author != who || i < m.joined && !m.counted)
-		sum.Mentions += bit(said.author != who && i >= m.joined && said.body == "@"+who && !said.unsent)
+		sum.Mentions += bit(said.author != who && i >= m.joined && said.mentions(who) && !said.unsent)
 	}
 	return sum
 }
@@ -287,7 +299,8 @@ func randomRoomCommand(s *State, draw func(n int) int) Command {
 	}
 	switch draw(10) {
 	case 0, 1, 2:
-		return Send{To: in.Name, Body: "@" + user, ReplyTo: seq * bit(draw(4) == 0)}
+		forms := slices.Concat(twinProse, twinVerbatim)
+		return Send{To: in.Name, Body: fmt.Sprintf(forms[(int(seq)+len(s.rooms.all))%len(forms)], user), ReplyTo: seq * bit(draw(4) == 0)}
 	case 3:
 		return Edit{In: in, Seq: seq, Body: "edited"}
 	case 4:

@@ -163,38 +163,9 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 	out.Reader = a.uid
 }
 
-// mentioned gives the names behind '@' in a body. A name may end in a full stop, and so may a sentence: both are given.
-func mentioned(body string) func(yield func(string) bool) {
-	return func(yield func(string) bool) {
-		for at := range len(body) {
-			if body[at] != '@' || at > 0 && alphanumeric(body[at-1]) {
-				continue
-			}
-			end := at + 1
-			for end < len(body) && (alphanumeric(body[end]) || strings.IndexByte(".-_", body[end]) >= 0) {
-				end++
-			}
-			name := body[at+1 : end]
-			if short := strings.TrimRight(name, ".-_"); short != "" && (!yield(name) || short != name && !yield(short)) {
-				return
-			}
-		}
-	}
-}
-
-// Mentions says whether a body mentions the account of that name.
-func Mentions(body, name string) bool {
-	for other := range mentioned(body) {
-		if fold(other) == fold(name) {
-			return true
-		}
-	}
-	return false
-}
-
 // mention counts the room's last message for the members that it names.
 func (s *State) mention(at Stamp, r *room, from *account, body string) {
-	for _, m := range s.named(r, from, body) {
+	for _, m := range s.named(at, r, from, body) {
 		if !m.account.blocks(from) {
 			s.setMention(at, m, r.thread.last, true)
 		}
@@ -203,7 +174,7 @@ func (s *State) mention(at Stamp, r *room, from *account, body string) {
 
 // reviseMentions counts a message whose text has changed for the members that it names, and for no others.
 func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message) {
-	named := s.named(r, from, msg.Body)
+	named := s.named(at, r, from, msg.Body)
 	for _, m := range r.members {
 		if lookup(named, m.account.uid, compareMember) == nil {
 			s.setMention(at, m, msg.Seq, false)
@@ -214,8 +185,8 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message) {
 }
 
 // named gives the other members that a body mentions, by uid.
-func (s *State) named(r *room, from *account, body string) (list []*membership) {
-	for name := range mentioned(body) {
+func (s *State) named(at Stamp, r *room, from *account, body string) (list []*membership) {
+	for name := range mentioned(body, at.Level) {
 		if a := s.recipient(name); a != nil && a != from && r.member(a) != nil && lookup(list, a.uid, compareMember) == nil {
 			list = insert(list, r.member(a), a.uid, compareMember)
 		}

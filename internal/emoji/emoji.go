@@ -6,8 +6,10 @@
 package emoji
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -56,8 +58,15 @@ var theTable = sync.OnceValue(func() table {
 
 func bare(emoji string) string { return strings.ReplaceAll(emoji, asPicture, "") }
 
-// Named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/emoji.js does the same.
-func Named(name string, tone int) string {
+// Typed gives the emoji of :name: or :name::skin-tone-N:, or the same text if there is none.
+func Typed(text string) string {
+	name, number, _ := strings.Cut(strings.Trim(text, ":"), "::skin-tone-")
+	tone, _ := strconv.Atoi(number)
+	return cmp.Or(named(name, tone), text)
+}
+
+// named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:. page/emoji.js does the same.
+func named(name string, tone int) string {
 	t := theTable()
 	emoji := t.byName[name]
 	if emoji == "" || tone == 0 {

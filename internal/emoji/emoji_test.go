@@ -14,7 +14,7 @@ func TestSlackNames(t *testing.T) {
 		{"+1", 2, "👍🏻"}, {"v", 6, "✌🏿"}, {"woman-shrugging", 4, "🤷🏽\u200d♀\ufe0f"}, {"heart_hands", 3, "🫶🏼"}, {"flag-de", 2, "🇩🇪🏻"},
 		{"", 0, ""}, {"nothing", 3, ""}, {"Cancer", 0, ""}, {"wave_tone3", 0, ""},
 	} {
-		if got := Named(c.name, c.tone); got != c.want {
+		if got := named(c.name, c.tone); got != c.want {
 			t.Errorf("%s with tone %d is %+q, want %+q", c.name, c.tone, got, c.want)
 		}
 	}

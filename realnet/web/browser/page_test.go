@@ -139,7 +139,7 @@ func TestMarkupStaysText(t *testing.T) {
 	for _, css := range []string{"a.quote", "blockquote", "code", "pre"} {
 		asText(css)
 	}
-	ada.sees(".body", "**so** [a](javascript:alert(3))")
+	ada.sees(".body", "so [a](javascript:alert(3))")
 	ada.until("all('.body a').map((a) => a.href + ' ' + a.rel).join() === 'https://a.example/?b=c noopener noreferrer'")
 	if _, err := evaluate[string](ada, "document.body.innerHTML = 'x'"); !regexp.MustCompile("TrustedHTML|Sink type mismatch").MatchString(fmt.Sprint(err)) {
 		t.Errorf("a script can write markup: %v", err)

@@ -168,29 +168,6 @@ func TestDialogsAnswerWhileOffline(t *testing.T) {
 	ada.until("texts('.rows small').join() === 'owner,owner'")
 }
 
-// A link ends where a reader thinks that it ends. Here it stands between ⟦ and ⟧.
-func TestEndsOfLinks(t *testing.T) {
-	onlyWithAll(t)
-	ada := open(t, startCluster(t, 1).url)
-	ada.sees("h1", "Create")
-	for _, want := range []string{
-		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page", "*⟦https://a.example/x⟧*",
-		"(⟦https://a.example/x⟧), so", "(⟦https://a.example/A_(b)⟧).", "⟦https://a.example/x⟧(see there)", "{⟦https://a.example/?a[]=1⟧}",
-		"[⟦https://a.example⟧](⟦https://b.example⟧)", "⟦https://a.example/x⟧,⟦https://b.example/1,2⟧", "⟦http://[::1]:80/x_-⟧;",
-		"“⟦https://a.example/x⟧”", "«⟦https://a.example/x⟧»", "⟦https://a.example/x⟧—so", "⟦https://a.example/x⟧👍", "⟦https://a.example/Bose–Einstein⟧",
-		"⟦https://a.example/Köln⟧.", "⟦https://a.example/x⟧، ثم", "⟦https://a.example/مصر⟧؟", "⟦https://a.example/x⟧।", "⟦https://a.example/x⟧\u202eabc",
-		"请看⟦https://a.example/x⟧，然后⟦https://b.example⟧。", "（⟦https://a.example/x⟧）です", "「⟦https://a.example/東京タワー⟧」", "⟦https://a.example/12⟧を見て",
-		"⟦https://a.example/⟧を見て", "⟦https://a.example⟧에서", "ดู⟦https://a.example/x⟧นะ", "⟦https://a.example/x⟧,然后", "⟦https://例え.example/?q=東京2020大会⟧！",
-		"https://", "https://…", "xhttps://a.example", "https://a.example:port/",
-	} {
-		got := value[string](ada, `[...(await import('/text.js')).renderText($[0])[0].childNodes].map((n) => (n.href ? '⟦' + n.text + '⟧' : n.data)).join('')`,
-			strings.NewReplacer("⟦", "", "⟧", "").Replace(want))
-		if got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}
-
 // Each line, quote and topic has its own direction, and turns nothing around that stands beside it.
 func TestDirectionsStayInTheirTexts(t *testing.T) {
 	onlyWithAll(t)

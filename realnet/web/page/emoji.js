@@ -15,7 +15,7 @@ export const loadEmoji = () => loading ??= fetchTable('default').catch(() => fet
   for (const [emoji, names] of Object.entries(table.names)) for (const name of names.split(' ')) byName.set(name, emoji);
 }).catch(() => { loading = null; });
 
-/** emojiNamed follows emoji.Named. @param {string} name */
+/** emojiNamed follows internal/emoji. @param {string} name */
 export function emojiNamed(name, tone = 0) {
   const emoji = byName.get(name) ?? '';
   if (!emoji || !tone) return emoji;

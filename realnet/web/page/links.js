@@ -1,38 +1,41 @@
-// Where a link in a text ends: where a reader thinks that it does.
+// Where a link in a text ends: where a reader thinks that it does. cmd/parley/internal/markup/links.go explains the rules.
 
 /** @type {Record<string, string | undefined>} */
 const CLOSERS = { '(': ')', '[': ']', '{': '}' };
-
-// A link ends at any invisible character, so it leads where it says. Beyond ASCII, all punctuation and symbols end it.
-const ENDS = /[\s<>"`\p{C}]|(?!\p{ASCII})[\p{P}\p{S}]/u;
-// Titles have these marks within words: /wiki/Bose–Einstein.
+const ENDS = /[^!-~\p{L}\p{M}\p{N}]|[<>"`]/u;
 const WITHIN_WORD = /^[\p{L}\p{N}][–’·・][\p{L}\p{N}]$/u;
-// In these scripts, the sentence goes on without a space.
-const UNSPACED = /[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}\p{sc=Tibt}\uff00-\uffef]/u;
-// They belong to the link where they begin a part of it: /wiki/東京, ?q=東京. No word begins with を.
-const BEGINS_PART = /(?:[/=#_+:-]|_\(|\/www\.)[^を]$/u;
+const UNSPACED = /(?=[\p{L}\p{N}])[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3000-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff00-\uffef\u{20000}-\u{3ffff}]/u;
+const BEGINS_PART = /(?:[/=#_+:-]|_\(|(?:^|\/)www\.)[^を]$/u;
 const NOT_IN_HOST = /[,;!'*|(]/;
-const MAX_OPEN = 3; // brackets. Else each link of https://a/(https://a/(… would be read to the text's end
+const HOST = /^(?:[^/?#\\@]*@)?(?:\[[\da-fA-F:.]+\]|[\p{L}\p{N}][^/?#\\@:[\]]*)(?::\d*)?(?:[/?#]|$)/u;
+const MAX_OPEN = 3;
 const TRAILING = ".,;:!?'*|~";
 
+/** @param {string} link */
+const hasHost = (link) => HOST.test(link.replace(/^(?:https?:\/\/|www\.|mailto:)/i, ''));
+
+/** isLink checks the url of [label](url). @param {string} url */
+export const isLink = (url) => !ENDS.test(url.replace(/[–’·・]/g, '')) && hasHost(url);
+
 /**
- * linkAt gives the link that begins at start with http:// or https://. It is empty if that is no address.
+ * linkAt gives the link that begins at start with http://, https:// or www. It is empty if that is no address.
  * @param {string} text @param {number} start
  */
 export function linkAt(text, start) {
   /** @type {number[]} where the brackets stand that are still open */
   const open = [];
-  let end = text.indexOf('//', start) + 2;
+  const host = /w/i.test(text[start]) ? start + 4 : text.indexOf('//', start) + 2;
+  let end = host;
   let inHost = true;
   let unspaced = false;
   for (const c of text.slice(end)) {
     if (ENDS.test(c) && !WITHIN_WORD.test(text.slice(end - 1, end + 2))) break;
     if (inHost && '/?#'.includes(c)) {
-      if (!isAddress(text.slice(start, end))) break;
+      if (!hasHost(text.slice(start, end))) break;
       inHost = false;
     }
     if ((inHost && NOT_IN_HOST.test(c)) || /^[,;|]https?:/i.test(text.slice(end, end + 7))) break;
-    if (!unspaced && /\p{L}|\p{N}/u.test(c) && UNSPACED.test(c)) {
+    if (!unspaced && UNSPACED.test(c)) {
       if (!BEGINS_PART.test(text.slice(Math.max(start, end - 5), end) + c)) break;
       unspaced = true;
     }
@@ -45,16 +48,7 @@ export function linkAt(text, start) {
     end += c.length;
   }
   end = open[0] ?? end;
-  while (TRAILING.includes(text[end - 1])) end--;
+  while (end > host && TRAILING.includes(text[end - 1])) end--;
   const link = text.slice(start, end);
-  return isAddress(link) ? link : '';
-}
-
-/** @param {string} text */
-function isAddress(text) {
-  try {
-    return Boolean(new URL(text));
-  } catch {
-    return false;
-  }
+  return hasHost(link) ? link : '';
 }

@@ -5,7 +5,7 @@
 import { isWritable, linkTo } from './conversations.js';
 import { avatar, button, el, fill } from './dom.js';
 import { isRoom, state } from './state.js';
-import { beginning, clock, dateAndTime, day, mentions, renderExcerpt, renderText } from './text.js';
+import { beginning, clock, dateAndTime, day, mentions, renderExcerpt, renderPlain, renderText } from './text.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
@@ -66,7 +66,7 @@ export function renderRow(row, id, act) {
     if (row.fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
     fill(message, !follows && avatar(row.fromServers ? '✓!'[Number(isWarning)] : name), el('header', el(follows ? 'b.unseen' : 'b', name), ' ', time),
       row.isReply && body && renderQuote(row.quote),
-      body ? el('div.body', renderText(body)) : el('p.notice', 'This message was taken back.'),
+      body ? renderText(body) : el('p.notice', 'This message was taken back.'),
       isWarning && state.me.admin && el('a', { href: '#/admin/cluster' }, 'Look at the cluster'),
       row.edited && body && el('small', 'edited'),
       el('div.actions', row.actions.map((action) => button(LABELS[action], () => act(action), '.quiet'))));
@@ -84,5 +84,5 @@ function renderNotice(body) {
 function renderQuote(quote) {
   if (!quote) return el('p.quote', 'In reply to an earlier message');
   return el('a.quote', { href: quote.href }, el('span.unseen', 'In reply to '), el('b', quote.name), ' ',
-    renderExcerpt(quote.body || 'This message was taken back.'));
+    renderPlain(quote.body || 'This message was taken back.'));
 }

@@ -1,49 +1,90 @@
-// How texts and times are shown. A message has links, `code`, code blocks and quotes; nothing else is interpreted.
+// How texts and times are shown.
 
 import { el } from './dom.js';
-import { linkAt } from './links.js';
+import { emojiNamed, loadEmoji } from './emoji.js';
+/** @import { Span } from './markup.js' */
+import { parse } from './markup.js';
+
+export { mentions } from './markup.js';
 
 const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc]/;
+const MAX_ELEMENTS = 2000; // of one text; 20,000 take a browser a second
 
-/** @param {string} text */
+/**
+ * renderText uses neither dir=auto nor normalize(): with thousands of children they take a browser quadratic time.
+ * @param {string} text
+ */
 export function renderText(text) {
-  const lines = text.split(/\r?\n/);
-  /** @param {string} line */
-  const isQuote = (line) => /^>( |$)/.test(line);
-  const lastFence = lines.lastIndexOf('```');
-  /** @param {number} i */
-  const opensBlock = (i) => i < lastFence && /^```[\w+-]*$/.test(lines[i]);
-  const blocks = [];
-  for (let i = 0, end; i < lines.length; i = end) {
-    if (opensBlock(i)) {
-      end = lines.indexOf('```', i + 1) + 1;
-      blocks.push(el('pre', lines.slice(i + 1, end - 1).join('\n')));
+  const lines = parse(text);
+  const parts = lines.flatMap((line) => [line, ...line.spans]).filter((part) => part.kind !== 'text' || ('style' in part && part.style));
+  if (parts.length > MAX_ELEMENTS) return el('div.body', el('p', text));
+  const body = el('div.body');
+  /** @type {HTMLElement} */
+  let parent = body;
+  let plain = ''; // not yet in parent
+  let gap = '\n'; // empty lines show only within a paragraph
+  const flush = () => { if (plain) parent.append(plain); plain = ''; };
+  for (const { kind, marker, spans } of lines) {
+    if (kind === 'text' && spans.every((span) => !span.text.trim())) {
+      gap += '\n';
       continue;
     }
-    const quote = isQuote(lines[i]);
-    for (end = i + 1; end < lines.length && !opensBlock(end) && isQuote(lines[end]) === quote;) end++;
-    const part = lines.slice(i, end).map((line) => (quote ? line.slice(2) : line));
-    blocks.push(el(quote ? 'blockquote' : 'p', { dir: 'auto' }, renderInline(part.join('\n'))));
+    const number = parseInt(marker, 10);
+    const tag = kind === 'code' ? 'pre' : kind === 'quote' ? 'blockquote' : kind === 'text' ? 'p' : number >= 0 ? 'ol' : 'ul';
+    if (body.lastElementChild?.localName !== tag || tag === 'pre' || (tag !== 'p' && gap !== '\n')) {
+      flush();
+      parent = body.appendChild(el(tag, { dir: directionOf(spans) }));
+    } else if (kind !== 'item') plain += gap;
+    if (kind === 'item') {
+      flush();
+      parent = el('li', { className: `in${Math.min(Math.ceil(marker.search(/\S/) / 4), 2)}`, ...number >= 0 && { value: number } });
+      body.lastElementChild?.append(parent);
+    } else if (marker) parent.dataset.language = marker;
+    for (const node of spans.map((span) => (tag === 'pre' ? span.text : styled(span)))) {
+      if (typeof node === 'string') plain += node;
+      else {
+        flush();
+        parent.append(node);
+      }
+    }
+    gap = '\n';
   }
-  return blocks;
+  flush();
+  return body;
 }
 
-/** @param {string} text */
-function renderInline(text) {
-  const starts = /`[^`\n]+`|(?<![a-z0-9])https?:\/\/(?=[\p{L}\p{N}[])/giu;
-  const plain = RIGHT_TO_LEFT.test(text) ? isolateNames : String;
-  const parts = [];
-  let done = 0;
-  for (let found; (found = starts.exec(text));) {
-    const isCode = found[0].startsWith('`');
-    const source = isCode ? found[0] : linkAt(text, found.index);
-    if (!source) continue;
-    parts.push(plain(text.slice(done, found.index)), isCode ? el('code', { dir: 'ltr' }, source.slice(1, -1))
-      : el('a', { href: source, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, source));
-    done = starts.lastIndex = found.index + source.length;
-  }
-  return [parts, plain(text.slice(done))];
+/** @param {Span[]} spans */
+const directionOf = (spans) => (RIGHT_TO_LEFT.test(spans.map((span) => (span.kind === 'text' ? span.text : '')).join('').match(/\p{L}/u)?.[0] ?? '') ? 'rtl' : 'ltr');
+
+/** @param {Span} span */
+const styled = (span) => /** @type {const} */ (['b', 'i', 's']).reduce((node, tag, i) => (span.style >> i & 1 ? el(tag, node) : node), renderSpan(span));
+
+/** @param {Span} span @returns {Node | string} */
+function renderSpan({ kind, text, target }) {
+  if (kind === 'code') return el('code', { dir: 'ltr' }, text);
+  if (kind === 'name') return el('a.named', { href: `#/to/${text.replace('@', '')}`, dir: 'ltr' }, text);
+  if (kind === 'emoji') return renderEmoji(text);
+  if (!target) return text;
+  const link = el('a', { href: target, target: '_blank', rel: 'noopener noreferrer', dir: 'ltr' }, kind === 'link' ? text : el('bdi', text));
+  if (kind === 'link') return link;
+  link.title = target;
+  return el('span', link, ' ', el('small', { dir: 'ltr' }, `(${link.host || target})`));
 }
+
+/** renderEmoji shows the name until the table has arrived. @param {string} typed */
+function renderEmoji(typed) {
+  const [, name, , tone] = typed.split(':');
+  const node = el('span', typed);
+  loadEmoji().then(() => {
+    const emoji = emojiNamed(name, Number(tone?.at(-1) ?? 0));
+    if (emoji) Object.assign(node, { textContent: emoji, title: typed, className: 'emoji' });
+  });
+  return node;
+}
+
+/** renderPlain shows a message in one line, without styles or links. @param {string} text */
+export const renderPlain = (text) => el('bdi', parse(text).map(({ spans }, i) => [i > 0 && ' ',
+  spans.map((span) => (span.kind === 'emoji' ? renderEmoji(span.text) : isolateNames(span.text)))]));
 
 /**
  * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left. Nor do they decide its direction.
@@ -58,14 +99,6 @@ export const renderExcerpt = (text) => el('bdi', RIGHT_TO_LEFT.test(text) ? isol
 
 /** beginning gives the first 200 characters of a text, and cuts none in two. @param {string} text */
 export const beginning = (text) => [...text.slice(0, 400)].slice(0, 200).join('');
-
-/**
- * mentions follows chat.Mentions.
- * @param {string} text @param {string} name
- */
-export function mentions(text, name) {
-  return new RegExp(`(^|[^a-z0-9])@${name.replaceAll('.', '\\.')}[._-]*(?![\\w.-])`, 'i').test(text);
-}
 
 /** @param {number} n @param {string} one */
 export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n === 1 ? one : many}`;

@@ -105,9 +105,9 @@ func (member *Membership) suffices(counted chat.OwnCount, seq uint64) bool {
 
 // countMentions counts a message for the members whom its text names, and for no others.
 func (m *Model) countMentions(v *Conversation, by *Account, seq uint64, body string) {
-	kept, names := keptMentions, mentioned(body)
+	kept, names := keptMentions, mentioned(prose(body))
 	if m.at.Level < chat.Teams {
-		kept = keptOwn
+		kept, names = keptOwn, mentioned(body)
 	}
 	for _, member := range v.Members {
 		named := member.Account != by && slices.Contains(names, member.Account.key)

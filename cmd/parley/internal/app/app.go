@@ -121,7 +121,9 @@ func (a *App) Painter() render.Painter {
 	terminal := ok && term.IsTerminal(int(out.Fd()))
 	p := render.NewPainter(a.Settings.color, terminal, a.Getenv)
 	p.Flags = a.Settings.givenFlags(true)
-	p.Quotes = terminal && !a.Settings.Plain && !a.Settings.JSON
+	if terminal && !a.Settings.Plain && !a.Settings.JSON {
+		return p.ForPeople()
+	}
 	return p
 }
 

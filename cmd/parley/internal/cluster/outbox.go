@@ -66,7 +66,7 @@ func (s *Session) ShowSent(to, body string, r replica.Reply) {
 	if news := s.Painter().Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
 		s.Note("%s", news)
 	}
-	line := "S[" + s.Painter().Name(render.NameIn(to, &r)) + "] " + safe.Text(body)
+	line := s.Painter().Sent(render.NameIn(to, &r), body)
 	if s.Settings.Quiet {
 		line = ""
 	}

@@ -1,6 +1,13 @@
 package editor
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// itemOrQuote is the beginning of a line whose further rows are indented as its first one is.
+var itemOrQuote = regexp.MustCompile(`^ +(?:•|│|\d\d?\.) `)
 
 // Wrap breaks lines that are wider than a terminal at their spaces; the rows below the first are indented
 // by hang columns. Text without spaces breaks anywhere, but for links: the terminal breaks those, and they stay
@@ -12,10 +19,22 @@ func Wrap(text string, width, hang int) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		if printed(line) > width {
-			lines[i] = wrapLine(line, width, "\n"+strings.Repeat(" ", hang))
+			lines[i] = wrapLine(line, width, "\n"+indent(line, width, hang))
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// indent is what stands before the further rows of a line. A quote keeps its bar.
+func indent(line string, width, hang int) string {
+	switch start := itemOrQuote.FindString(line); {
+	case start == "" || printed(start) > width/2:
+		return strings.Repeat(" ", hang)
+	case strings.HasSuffix(start, "│ "):
+		return start
+	default:
+		return strings.Repeat(" ", printed(start))
+	}
 }
 
 func wrapLine(line string, width int, turn string) string {
@@ -27,9 +46,9 @@ func wrapLine(line string, width int, turn string) string {
 		n := printed(word)
 		switch {
 		case blank == "":
-		case column+len(blank)+n > width && len(turn)-1+n <= width:
+		case column+len(blank)+n > width && turned(turn)+n <= width:
 			b.WriteString(turn)
-			column = len(turn) - 1
+			column = turned(turn)
 		default:
 			b.WriteString(blank)
 			column += len(blank)
@@ -47,6 +66,9 @@ func wrapLine(line string, width int, turn string) string {
 	return b.String()
 }
 
+// turned is the column after a newline and its indentation.
+func turned(turn string) int { return utf8.RuneCountInString(turn) - 1 }
+
 // breakWord writes a word that is too long for a row, and returns the column after it.
 func breakWord(b *strings.Builder, word string, column, width int, turn string) int {
 	for word != "" {
@@ -57,7 +79,7 @@ func breakWord(b *strings.Builder, word string, column, width int, turn string) 
 		n := printed(word[:end])
 		if column+n > width {
 			b.WriteString(turn)
-			column = len(turn) - 1
+			column = turned(turn)
 		}
 		b.WriteString(word[:end])
 		column, word = column+n, word[end:]

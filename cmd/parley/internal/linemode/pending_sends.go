@@ -245,5 +245,5 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 
 // sendLine is a message that line mode sends.
 func sendLine(p render.Painter, l pendingSend) string {
-	return p.Sent(l.to, "") + render.InReplyTo(l.replyTo, l.quote) + safe.Text(l.body)
+	return p.Sent(l.to, "") + p.InReplyTo(l.replyTo, l.quote) + p.Text(l.body)
 }

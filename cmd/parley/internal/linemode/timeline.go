@@ -48,7 +48,7 @@ func (d *Dialogue) line(e *event.Event) []Action {
 // own paints one's own messages. At a terminal only others have colours, so that one sees who speaks.
 func (d *Dialogue) own() render.Painter {
 	if d.terminal {
-		return render.Painter{Quotes: true}
+		return d.paint.ForPeople().WithoutNameColours()
 	}
 	return d.paint
 }

@@ -1,7 +1,9 @@
 package render
 
 import (
+	"cmp"
 	"hash/fnv"
+	"strings"
 
 	"parley/cmd/parley/internal/safe"
 )
@@ -9,9 +11,11 @@ import (
 // Painter colours names, or does not. The zero value does not. Colour repeats what the text says
 // already; nothing is told by colour alone.
 type Painter struct {
-	on     bool
-	Quotes bool   // direct replies show their quote too; scripts get only the text
-	Flags  string // for a command that a line names, each with a space before it
+	on      bool
+	able    bool   // the output is a terminal that shows attributes and all of Unicode
+	formats bool   // texts are formatted, and not shown as typed
+	Quotes  bool   // direct replies show their quote too; scripts get only the text
+	Flags   string // for a command that a line names, each with a space before it
 }
 
 // Name gives a name its colour, the same every time: a stable hash, so that a person learns it.
@@ -35,11 +39,19 @@ func (p Painter) bold(s string) string {
 
 // NewPainter decides by --color, and under auto by what stdout is and what the environment asks.
 func NewPainter(mode string, terminal bool, getenv func(string) string) Painter {
-	switch mode {
-	case "always":
-		return Painter{on: true}
-	case "never":
-		return Painter{}
-	}
-	return Painter{on: terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"}
+	on := mode == "always" || mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
+	_, charset, _ := strings.Cut(strings.ToLower(cmp.Or(getenv("LC_ALL"), getenv("LC_CTYPE"), getenv("LANG"))), ".")
+	return Painter{on: on, able: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
+}
+
+// ForPeople is for output that no program reads: it has quotes, and formatting if the terminal can show it.
+func (p Painter) ForPeople() Painter {
+	p.Quotes, p.formats = true, p.able
+	return p
+}
+
+// WithoutNameColours leaves names plain, and formats texts as before.
+func (p Painter) WithoutNameColours() Painter {
+	p.on = false
+	return p
 }

@@ -30,7 +30,7 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Kind == event.KindEdit && e.Unsent():
 		return fmt.Sprintf("-- %s: %s took back message %d", safe.Text(format.Address(e.Peer())), p.Name(e.Author()), e.Seq)
 	case e.Kind == event.KindEdit:
-		return fmt.Sprintf("-- %s: %s edited message %d: %s", safe.Text(format.Address(e.Peer())), p.Name(e.Author()), e.Seq, safe.Text(e.Body))
+		return fmt.Sprintf("-- %s: %s edited message %d: %s", safe.Text(format.Address(e.Peer())), p.Name(e.Author()), e.Seq, p.Text(e.Body))
 	case e.Notice:
 		return fmt.Sprintf("-- %s: %s %s", safe.Text(e.Peer()), p.Name(e.Author()), safe.Text(e.Body))
 	case e.Mine():
@@ -46,12 +46,9 @@ func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(taken back)"
 	}
-	text := safe.Text(e.Body)
-	if e.Mention {
-		text = p.bold(text)
-	}
+	text := p.text(e.Body, e.Mention)
 	if p.Quotes || e.InRoom() {
-		text = InReplyTo(e.ReplyTo, e.Quote) + text
+		text = p.InReplyTo(e.ReplyTo, e.Quote) + text
 	}
 	if e.Edited {
 		text += " (edited)"
@@ -59,13 +56,14 @@ func (p Painter) body(e *event.Event) string {
 	return text
 }
 
-// OneLine is Line for programs that read lines: a body's newlines are shown as \n.
+// OneLine is Line for programs that read lines: a body is as typed, and its newlines are shown as \n.
 func (p Painter) OneLine(e *event.Event) string {
+	p.formats = false
 	return strings.ReplaceAll(p.Line(e), safe.Continuation, `\n`)
 }
 
 // Sent is one's own message.
-func (p Painter) Sent(to, body string) string { return "S[" + p.Name(to) + "] " + safe.Text(body) }
+func (p Painter) Sent(to, body string) string { return "S[" + p.Name(to) + "] " + p.Text(body) }
 
 // Warning says what is to be known of an event beside what it says; mostly nothing.
 func (p Painter) Warning(e *event.Event) string {
@@ -119,7 +117,7 @@ func (p Painter) HistoryLine(e *event.Event) string {
 const quoteRunes = 40
 
 // InReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read.
-func InReplyTo(seq uint64, q *event.Quote) string {
+func (p Painter) InReplyTo(seq uint64, q *event.Quote) string {
 	switch {
 	case seq == 0:
 		return ""
@@ -128,7 +126,7 @@ func InReplyTo(seq uint64, q *event.Quote) string {
 	case q.Body == "":
 		return fmt.Sprintf("(re %s, taken back) ", safe.Text(q.From))
 	}
-	return fmt.Sprintf(`(re %s: "%s") `, safe.Text(q.From), safe.Line(q.Body, quoteRunes))
+	return fmt.Sprintf(`(re %s: "%s") `, safe.Text(q.From), safe.Line(p.excerpt(q.Body), quoteRunes))
 }
 
 // NameIn is the name of the account that a command named: as it spells it itself, if the servers know that.

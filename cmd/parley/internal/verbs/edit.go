@@ -16,7 +16,6 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -127,7 +126,7 @@ func revise(name string, seq uint64, body string) cluster.Job {
 			seq, in.ID = e.Seq, e.Conversation
 		}
 		var cmd chat.Command = chat.Edit{In: in, Seq: seq, Body: body}
-		state, text := "edited", "is now: "+safe.Text(body)
+		state, text := "edited", "is now: "+s.Painter().Text(body)
 		if body == "" {
 			cmd, state, text = chat.Unsend{In: in, Seq: seq}, "unsent", "is taken back."
 		}

@@ -1,0 +1,226 @@
+// Package markup finds the formatting in a message: styles, lists, quotes, code, links, names and emoji. docs/formatting.md is the
+// manual. The page has the same parser in markup.js, and FuzzPageAgrees compares the two.
+//
+// A text is read in two layers. The outer one finds the pieces that decide who is mentioned: code, links and @names. It must agree
+// with core/chat/mention.go, and so knows only ASCII. The inner one reads the prose between the pieces, and may ask Unicode.
+//
+// Parsing takes linear time, because no search passes the place where the next search of its kind would begin.
+package markup
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Line is one line of a message, or a whole code block.
+type Line struct {
+	Kind   Kind   // Text, Quote, Item or Code
+	Marker string // of an Item: its indentation and its bullet or number, as typed. Of Code: its language, if any
+	Spans  []Span
+}
+
+// Span is a part of a line. Its Text is empty where a mark opened a style.
+type Span struct {
+	Kind   Kind // Text, Code, Link, Label, Name or Emoji
+	Text   string
+	Target string // where a Link or a Label leads: an http, https or mailto URL
+	Style  Style
+}
+
+// Kind says what a line or a span is.
+type Kind string
+
+// The kinds have the names that markup.js gives them.
+const (
+	Text  Kind = "text"
+	Quote Kind = "quote"
+	Item  Kind = "item"
+	Code  Kind = "code"
+	Link  Kind = "link"  // an address that stands for itself
+	Label Kind = "label" // the text of [text](url)
+	Name  Kind = "name"  // @ada or #ops; it need not exist
+	Emoji Kind = "emoji" // :wave: or :wave::skin-tone-3:; it need not exist
+)
+
+// Style is a set of the styles below.
+type Style int
+
+// The styles.
+const (
+	Bold Style = 1 << iota
+	Italic
+	Struck
+)
+
+type parser struct {
+	text  string // it begins with a newline, so that the first line begins as all others do
+	done  int    // how much of text is in lines
+	lines []Line
+	open  map[string]int // the marks that have opened a style in the last line, and their spans
+}
+
+// Parse gives the lines of a message. A line that is interrupted by a code block becomes two, which may be empty.
+func Parse(typed string) []Line {
+	p := &parser{text: "\n" + strings.ReplaceAll(typed, "\r\n", "\n"), open: map[string]int{}}
+	for at := 1; at < len(p.text); {
+		at += p.piece(at)
+	}
+	p.prose(len(p.text))
+	return p.lines
+}
+
+var (
+	labelled = regexp.MustCompile(`^\[([^\[\]\n]+)\]\(((?:[hH][tT][tT][pP][sS]?://|[mM][aA][iI][lL][tT][oO]:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
+	language = regexp.MustCompile(`^([\w+-]+)\n(?s:.)`)
+)
+
+// piece adds the piece that begins at at, if there is one, and the prose before it. It returns how far to go on.
+func (p *parser) piece(at int) int {
+	rest, before := p.text[at:], p.text[at-1]
+	switch {
+	case rest[0] == '`':
+		return p.code(at)
+	case rest[0] == '[':
+		return p.label(at)
+	case isAlphanumeric(before):
+	case rest[0] == '@':
+		word := nameCharacters(rest[1:])
+		if word != "" {
+			p.prose(at)
+		}
+		if word != "" && isAlphanumeric(word[0]) {
+			p.add(Name, "@"+strings.TrimRight(word, "._-"))
+		}
+		return 1 + len(word)
+	case scheme(rest) > 0 || hasPrefix(rest, "www.") && !isOneOf(before, "./-"):
+		n := 1
+		for n < len(rest) && rest[n] > ' ' && !isOneOf(rest[n], "<>\"`") && (rest[n] != '@' || rest[n-1] < 0x80) {
+			n++
+		}
+		p.links(at, rest[:n])
+		return n
+	}
+	return 1
+}
+
+// code reads what begins with backticks. One or two need as many in the same line; three or more need three or more anywhere.
+func (p *parser) code(at int) int {
+	opening := run(p.text[at:], '`')
+	rest := p.text[at+opening:]
+	end := strings.IndexAny(rest, "`\n")
+	if opening >= 3 {
+		end = strings.Index(rest, "```")
+	}
+	closing := run(rest[max(end, 0):], '`')
+	if end < 0 || opening < 3 && closing != opening {
+		return opening
+	}
+	p.prose(at)
+	n := opening + end + closing
+	if opening < 3 {
+		p.add(Code, rest[:end])
+		p.done = at + n
+		return n
+	}
+	p.block(rest[:end])
+	p.done = at + n + run(p.text[at+n:], ' ')
+	return n
+}
+
+// block adds a code block. Its first word is a language only if both fences have lines of their own, as in Markdown.
+func (p *parser) block(code string) {
+	name := ""
+	if m := language.FindStringSubmatch(code); m != nil && strings.HasSuffix(code, "\n") {
+		name = m[1]
+	}
+	p.begin(Code, name)
+	p.add(Code, strings.TrimSuffix(strings.TrimPrefix(code[len(name):], "\n"), "\n"))
+	p.begin(Text, "")
+}
+
+// label reads [text](url).
+func (p *parser) label(at int) int {
+	if end := strings.IndexAny(p.text[at+1:], "[]\n"); end <= 0 || !strings.HasPrefix(p.text[at+1+end:], "](") {
+		return 1
+	}
+	m := labelled.FindStringSubmatch(p.text[at:])
+	switch {
+	case m == nil:
+		return 1
+	case isLink(m[2]):
+		p.prose(at)
+		p.add(Label, m[1]).Target = m[2]
+		p.done = at + len(m[0])
+	default:
+		p.links(at, m[0])
+	}
+	return len(m[0])
+}
+
+// links adds the links in a piece. A link can end before its piece does: "https://a.example/x)." What is left is prose.
+func (p *parser) links(start int, piece string) {
+	p.prose(start)
+	for i := 0; i < len(piece); i++ {
+		www := i == 0 && hasPrefix(piece, "www.")
+		if !www && (scheme(piece[i:]) == 0 || isAlphanumeric(p.text[start+i-1])) {
+			continue
+		}
+		link := linkAt(piece[i:])
+		if link == "" {
+			continue
+		}
+		p.prose(start + i)
+		if _, italic := p.open["_"]; italic {
+			link = strings.TrimSuffix(link, "_")
+		}
+		span := p.add(Link, link)
+		if span.Target = link; www {
+			span.Target = "https://" + link
+		}
+		i += len(link) - 1
+	}
+}
+
+func (p *parser) begin(kind Kind, marker string) {
+	p.lines = append(p.lines, Line{Kind: kind, Marker: marker})
+	clear(p.open)
+}
+
+func (p *parser) line() *Line { return &p.lines[len(p.lines)-1] }
+
+// add takes the next bytes of the text as a span. It returns nil if there are none.
+func (p *parser) add(kind Kind, text string) *Span {
+	if text == "" {
+		return nil
+	}
+	l := p.line()
+	l.Spans = append(l.Spans, Span{Kind: kind, Text: text})
+	p.done += len(text)
+	return &l.Spans[len(l.Spans)-1]
+}
+
+// run counts how often s begins with c.
+func run(s string, c byte) (n int) {
+	for n < len(s) && s[n] == c {
+		n++
+	}
+	return n
+}
+
+// nameCharacters gives the beginning of s that could be in a name.
+func nameCharacters(s string) string {
+	n := 0
+	for n < len(s) && (isAlphanumeric(s[n]) || isOneOf(s[n], "._-")) {
+		n++
+	}
+	return s[:n]
+}
+
+func isAlphanumeric(c byte) bool { return '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z' }
+
+func isOneOf(c byte, list string) bool { return strings.IndexByte(list, c) >= 0 }
+
+// hasPrefix ignores the case of ASCII letters.
+func hasPrefix(s, prefix string) bool {
+	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
+}

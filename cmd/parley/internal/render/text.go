@@ -1,0 +1,128 @@
+package render
+
+// A message's text at a terminal. All that people wrote passes safe.Text, and the only sequences added are those for attributes.
+
+import (
+	"strings"
+
+	"parley/cmd/parley/internal/markup"
+	"parley/cmd/parley/internal/safe"
+	"parley/internal/emoji"
+)
+
+// The attributes, each with a semicolon behind it.
+const (
+	boldText   = "1;"
+	faintText  = "2;"
+	italicText = "3;"
+	struckText = "2;9;" // faint too, for terminals that cannot strike
+	codeText   = "36;"
+	linkText   = "4;"
+	nameText   = "35;"
+)
+
+// Text is the text of a message, to stand behind a line's beginning.
+func (p Painter) Text(body string) string { return p.text(body, false) }
+
+func (p Painter) text(body string, stressed bool) string {
+	if !p.formats {
+		if stressed {
+			return p.bold(safe.Text(body))
+		}
+		return safe.Text(body)
+	}
+	var rows []string
+	lines := markup.Parse(body)
+	for i, l := range lines {
+		besideCode := i > 0 && lines[i-1].Kind == markup.Code || i+1 < len(lines) && lines[i+1].Kind == markup.Code
+		switch {
+		case l.Kind == markup.Code:
+			rows = append(rows, codeRows(l)...)
+		case l.Kind != markup.Text || len(l.Spans) > 0 || !besideCode:
+			rows = append(rows, marker(l)+paintSpans(l.Spans, stressed))
+		}
+	}
+	if first := lines[0]; len(rows) > 1 && (first.Kind != markup.Text || len(first.Spans) == 0 && lines[1].Kind == markup.Code) {
+		return safe.Continuation + strings.Join(rows, safe.Continuation) // so the first row is aligned with the others
+	}
+	return strings.Join(rows, safe.Continuation)
+}
+
+// codeRows has no frame, so that code can be copied.
+func codeRows(l markup.Line) (rows []string) {
+	if l.Marker != "" {
+		rows = append(rows, "  "+paint(faintText, l.Marker))
+	}
+	for _, span := range l.Spans {
+		for row := range strings.SplitSeq(span.Text, "\n") {
+			rows = append(rows, "  "+paint(codeText, row))
+		}
+	}
+	return rows
+}
+
+func marker(l markup.Line) string {
+	switch l.Kind {
+	case markup.Quote:
+		return "│ "
+	case markup.Item:
+		return strings.NewReplacer("-", "•", "*", "•").Replace(l.Marker) + " "
+	}
+	return ""
+}
+
+func paintSpans(spans []markup.Span, stressed bool) string {
+	var b strings.Builder
+	for _, span := range spans {
+		style := ""
+		if stressed || span.Style&markup.Bold != 0 {
+			style += boldText
+		}
+		if span.Style&markup.Italic != 0 {
+			style += italicText
+		}
+		if span.Style&markup.Struck != 0 {
+			style += struckText
+		}
+		switch span.Kind {
+		case markup.Code:
+			b.WriteString(paint(style+codeText, span.Text))
+		case markup.Link:
+			b.WriteString(paint(style+linkText, span.Text))
+		case markup.Label:
+			b.WriteString(paint(style, span.Text+" (") + paint(style+linkText, span.Target) + paint(style, ")"))
+		case markup.Name:
+			b.WriteString(paint(style+nameText, span.Text))
+		case markup.Emoji:
+			b.WriteString(paint(style, emoji.Typed(span.Text)))
+		default:
+			b.WriteString(paint(style, span.Text))
+		}
+	}
+	return b.String()
+}
+
+func paint(attributes, text string) string {
+	if attributes == "" || text == "" {
+		return safe.Text(text)
+	}
+	return "\x1b[" + strings.TrimSuffix(attributes, ";") + "m" + safe.Text(text) + "\x1b[0m"
+}
+
+// excerpt is a message's text without its formatting, for a quote.
+func (p Painter) excerpt(body string) string {
+	if !p.formats {
+		return body
+	}
+	var b strings.Builder
+	for _, l := range markup.Parse(body) {
+		for _, span := range l.Spans {
+			if span.Kind == markup.Emoji {
+				span.Text = emoji.Typed(span.Text)
+			}
+			b.WriteString(span.Text)
+		}
+		b.WriteByte(' ')
+	}
+	return b.String()
+}

@@ -1,0 +1,115 @@
+package chat
+
+// Who a text mentions. Apply depends on this, so a change needs a new feature level. That is why the rule knows only ASCII.
+// The page (markup.js) and the terminal client (package markup) show as a name just what counts here.
+
+import "strings"
+
+// Mentions says whether a body mentions the account of that name, by the rule of the newest feature level.
+func Mentions(body, name string) bool {
+	for other := range mentioned(body, NewestLevel) {
+		if fold(other) == fold(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// mentioned gives the names behind '@' in a body. A name may end in a full stop, and so may a sentence: both are given.
+// From level Teams on it leaves out code and links.
+func mentioned(body string, level uint8) func(yield func(string) bool) {
+	return func(yield func(string) bool) {
+		for at, last := 0, strings.LastIndexByte(body, '@'); at <= last; {
+			if body[at] != '@' || at > 0 && alphanumeric(body[at-1]) {
+				at += max(unmentioning(body, at, level), 1)
+				continue
+			}
+			end := at + 1
+			for end < len(body) && (alphanumeric(body[end]) || oneOf(body[end], ".-_")) {
+				end++
+			}
+			name := body[at+1 : end]
+			if short := strings.TrimRight(name, ".-_"); short != "" && (!yield(name) || short != name && !yield(short)) {
+				return
+			}
+			at = end
+		}
+	}
+}
+
+// unmentioning is the length of the code or link that begins at body[at], or 0.
+func unmentioning(body string, at int, level uint8) int {
+	rest, before := body[at:], byte(' ')
+	if at > 0 {
+		before = body[at-1]
+	}
+	switch {
+	case level < Teams:
+	case rest[0] == '`':
+		return codeLength(rest)
+	case rest[0] == '[':
+		return labelledLinkLength(rest)
+	case alphanumeric(before):
+	case prefixLength(rest, "http://", "https://") > 0, prefixLength(rest, "www.") > 0 && !oneOf(before, "./-"):
+		return addressLength(rest)
+	}
+	return 0
+}
+
+// codeLength measures from backticks to those that close them. One or two need as many, next in the same line. Three or more need
+// three or more, anywhere. Backticks that nothing closes stand for themselves.
+func codeLength(s string) int {
+	backticks := func(at int) int { return len(s) - at - len(strings.TrimLeft(s[at:], "`")) }
+	opening := backticks(0)
+	if opening >= 3 {
+		if code := strings.Index(s[opening:], "```"); code >= 0 {
+			return opening + code + backticks(opening+code)
+		}
+	} else if code := strings.IndexAny(s[opening:], "`\n"); code >= 0 && backticks(opening+code) == opening {
+		return opening + code + opening
+	}
+	return opening
+}
+
+// labelledLinkLength measures [text](url). The url may hold parentheses, one deep.
+func labelledLinkLength(s string) int {
+	end := 1 + strings.IndexAny(s[1:], "[]\n")
+	if end < 2 || !strings.HasPrefix(s[end:], "](") {
+		return 0
+	}
+	scheme := prefixLength(s[end+2:], "http://", "https://", "mailto:")
+	start, nested := end+2+scheme, false
+	for at := start; scheme > 0 && at < len(s) && s[at] > ' '; at++ {
+		switch {
+		case s[at] == '(' && nested, s[at] == ')' && at == start:
+			return 0
+		case s[at] == ')' && !nested:
+			return at + 1
+		case s[at] == '(', s[at] == ')':
+			nested = !nested
+		}
+	}
+	return 0
+}
+
+// addressLength measures an address with the punctuation behind it. It ends before an '@' that follows a character beyond ASCII,
+// because Chinese and Japanese put no space between an address and the words after it.
+func addressLength(s string) int {
+	n := 1
+	for n < len(s) && s[n] > ' ' && !oneOf(s[n], "<>\"`") && (s[n] != '@' || s[n-1] < 0x80) {
+		n++
+	}
+	return n
+}
+
+// prefixLength is the length of that prefix which s begins with, in any case, or 0. The prefixes begin with a letter.
+func prefixLength(s string, prefixes ...string) int {
+	for _, prefix := range prefixes {
+		if len(s) >= len(prefix) && s[0]|0x20 == prefix[0] && fold(s[:len(prefix)]) == prefix {
+			return len(prefix)
+		}
+	}
+	return 0
+}
+
+func oneOf(c byte, list string) bool { return strings.IndexByte(list, c) >= 0 }

@@ -1,0 +1,121 @@
+// Package textexamples is for tests: one table of messages that the page, the terminal, the server and the simulator's model must
+// all read in the same way.
+package textexamples
+
+import "strings"
+
+// Example is a message. Shown is its text as a reader sees it; empty means as typed. There ⟦x text⟧ is b bold, i italic, s struck,
+// c code, a an address, n a name. A quote's lines begin with "│ ", and a code block's with "  ".
+type Example struct {
+	Typed, Shown string
+	Mentioned    string // which of ada, bob and eve, with spaces between them
+}
+
+// Want is what a reader sees.
+func (e Example) Want() string {
+	if e.Shown == "" {
+		return e.Typed
+	}
+	return e.Shown
+}
+
+// Mentions says whether the example mentions one of People.
+func (e Example) Mentions(name string) bool { return strings.Contains(e.Mentioned, name) }
+
+// People are the accounts whose mentions the table lists.
+var People = []string{"ada", "bob", "eve"}
+
+// All is the table.
+var All = append([]Example{
+	// Styles begin and end at the edges of words, in one line.
+	{"*bold* **bold** _italic_ ~struck~ ~~struck~~", "⟦b bold⟧ ⟦b bold⟧ ⟦i italic⟧ ⟦s struck⟧ ⟦s struck⟧", ""},
+	{"(*two words*), “_so_”—***both***!", "(⟦b two words⟧), “⟦i so⟧”—⟦bi both⟧!", ""},
+	{"*a _b ~c~_ d*", "⟦b a ⟧⟦bi b ⟧⟦bis c⟧⟦b  d⟧", ""},
+	{"_snake_case_ *2*3* *a *b*", "⟦i snake_case⟧ ⟦b 2*3⟧ *a ⟦b b⟧", ""},
+	{"*Köln* ä*ö*ü 「*重点*」 🎉*yes*🎉", "⟦b Köln⟧ ä*ö*ü 「⟦b 重点⟧」 🎉⟦b yes⟧🎉", ""},
+	{"2*3*4 and 2 * 3 * 4, snake_case_name, __init__", "", ""},
+	{`rm *.go *.js a/*/b/*/c ~/a ~/b ¯\_(ツ)_/¯`, "", ""},
+	{`count(*), sum(*), "*" or "*", f(*args, **kwargs)`, "", ""},
+	{"*one\ntwo* **** ~5 to ~10", "", ""},
+
+	// Code.
+	{"run `a *b* :tada: #c` or ``d``", "run ⟦c a *b* :tada: #c⟧ or ⟦c d⟧", ""},
+	{"*see `x`*", "⟦b see ⟧⟦bc x⟧", ""},
+	{"a ` b\nc ` d `` e ``` f", "", ""},
+	{"```SELECT 1;```", "  ⟦c SELECT 1;⟧", ""},
+	{"```func main() {\n  x()\n}```", "  ⟦c func main() {⟧\n  ⟦c   x()⟧\n  ⟦c }⟧", ""},
+	{"look: ```\none\ntwo\n```", "look: \n  ⟦c one⟧\n  ⟦c two⟧", ""},
+	{"a\n```go\nx := `*y*`\n```\nb", "a\n  go\n  ⟦c x := `*y*`⟧\nb", ""},
+	{"```SELECT\n* FROM t``` is *slow*", "  ⟦c SELECT⟧\n  ⟦c * FROM t⟧\nis ⟦b slow⟧", ""},
+	{"a\r\n```\r\nb\r\n```", "a\n  ⟦c b⟧", ""},
+
+	// Lists and quotes.
+	{"plan:\n- *one*\n* two\n  • deeper\n7. seven\n8. eight\ndone", "plan:\n• ⟦b one⟧\n• two\n  • deeper\n7. seven\n8. eight\ndone", ""},
+	{"> one\n>\n>*two*\nthree", "│ one\n│ \n│ ⟦b two⟧\nthree", ""},
+	{"-5 °C\n1.5 kg\n2026. A year\n>= 3\n>5\n>_<\n\nend", "", ""},
+
+	// Links show where they lead, and have a safe scheme.
+	{"see [the plan](https://a.example/A_(b)).", "see the plan (⟦a https://a.example/A_(b)⟧).", ""},
+	{"[https://bank.example](http://evil.example)", "https://bank.example (⟦a http://evil.example⟧)", ""},
+	{"*[write](mailto:ada@a.example)*", "⟦b write (⟧⟦ba mailto:ada@a.example⟧⟦b )⟧", ""},
+	{"[a](javascript:alert(1)) [b](data:text/html,x) [c](//a.example) [d](/api) [e](file:///x) f[0](x)", "", ""},
+	{`[a](https://evil.example\@bank.example) [b](https://:1)`, "", ""},
+	{"[a](https://a.example/\u200bx)", "[a](⟦a https://a.example/⟧\u200bx)", ""},
+	{"*https://a.example/_x_/*y*/:tada:/#z* _www.a.example/x_", "⟦ba https://a.example/_x_/*y*/:tada:/#z⟧ ⟦ia www.a.example/x⟧", ""},
+	{"<b>x</b> <img src=x onerror=alert(1)> &amp; ![x]()", "", ""},
+
+	// Rooms and emoji.
+	{"in #ops, (#2026-plan).", "in ⟦n #ops⟧, (⟦n #2026-plan⟧).", ""},
+	{"#123 C#sharp &#x41; a/#b # c #-d", "", ""},
+	{":tada: *:+1:* :wave::skin-tone-4::flag-de:, :white_check_mark:", "🎉 ⟦b 👍⟧ 👋🏽🇩🇪, ✅", ""},
+	{":no_such_thing: 12:100:30 std::thread::spawn a:b:c :Tada:", "", ""},
+
+	// Mentions.
+	{"hi @ada, (@BOB) and @eve.", "hi ⟦n @ada⟧, (⟦n @BOB⟧) and ⟦n @eve⟧.", "ada bob eve"},
+	{"*@ada* _@bob_ ~@eve~", "⟦bn @ada⟧ ⟦in @bob⟧ ⟦sn @eve⟧", "ada bob eve"},
+	{"> @ada\n- @bob", "│ ⟦n @ada⟧\n• ⟦n @bob⟧", "ada bob"},
+	{"me@ada @bobby @eve.x @ @_ada", "me@ada ⟦n @bobby⟧ ⟦n @eve.x⟧ @ @_ada", ""},
+	{"use `@ada` here", "use ⟦c @ada⟧ here", ""},
+	{"`a`@ada`b` ``@bob`` `@eve``", "⟦c a⟧⟦n @ada⟧⟦c b⟧ ⟦c @bob⟧ `⟦n @eve⟧``", "ada eve"},
+	{"`\n@ada` ```@bob", "`\n⟦n @ada⟧` ```⟦n @bob⟧", "ada bob"},
+	{"@ada ````\n`\n@bob\n```` @eve", "⟦n @ada⟧ \n  ⟦c `⟧\n  ⟦c @bob⟧\n⟦n @eve⟧", "ada eve"},
+	{"https://social.example/@ada/1", "⟦a https://social.example/@ada/1⟧", ""},
+	{"HTTP://a.example/Köln/@ada www.a.example/?to=@bob @eve", "⟦a HTTP://a.example/Köln/@ada⟧ ⟦a www.a.example/?to=@bob⟧ ⟦n @eve⟧", "eve"},
+	{"请看https://a.example/x，然后@ada", "请看⟦a https://a.example/x⟧，然后⟦n @ada⟧", "ada"},
+	{"<https://a.example>@ada (https://a.example)@bob", "<⟦a https://a.example⟧>⟦n @ada⟧ (⟦a https://a.example⟧)@bob", "ada"},
+	{"xhttp://a/@ada /var/www.old/@bob @www.x/@eve", "xhttp://a/⟦n @ada⟧ /var/www.old/⟦n @bob⟧ ⟦n @www.x⟧/⟦n @eve⟧", "ada bob eve"},
+	{"[@ada](https://a.example/(@bob))@eve", "@ada (⟦a https://a.example/(@bob)⟧)⟦n @eve⟧", "eve"},
+	{"[@ada] [@bob](x) [@eve](http://a b)", "[⟦n @ada⟧] [⟦n @bob⟧](x) [⟦n @eve⟧](⟦a http://a⟧ b)", "ada bob eve"},
+	{"[a ` b](http://a) @ada ` [@bob](mailto:)", "a ` b (⟦a http://a⟧) ⟦n @ada⟧ ` [⟦n @bob⟧](mailto:)", "ada bob"},
+}, endsOfLinks()...)
+
+// endsOfLinks show that a link ends where a reader thinks that it ends.
+func endsOfLinks() (list []Example) {
+	for _, text := range []string{
+		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page", "⟦www.a.example⟧, so",
+		"(⟦https://a.example/x⟧), so", "(⟦https://a.example/A_(b)⟧).", "⟦https://a.example/x⟧(see there)", "{⟦https://a.example/?a[]=1⟧}",
+		"⟦https://a.example/x⟧,⟦https://b.example/1,2⟧", "⟦http://[::1]:80/x_-⟧;",
+		"“⟦https://a.example/x⟧”", "«⟦https://a.example/x⟧»", "⟦https://a.example/x⟧—so", "⟦https://a.example/x⟧👍", "⟦https://a.example/Bose–Einstein⟧",
+		"⟦https://a.example/Köln⟧.", "⟦https://a.example/x⟧، ثم", "⟦https://a.example/مصر⟧؟", "⟦https://a.example/x⟧।", "⟦https://a.example/x⟧\u200fabc",
+		"请看⟦https://a.example/x⟧，然后⟦https://b.example⟧。", "（⟦https://a.example/x⟧）です", "「⟦https://a.example/東京タワー⟧」", "⟦https://a.example/12⟧を見て",
+		"⟦https://a.example/⟧を見て", "⟦https://a.example⟧에서", "ดู⟦https://a.example/x⟧นะ", "⟦https://a.example/x⟧,然后", "⟦https://例え.example/?q=東京2020大会⟧！",
+		"https://", "https://…", "xhttps://a.example", "https://a.example:port/", "www.", "awww.so",
+	} {
+		list = append(list, Example{Typed: strings.NewReplacer("⟦", "", "⟧", "").Replace(text), Shown: strings.ReplaceAll(text, "⟦", "⟦a ")})
+	}
+	return list
+}
+
+// Hard gives texts of about size bytes that would take a careless parser quadratic time.
+func Hard(size int) map[string]string {
+	texts := map[string]string{}
+	for name, unit := range map[string]string{
+		"stars": "*", "openers": "*a ", "closers": "a* ", "styles": "*_~a~_* ", "brackets": "[", "labels": "[a](", "urls": "[a](http://x",
+		"parentheses": "[a](http://x()", "backticks": "`", "spans": "`a``b", "fences": "```a", "colons": ":a:", "emoji": ":a: ", "names": "@a.", "rooms": "#1",
+		"addresses": "https://a/(", "hosts": "www.a_", "lines": "\n", "indents": "\n  ", "items": "\n- a",
+		"mix": "*[`_:~(@#>\n-http://",
+	} {
+		texts[name] = strings.Repeat(unit, size/len(unit)) + ":x @a"
+	}
+	return texts
+}

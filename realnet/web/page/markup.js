@@ -1,0 +1,107 @@
+// Finds the formatting in a message. It follows cmd/parley/internal/markup, which explains the rules.
+
+import { isLink, linkAt } from './links.js';
+
+/** @typedef {{kind: string, text: string, target: string, style: number}} Span */
+/** @typedef {{kind: string, marker: string, spans: Span[]}} Line */
+
+// The pieces that decide who is mentioned, as in core/chat/mention.go: code block, code, [label](url), address, @name.
+const PIECES = /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
+// Between them: a line's beginning, emoji, #room, and the marks of styles.
+const MARKS = /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#(?=(?:\d[\d._-]*)?[a-zA-Z])[\w.-]*[a-zA-Z\d]|\*+|_+|~+/g;
+/** @type {Record<string, number | undefined>} 1 is bold, 2 italic, 4 struck */
+const STYLES = { '*': 1, '**': 1, '***': 3, _: 2, '~': 4, '~~': 4 };
+const BEFORE_STYLE = /(?:[\t\n ([{>"'*_~]|[^\0-\x7f\p{L}\p{M}\p{N}])$/u;
+const AFTER_STYLE = /^(?:$|[\t\n )\]}"'*_~.,;:!?-]|[^\0-\x7f\p{L}\p{M}\p{N}])/u;
+
+/** @param {string} word */
+const nameIn = (word) => word.match(/^[a-z\d](?:.*[a-z\d])?/i)?.[0] ?? '';
+
+/** @param {string} text */
+const afterAts = (text) => [...text.matchAll(PIECES)].flatMap((piece) => piece[6]?.toLowerCase() ?? []);
+
+/** mentionedNames gives each name once, in lower case. @param {string} text */
+export const mentionedNames = (text) => [...new Set(afterAts(text).map(nameIn))].filter((name) => name && name.length <= 32);
+
+/** mentions follows chat.Mentions. @param {string} text @param {string} name */
+export const mentions = (text, name) => afterAts(text).some((word) => [word, nameIn(word)].includes(name.toLowerCase()));
+
+/** @param {string} typed */
+export function parse(typed) {
+  const text = `\n${typed.replaceAll('\r\n', '\n')}`;
+  /** @type {Line[]} */
+  const lines = [];
+  /** @type {Span[]} */
+  let spans = [];
+  /** @type {Record<string, number | undefined>} the marks that have opened a style, and their spans */
+  let open = {};
+  let done = 0;
+
+  /** @param {string} kind */
+  function begin(kind, marker = '') {
+    lines.push({ kind, marker, spans: spans = [] });
+    open = {};
+  }
+
+  /** @param {string} kind @param {string} shown */
+  function add(kind, shown, target = '', length = shown.length) {
+    if (shown) spans.push({ kind, text: shown, target, style: 0 });
+    done += length;
+  }
+
+  /** @param {string} mark @param {number} at */
+  function style(mark, at) {
+    const [before, after] = [text.slice(Math.max(at - 2, 0), at), text.substr(at + mark.length, 2)];
+    const [bits, first] = [STYLES[mark], open[mark]];
+    if (bits && first !== undefined && /[^\t ]$/.test(before) && AFTER_STYLE.test(after)) {
+      spans[first].text = '';
+      for (const span of spans.slice(first)) span.style |= bits;
+      open[mark] = undefined;
+      done += mark.length;
+    } else {
+      if (bits && BEFORE_STYLE.test(before) && /^[^\t\n )\]},;]/.test(after) && !/^(["'])\1/.test(before.slice(-1) + after)) open[mark] = spans.length;
+      add('text', mark);
+    }
+  }
+
+  /** @param {number} end */
+  function prose(end) {
+    const start = done;
+    for (const { 0: mark, 1: quote, 2: item, index } of text.slice(start, end).matchAll(MARKS)) {
+      add('text', text.slice(done, start + index));
+      if (mark[0] === '\n') {
+        begin(quote ? 'quote' : item ? 'item' : 'text', item);
+        done += mark.length;
+      } else if (mark[0] === ':') for (const [name] of mark.matchAll(/:[^:]+:(?::skin-tone-[2-6]:)?/g)) add('emoji', name);
+      else if (mark[0] === '#') add('name', mark);
+      else style(mark, done);
+    }
+    add('text', text.slice(done, end));
+  }
+
+  /** @param {string} piece @param {number} start */
+  function links(piece, start) {
+    for (const { index } of piece.matchAll(/^www\.|(?<![a-z\d])https?:\/\//gi)) {
+      let link = start + index >= done && linkAt(piece, index);
+      if (!link) continue;
+      prose(start + index);
+      if (open._ !== undefined) link = link.replace(/_$/, '');
+      add('link', link, /^w/i.test(link) ? `https://${link}` : link);
+    }
+  }
+
+  for (const { 0: piece, 1: block, 3: code, 4: label, 5: url, 6: word, index } of text.matchAll(PIECES)) {
+    prose(index);
+    if (block) {
+      const language = block.endsWith('\n') && block.match(/^[\w+-]+(?=\n.)/s)?.[0] || '';
+      begin('code', language);
+      add('code', block.slice(language.length).replace(/^\n|\n$/g, ''), '', piece.length);
+      for (begin('text'); text[done] === ' ';) done++;
+    } else if (code) add('code', code, '', piece.length);
+    else if (word) add('name', nameIn(word) && `@${nameIn(word)}`);
+    else if (label && isLink(url)) add('label', label, url, piece.length);
+    else links(piece, index);
+  }
+  prose(text.length);
+  return lines;
+}

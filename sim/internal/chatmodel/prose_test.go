@@ -1,0 +1,23 @@
+package chatmodel
+
+import (
+	"slices"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/textexamples"
+)
+
+// The model finds the same mentions as the servers, whose test has the same table of examples.
+func FuzzModelFindsMentions(f *testing.F) {
+	for _, e := range textexamples.All {
+		f.Add(e.Typed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		for _, name := range textexamples.People {
+			if got := slices.Contains(mentioned(prose(text)), name); got != chat.Mentions(text, name) {
+				t.Errorf("%q mentions %s: the model says %t", text, name, got)
+			}
+		}
+	})
+}
