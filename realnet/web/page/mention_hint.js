@@ -4,6 +4,7 @@
 import { ask } from './connection.js';
 import { NO_CONVERSATION, isWritable } from './conversations.js';
 import { button, el, fill, toast } from './dom.js';
+import { mentionedNames } from './markup.js';
 import { grant } from './namesake.js';
 import { changeRoom } from './rooms.js';
 import { isRoom, remember, remembered, state } from './state.js';
@@ -11,15 +12,6 @@ import { isRoom, remember, remembered, state } from './state.js';
 const MAX_NAMES = 10; // of one text; each costs a query
 
 const listOf = new Intl.ListFormat('en');
-
-/**
- * mentionedNames follows chat.Mentions, in lower case. It leaves out code, links and quotes, where the writer addresses nobody.
- * @param {string} text
- */
-function mentionedNames(text) {
-  const prose = text.toLowerCase().replace(/```[^]*?```|`[^`\n]+`|\bhttps?:\/\/\S+|^> .*/gm, ' ');
-  return [...new Set([...prose.matchAll(/(?<![a-z0-9])@([\w.-]{0,31}[a-z0-9])/g)].map((match) => match[1]))];
-}
 
 /** @param {Conversation} room @param {string[]} names */
 async function notMembers(room, names) {
