@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	lin "parley/linearizability"
 	"parley/realnet/progress"
 	"parley/sim"
 )
@@ -210,7 +209,8 @@ type outcome struct {
 	stats   sim.Stats
 	asked   int // operations of the plan, without rests
 	vacuous bool
-	judged  lin.Stats
+	judged  int // operations in its history
+	outside int // those of them that the judge has no model of
 	trace   uint64
 	failure *sim.Failure
 	sign    string   // its signature
@@ -222,7 +222,8 @@ type outcome struct {
 func (c *conditions) try(order int, seed uint64) outcome {
 	p := c.plan(seed)
 	r := c.world(p, sim.Options{})
-	o := outcome{order: order, seed: seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, judged: r.Report.Stats, trace: r.Trace, failure: r.Failure}
+	o := outcome{order: order, seed: seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, trace: r.Trace, failure: r.Failure}
+	o.judged, o.outside = r.Report.Stats.Operations, r.Report.Stats.Outside
 	for _, op := range p.Ops {
 		if op.Kind != sim.DoRest {
 			o.asked++

@@ -152,7 +152,7 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 		looked[i] = 1
 	}
 	good := outcome{stats: sim.Stats{Attempts: 10, Acknowledged: 2, Faults: faults, Marks: marks, Checks: looked}}
-	good.judged.Operations, good.judged.Outside = 100, 10
+	good.judged, good.outside = 100, 10
 	for _, c := range []struct {
 		name  string
 		n     int
@@ -161,8 +161,8 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 	}{
 		{"all is well", manySeeds, func(*outcome) {}, ""},
 		{"little is answered", enoughSeeds, func(o *outcome) { o.stats.Acknowledged = 1 }, "answer less than a fifth"},
-		{"the judge sees little", enoughSeeds, func(o *outcome) { o.judged.Outside = 11 }, "the judge has no model of"},
-		{"few worlds are no fleet", enoughSeeds - 1, func(o *outcome) { o.judged.Outside = 11 }, ""},
+		{"the judge sees little", enoughSeeds, func(o *outcome) { o.outside = 11 }, "the judge has no model of"},
+		{"few worlds are no fleet", enoughSeeds - 1, func(o *outcome) { o.outside = 11 }, ""},
 		{"a mark is missing", manySeeds, func(o *outcome) { o.stats.Marks = nil }, fmt.Sprintf("reached the mark %q", common[0])},
 		{"a fault is missing", manySeeds, func(o *outcome) { o.stats.Faults = nil }, "no fault \"crash\" struck"},
 		{"a checker sleeps", manySeeds, func(o *outcome) { o.stats.Checks[0] = 0 }, fmt.Sprintf("the checker %q never looked", sim.Checkers()[0])},

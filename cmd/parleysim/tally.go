@@ -105,8 +105,8 @@ func (t *tally) add(o *outcome) (isNew bool) {
 	for _, name := range sim.Checkers() {
 		t.Checks[name] += o.stats.Checks.Of(name)
 	}
-	t.Judged += uint64(o.judged.Operations)
-	t.Unmodelled += uint64(o.judged.Outside)
+	t.Judged += uint64(o.judged)
+	t.Unmodelled += uint64(o.outside)
 	if o.vacuous {
 		t.Vacuous++
 	}
