@@ -5,6 +5,7 @@ import (
 
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
 
@@ -69,6 +70,12 @@ func (t *stream) toServer(make func() replica.Input) {
 func (t *stream) lost() bool {
 	t.gap = t.gap || !t.w.healed && t.client.cut[t.place] > 0
 	return t.gap
+}
+
+// stalled says that something on the stream will take longer than the limit for answers allows. A slow packet may hold it up for
+// minutes, and a feed has no timeout of its own. So it is given up when all heals, as keepalives would do.
+func (t *stream) stalled() bool {
+	return max(t.up, t.down)-t.w.now > timing.HoldCalls+timing.ClientSilence
 }
 
 func (t *stream) delay() time.Duration {

@@ -84,7 +84,7 @@ func (w *World) heal() {
 	}
 	for _, c := range w.Clients {
 		for _, t := range c.streams {
-			if t != nil && t.gap {
+			if t != nil && (t.gap || t.stalled()) {
 				t.breakOff()
 			}
 		}
