@@ -39,6 +39,7 @@ type facts struct {
 	leading  leaderFacts
 	compared comparedFacts
 	levels   levelFacts
+	places   placeFacts
 
 	in replica.Input // of the step that is being checked
 

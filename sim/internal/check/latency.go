@@ -3,6 +3,7 @@ package check
 import (
 	"time"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
@@ -20,7 +21,10 @@ func latencyChecker() Checker {
 		Name:   ofLatency,
 		Demand: "while a healthy leader stands, every call is answered in time",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Replying: func(view.Step) { k.punctual() }}
+			return Hooks{Replying: func(step view.Step) {
+				k.facts[step.Server.ID].places.follow(step.Server)
+				k.punctual()
+			}}
 		},
 	}
 }
@@ -62,7 +66,8 @@ func (k *Checks) punctual() {
 			// While replicas differ the leader drops what a follower passes on for an operator, and the follower may not know why.
 			_, operator := c.Query.(replica.Operate)
 			dropped := operator && healthy[s.ID] && s != lead && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || crowded && c.Query != nil {
+			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].places.earlier
+			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || unreached || crowded && c.Query != nil {
 				c.since = w.Now()
 				continue
 			}
@@ -74,6 +79,23 @@ func (k *Checks) punctual() {
 					s.ID, open.Round(time.Millisecond), c, lead.ID, lead.Leads())
 			}
 		}
+	}
+}
+
+// placeFacts say how far the log of a server went while it led. The version before answers a command that it has proposed only
+// when it applies that index, even if a later term has begun. A quiet log may take long to get there.
+type placeFacts struct {
+	term    raft.Term // that it leads; 0: none
+	last    raft.Index
+	earlier raft.Index // in terms that it leads no longer
+}
+
+func (p *placeFacts) follow(s *view.Server) {
+	if term := s.Leads(); term != p.term {
+		*p = placeFacts{term: term, earlier: max(p.earlier, p.last)}
+	}
+	if p.term != 0 {
+		p.last = s.Status.Raft.Last.Index
 	}
 }
 
