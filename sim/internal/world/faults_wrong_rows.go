@@ -96,7 +96,7 @@ func (w *World) lost() string {
 	}
 	for _, s := range w.standing() {
 		switch {
-		case w.atlas.astray(s):
+		case w.atlas.astray(s) && w.contradicted(s):
 			return fmt.Sprintf("n%d holds other rows than the others, and has not found out", s.ID)
 		case s.Status.Quarantine != "":
 			return fmt.Sprintf("n%d is in quarantine: %s", s.ID, s.Status.Quarantine)
@@ -105,16 +105,23 @@ func (w *World) lost() string {
 	return w.converged()
 }
 
-// outnumbered says that a majority is damaged. That happens where a wrong row was handed on in snapshots: those who
-// have it from others have no voice, and the fewer who made their rows themselves refill them.
+// outnumbered says that those who are not damaged could decide nothing, by the committed configuration or by one that is on its
+// way. That happens where a wrong row was handed on in snapshots: those who have it from others have no voice, and the fewer who
+// made their rows themselves refill them.
 func (w *World) outnumbered() bool {
-	n, voters := 0, w.voting(w.Servers)
-	for _, s := range voters {
-		if w.atlas.damaged(s) {
-			n++
-		}
-	}
-	return 2*n > len(voters) && !w.atlas.excused()
+	intact, committed := w.those(func(s *Server) bool { return !w.atlas.damaged(s) }), w.Checks.Members()
+	pending := slices.ContainsFunc(w.members(), func(s *Server) bool {
+		return s.Up && s.Machine.Raft() != nil && s.InForce().Index > committed.Index && !intact.Decides(s.InForce())
+	})
+	return (pending || !intact.Decides(committed)) && !w.atlas.excused()
+}
+
+// contradicted says that a server which has not stopped for good differs from s in a row that went astray. Otherwise no
+// comparison can show anything.
+func (w *World) contradicted(s *Server) bool {
+	return slices.ContainsFunc(w.astray, func(r row.Row) bool {
+		return slices.ContainsFunc(w.standing(), func(o *Server) bool { return o.Disk.Holds(r) != s.Disk.Holds(r) })
+	})
 }
 
 // condemned says whose rows are wrong and not replaced yet.
