@@ -295,7 +295,7 @@ func (c *Client) resume() {
 	c.stopped, c.ahead = "", 0
 	for i := range c.numbers {
 		n := &c.numbers[i]
-		n.due = n.due || n.parked
+		n.due = n.due || n.parked && !n.settled
 		n.parked, n.asleep = false, n.asleep && n.Secret
 	}
 }

@@ -12,7 +12,7 @@ import (
 //  1. It holds everything back, and asks the cluster which number is free (the probe of behind.go).
 //  2. Pending numbers below that one were decided before the two histories parted. They are asked after as they are.
 //  3. The others are numbered anew from there. One Save has their new lines and the new position. An outbox is thus wholly of one
-//     history, and no crash makes a command run under two numbers.
+//     history, and no crash makes a command run under two numbers. One that may still run as it was sent keeps its number.
 //
 // A cluster that does not know the device may be an unrelated one. It gets the requests as they are, and refuses or replays
 // them. The outbox stays in its history.
@@ -183,6 +183,7 @@ func (c *Client) renumber(free uint64, out *ClientOutput) {
 			if n.settled {
 				continue
 			}
+			c.keepNumber(&n, free)
 			if n.DSeq <= ahead {
 				c.ahead = c.next
 			}
@@ -191,5 +192,17 @@ func (c *Client) renumber(free uint64, out *ClientOutput) {
 			c.next++
 		}
 		c.numbers = append(c.numbers, n)
+	}
+}
+
+// keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the same epoch
+// which left before any lost number was answered, so its anchor may hold. It is at most a window ahead.
+func (c *Client) keepNumber(n *number, free uint64) {
+	if !slices.ContainsFunc(n.open, func(a attempt) bool { return a.pos.Epoch == c.pos.Epoch && a.floor < free }) {
+		return
+	}
+	for ; c.next < n.DSeq; c.next++ {
+		void := Line{DSeq: c.next, Void: true, Command: c.cfg.Void}
+		c.numbers = append(c.numbers, number{Line: void, deadline: Never, persist: n.persist, dirty: n.persist, maybe: true})
 	}
 }

@@ -167,3 +167,33 @@ func TestLoginPassesCommandsThatWereTurnedAway(t *testing.T) {
 		t.Error("the login has not left, and nothing before it will ever be decided")
 	}
 }
+
+// An attempt that left before the device saw anything lost may still run after the crossing. So its command keeps its number, and
+// Voids take the numbers before it. Under a lower number it could run twice.
+func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
+	rec := ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 5, Through: 4, Current: true, History: History{Anchor: Anchor{500, 7}}}
+	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
+	there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+	r.do(quick(1, "a"))
+	r.do(quick(2, "b"))
+	r.do(r.answer(5, Applied, "", func(r *Reply) { r.Pos, r.Check = Pos{1, 510}, 9 }))
+	r.do(quick(3, "c"))
+	r.do(r.answer(7, NotApplied, otherHistory, there))
+	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+	if l := r.c.Outbox(); len(l) != 3 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
+		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
+	}
+}
+
+// A late answer settles a number that was parked. Resume does not send it again.
+func TestResumeLeavesSettledNumbers(t *testing.T) {
+	r := newRig(t, ClientRecovered{NextDSeq: 6, Through: 4, Lines: []Line{{DSeq: 5, Command: []byte("a")}}}, func(*ClientConfig) {})
+	r.do(Tick{})
+	late := r.answer(5, Applied, "")
+	r.do(r.answer(5, NotApplied, string(NoSession)))
+	r.do(late)
+	r.do(Resume{})
+	if err := r.c.Check(); err != nil {
+		t.Error(err)
+	}
+}
