@@ -162,7 +162,9 @@ func (d *device) act() {
 	case stopped == string(chat.Fenced) && !d.unknown:
 		d.logIn()
 	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch && d.refusedBy.epoch == s.newest.epoch:
-		if s.calm {
+		if s.calm && !d.member && len(pending) == 0 { // its signup was refused
+			d.giveUp()
+		} else if s.calm {
 			s.say(d, "%v is resumed", d)
 			s.markIf(true, resumedAfterRollback)
 			d.resumed = true

@@ -35,7 +35,10 @@ func TestScenarios(t *testing.T) {
 func TestRareScenarios(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{
-		26389113262718, // the cluster goes back in time while a device crosses to it
+		26389113262718,  // the cluster goes back in time while a device crosses to it
+		182044554223817, // a device stops at a rollback before its signup is taken
+		2003077,         // commands are on their way to the new history while their device crosses
+		2003312,         // a late answer settles a command of a device that has stopped
 	} {
 		if r := Run(seed); r.Failure != "" {
 			t.Errorf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
