@@ -41,10 +41,11 @@ type asking struct {
 	committed raft.Index
 }
 
-// Arriving is called when a message of raft reaches a server, with the time at which it was sent.
+// Arriving is called when a message of raft reaches a server, with the time at which it was sent. An answer of a later term
+// proves nothing, and must not replace those that a paused leader will take before it.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	was := &k.facts[s.ID].reads.followed[m.From]
-	if m.Kind == raft.AppendReply && (m.Term > was.term || m.Term == was.term && sent > was.at) {
+	if m.Kind == raft.AppendReply && m.Term <= s.Status.Raft.Role.Term && (m.Term > was.term || m.Term == was.term && sent > was.at) {
 		*was = inTerm{m.Term, sent}
 	}
 }
