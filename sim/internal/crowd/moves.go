@@ -58,9 +58,22 @@ func (c *crowd) whom() string {
 func (c *crowd) text() string {
 	text := fmt.Sprint("c", c.next())
 	for c.oneIn(2) && len(text) < 40 {
-		text += fmt.Sprintf(pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s"), c.whom())
+		form := pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s")
+		if strings.Contains(form, "x") && c.model.Level() >= chat.Teams && !strings.HasSuffix(text, "`") {
+			form = "`@%s`" // as long, and no mention either, so a seed's schedule does not depend on it
+		}
+		text += fmt.Sprintf(form, c.whom())
 	}
 	return text
+}
+
+// filler is at least size bytes that mention nobody. From level Teams on it begins with names in links and in a code block.
+func (c *crowd) filler(size int) string {
+	if c.model.Level() < chat.Teams {
+		return strings.Repeat("x", size)
+	}
+	const form = "https://a.example/@%s [@%s](https://a.example/(@%[1]s)) ```\n@%[3]s``` www.a.example/?to=@%[2]s "
+	return fmt.Sprintf(form, c.names[0], c.names[1], c.names[2]) + strings.Repeat("x", size)
 }
 
 // anyText is seldom empty, no text, or at the limit of its size.
@@ -68,7 +81,7 @@ func (c *crowd) anyText(limit int) string {
 	if text := c.text(); !c.oneIn(12) {
 		return text
 	}
-	long := c.text() + " " + strings.Repeat("x", limit)
+	long := c.text() + " " + c.filler(limit)
 	return pick(c, "", "", c.text()+"\x00", c.text()+"\xff", long[:limit], long[:limit+1])
 }
 
