@@ -39,7 +39,7 @@ const (
 
 	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge     = `linearizability linearizability/transcribe`
-	examples  = `internal/textexamples`
+	examples  = `core/chat/texttest`
 	rapid     = `pgregory.net/rapid`
 	goCmp     = `github.com/google/go-cmp`
 	goja      = `github.com/dop251/goja`
@@ -55,6 +55,7 @@ var rooms = []room{
 	{name: "core/feed", std: coreStd, tests: rapid},
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
 	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " " + examples},
+	{name: examples, std: coreStd},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
@@ -89,10 +90,7 @@ var rooms = []room{
 	{name: "linearizability", modules: "github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
-	// What people type, paste and save, for both programs and the page.
-	{name: "internal/emoji", modules: "github.com/kyokomi/emoji"},
-	{name: examples},
-
+	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji"},
 	{name: "realnet/loopback"},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf",
@@ -131,7 +129,7 @@ var rooms = []room{
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "internal/emoji core/chat realnet/internal/certs core/replica core/session realnet/internal/pages realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
+	{name: "realnet/web", ours: "realnet/emoji core/chat realnet/internal/certs core/replica core/session realnet/internal/pages realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest core/session"},
@@ -156,7 +154,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
 	{name: "cmd/parley/internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
-	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "core/chat core/replica internal/emoji linearizability realnet/client",
+	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "core/chat core/replica realnet/emoji linearizability realnet/client",
 		tests: "core/session " + examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
@@ -168,7 +166,7 @@ var rooms = []room{
 		"core/chat core/raft core/replica linearizability realnet realnet/client realnet/loopback realnet/recording"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") + "linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
-		"core/chat core/replica internal/emoji realnet/client", tests: inParley("verbs") + "core/session"},
+		"core/chat core/replica realnet/emoji realnet/client", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode problem profile render safe textinput") +
 		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/hinttest golang.org/x/text"},

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/textexamples"
+	"parley/core/chat/texttest"
 )
 
 // From level Teams on the table of examples says who is mentioned, by a message and by an edit.
@@ -14,11 +14,11 @@ func TestNoMentionInCodeOrLink(t *testing.T) {
 	w.signup("writer")
 	w.internal(Raise{Level: Teams})
 	w.at.Level = Teams
-	for _, e := range textexamples.All {
+	for _, e := range texttest.All {
 		w.send("writer", General, e.Typed)
 		seq := w.send("writer", General, "@ada").Seq
 		w.must(dev("writer"), Edit{In: general, Seq: seq, Body: e.Typed})
-		for _, name := range textexamples.People {
+		for _, name := range texttest.People {
 			what := fmt.Sprintf("%s in %q", name, e.Typed)
 			equal(t, what, Mentions(e.Typed, name), e.Mentions(name))
 			equal(t, "count of "+what, w.summary(name, general).Mentions, 2*bit(e.Mentions(name)))
@@ -39,7 +39,7 @@ func TestMentionInCodeBelowTeams(t *testing.T) {
 // The time for each byte is the same for both sizes.
 func BenchmarkMentionsInHardTexts(b *testing.B) {
 	for _, size := range []int{16 << 10, 64 << 10} {
-		for name, text := range textexamples.Hard(size) {
+		for name, text := range texttest.Hard(size) {
 			b.Run(fmt.Sprint(name, "/", size>>10, "KiB"), func(b *testing.B) {
 				b.SetBytes(int64(len(text)))
 				for b.Loop() {

@@ -22,7 +22,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/emoji"
+	"parley/realnet/emoji"
 )
 
 //go:embed page

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/textexamples"
+	"parley/core/chat/texttest"
 )
 
 // asSeen renders a text, and writes the elements as the table of examples does. It gives a label's whole address, of which the page
@@ -50,7 +50,7 @@ func TestPageShowsExamples(t *testing.T) {
 	ada.click("@bob")
 	ada.sees("#title", "bob")
 	ada.is("await import('/text.js').then(({renderText}) => [2000, 2001].map((n) => renderText('@a '.repeat(n)).querySelectorAll('a').length).join() === '2000,0')")
-	for _, e := range textexamples.All {
+	for _, e := range texttest.All {
 		if got := value[string](ada, asSeen, e.Typed); got != e.Want() {
 			t.Errorf("%q\n got %q\nwant %q", e.Typed, got, e.Want())
 		}
@@ -61,8 +61,8 @@ func TestPageShowsExamples(t *testing.T) {
 func BenchmarkHardTexts(b *testing.B) {
 	ada := open(b, startCluster(b, 1).url)
 	ada.sees("h1", "Create")
-	for name, small := range textexamples.Hard(16 << 10) {
-		for _, text := range []string{small, textexamples.Hard(64 << 10)[name]} {
+	for name, small := range texttest.Hard(16 << 10) {
+		for _, text := range []string{small, texttest.Hard(64 << 10)[name]} {
 			ms := value[float64](ada, `await import('/text.js').then(({renderText}) => Math.min(...[1, 2, 3].map(() => {
 				const begin = performance.now();
 				renderText($[0]);

@@ -1,4 +1,4 @@
-// Emoji by Slack's names. The table is the server's (internal/emoji), and is fetched when it is first needed.
+// Emoji by Slack's names. The table is the server's (realnet/emoji), and is fetched when it is first needed.
 
 /** @type {Map<string, string>} */
 const byName = new Map();
@@ -15,7 +15,7 @@ export const loadEmoji = () => loading ??= fetchTable('default').catch(() => fet
   for (const [emoji, names] of Object.entries(table.names)) for (const name of names.split(' ')) byName.set(name, emoji);
 }).catch(() => { loading = null; });
 
-/** emojiNamed follows internal/emoji. @param {string} name */
+/** emojiNamed follows realnet/emoji. @param {string} name */
 export function emojiNamed(name, tone = 0) {
   const emoji = byName.get(name) ?? '';
   if (!emoji || !tone) return emoji;

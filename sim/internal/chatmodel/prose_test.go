@@ -5,16 +5,16 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/textexamples"
+	"parley/core/chat/texttest"
 )
 
 // The model finds the same mentions as the servers, whose test has the same table of examples.
 func FuzzModelFindsMentions(f *testing.F) {
-	for _, e := range textexamples.All {
+	for _, e := range texttest.All {
 		f.Add(e.Typed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, name := range textexamples.People {
+		for _, name := range texttest.People {
 			if got := slices.Contains(mentioned(prose(text)), name); got != chat.Mentions(text, name) {
 				t.Errorf("%q mentions %s: the model says %t", text, name, got)
 			}

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/emoji"
+	"parley/realnet/emoji"
 )
 
 // completeWithin is how long Tab may wait for names.

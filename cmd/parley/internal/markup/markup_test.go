@@ -14,14 +14,14 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"parley/core/chat"
-	"parley/internal/textexamples"
+	"parley/core/chat/texttest"
 )
 
 // reading is what the page makes of a text.
 type reading struct {
 	Lines     []Line
 	Names     []string // of mentionedNames
-	Mentioned []string // those of textexamples.People for whom mentions is true
+	Mentioned []string // those of texttest.People for whom mentions is true
 }
 
 // pageReader runs the page's parser. goja has no modules, so both files become one script.
@@ -46,7 +46,7 @@ func pageReader(t testing.TB) func(testing.TB, string) reading {
 		t.Fatal(err)
 	}
 	return func(t testing.TB, text string) (r reading) {
-		answer, err := read(text, textexamples.People)
+		answer, err := read(text, texttest.People)
 		if err == nil {
 			err = json.Unmarshal([]byte(answer), &r)
 		}
@@ -65,7 +65,7 @@ var safeTarget = regexp.MustCompile(`^(?i:https?://|mailto:)[^\x00- \x7f\pC\pZ]+
 // The page and the terminal find the same formatting. Both show as a name just what the server counts as a mention, and only
 // safe addresses as links. The seeds are the table of examples, so what the terminal's test proves of it holds for the page too.
 func FuzzPageAgrees(f *testing.F) {
-	for _, e := range textexamples.All {
+	for _, e := range texttest.All {
 		f.Add(e.Typed, []byte{})
 	}
 	page := pageReader(f)
@@ -96,9 +96,9 @@ func FuzzPageAgrees(f *testing.F) {
 		if !slices.Equal(shown, theirs.Names) {
 			t.Errorf("%q shows %q, and the page says that it mentions %q", text, shown, theirs.Names)
 		}
-		for _, name := range slices.Concat(shown, textexamples.People) {
+		for _, name := range slices.Concat(shown, texttest.People) {
 			counted := chat.Mentions(text, name)
-			if counted != slices.Contains(shown, name) || slices.Contains(textexamples.People, name) && counted != slices.Contains(theirs.Mentioned, name) {
+			if counted != slices.Contains(shown, name) || slices.Contains(texttest.People, name) && counted != slices.Contains(theirs.Mentioned, name) {
 				t.Errorf("%q: the server's answer for %s is %t; shown are %q, the page marks %q", text, name, counted, shown, theirs.Mentioned)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 
 	"parley/cmd/parley/internal/markup"
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/emoji"
+	"parley/realnet/emoji"
 )
 
 // The attributes, each with a semicolon behind it.

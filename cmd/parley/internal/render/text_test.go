@@ -8,7 +8,7 @@ import (
 
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/textexamples"
+	"parley/core/chat/texttest"
 )
 
 var (
@@ -50,7 +50,7 @@ func asSeen(text string) string {
 
 // A terminal shows the examples as the table says.
 func TestTerminalShowsExamples(t *testing.T) {
-	for _, e := range textexamples.All {
+	for _, e := range texttest.All {
 		if got := asSeen(formatting.Text(e.Typed)); got != e.Want() {
 			t.Errorf("%q\n got %q\nwant %q", e.Typed, got, e.Want())
 		}
@@ -116,7 +116,7 @@ func FuzzTextIsSafe(f *testing.F) {
 // The time for each byte is the same for both sizes.
 func BenchmarkHardTexts(b *testing.B) {
 	for _, size := range []int{16 << 10, 64 << 10} {
-		for name, text := range textexamples.Hard(size) {
+		for name, text := range texttest.Hard(size) {
 			b.Run(fmt.Sprint(name, "/", size>>10, "KiB"), func(b *testing.B) {
 				b.SetBytes(int64(len(text)))
 				for b.Loop() {

@@ -1,6 +1,6 @@
-// Package textexamples is for tests: one table of messages that the page, the terminal, the server and the simulator's model must
+// Package texttest is for tests: one table of messages that the page, the terminal, the server and the simulator's model must
 // all read in the same way.
-package textexamples
+package texttest
 
 import "strings"
 

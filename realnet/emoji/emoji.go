@@ -95,3 +95,14 @@ func JSON() string {
 	text, _ := json.Marshal(map[string]any{"names": names, "people": string(t.people)}) // strings cannot fail
 	return string(text)
 }
+
+// Names lists the names that begin with a prefix, sorted.
+func Names(prefix string) (names []string) {
+	for name := range theTable().byName {
+		if strings.HasPrefix(name, prefix) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
