@@ -143,7 +143,7 @@ func (c *Client) part(pos Pos) {
 // cross takes in the cluster's answer to the probe.
 func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
-	free := r.Expected
+	free, rollback := r.Expected, c.foreign.Epoch == c.pos.Epoch
 	if r.Code != string(SeqGap) {
 		if unopened := c.next == 1 || len(c.numbers) > 0 && c.numbers[0].First && !c.numbers[0].settled; !unopened {
 			c.crossing = noDevice
@@ -155,7 +155,7 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	c.crossing, c.floor, c.outbox.crossed = notCrossing, free-1, true
 	c.enter(c.foreign)
 	c.history.Crossings++
-	c.renumber(free, out)
+	c.renumber(free, rollback, out)
 	c.current = len(c.numbers) == 0 || c.numbers[0].DSeq == free
 	for i := range c.numbers {
 		n := &c.numbers[i]
@@ -172,7 +172,7 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 
 // renumber moves the numbers that the cluster has not decided to free and those behind it. What was answered in the
 // old history is dropped: it is lost.
-func (c *Client) renumber(free uint64, out *ClientOutput) {
+func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	old, ahead := c.numbers, c.ahead
 	c.numbers, c.next, c.ahead = nil, free, min(ahead, free-1)
 	for _, n := range old {
@@ -183,7 +183,7 @@ func (c *Client) renumber(free uint64, out *ClientOutput) {
 			if n.settled {
 				continue
 			}
-			c.keepNumber(&n, free)
+			c.keepNumber(&n, free, rollback)
 			if n.DSeq <= ahead {
 				c.ahead = c.next
 			}
@@ -196,9 +196,11 @@ func (c *Client) renumber(free uint64, out *ClientOutput) {
 }
 
 // keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the same epoch
-// which left before any lost number was answered, so its anchor may hold. It is at most a window ahead.
-func (c *Client) keepNumber(n *number, free uint64) {
-	if !slices.ContainsFunc(n.open, func(a attempt) bool { return a.pos.Epoch == c.pos.Epoch && a.floor < free }) {
+// which left before any lost number was answered, so its anchor may hold. It is at most a window ahead. Of attempts that are not
+// listed, such as those before a restart, only that distance is known.
+func (c *Client) keepNumber(n *number, free uint64, rollback bool) {
+	unlisted := rollback && n.maybe && n.DSeq < free+MaxAhead
+	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool { return a.pos.Epoch == c.pos.Epoch && a.floor < free }) {
 		return
 	}
 	for ; c.next < n.DSeq; c.next++ {

@@ -185,6 +185,20 @@ func TestCommandOnItsWayKeepsItsNumberAcrossARollback(t *testing.T) {
 	}
 }
 
+// After a restart the client does not know which attempts are still on their way.
+func TestRecoveredCommandKeepsItsNumberAcrossARollback(t *testing.T) {
+	rec := ClientRecovered{Pos: Pos{1, 510}, NextDSeq: 7, Through: 5, Current: true, History: History{Anchor: Anchor{510, 9}},
+		Lines: []Line{{DSeq: 6, Command: []byte("b")}}}
+	r := newRig(t, rec, func(c *ClientConfig) { c.FollowRestore = true })
+	there := func(r *Reply) { r.Pos, r.Expected = Pos{1, 505}, 5 }
+	r.do(Tick{})
+	r.do(r.answer(6, NotApplied, otherHistory, there))
+	r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+	if l := r.c.Outbox(); len(l) != 2 || l[0].DSeq != 5 || !l[0].Void || l[1].DSeq != 6 || string(l[1].Command) != "b" {
+		t.Errorf("the outbox is %v, want a Void as number 5 and \"b\" as number 6", l)
+	}
+}
+
 // A late answer settles a number that was parked. Resume does not send it again.
 func TestResumeLeavesSettledNumbers(t *testing.T) {
 	r := newRig(t, ClientRecovered{NextDSeq: 6, Through: 4, Lines: []Line{{DSeq: 5, Command: []byte("a")}}}, func(*ClientConfig) {})
