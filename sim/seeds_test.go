@@ -99,7 +99,7 @@ func TestSeeds(t *testing.T) {
 		t.Fatalf("-profile=%s: want lite, std or long", *profileFlag)
 	}
 	var all Stats
-	var judged, unmodelled int
+	var judged, unmodelled, nothing int
 	vacuous, profile := 0, Profile(*profileFlag)
 	for seed := from; ; seed++ {
 		var r Result
@@ -110,6 +110,9 @@ func TestSeeds(t *testing.T) {
 		}
 		if r.Vacuous {
 			vacuous++
+			if r.Report.Stats.Definite == 0 {
+				nothing++
+			}
 		}
 		judged += r.Report.Stats.Operations
 		unmodelled += r.Report.Stats.Outside
@@ -136,6 +139,9 @@ func TestSeeds(t *testing.T) {
 		tell(t, sum)
 	} else if seeds > 1 {
 		t.Log(sum)
+	}
+	if seeds >= 50 && uint64(nothing) > seeds/10 {
+		t.Errorf("%d of %d seeds show the judge no answer: the workload is off", nothing, seeds)
 	}
 	if seeds >= 50 && unmodelled > judged/10 {
 		t.Errorf("%d of %d operations were refused for reasons that the judge has no model of: the workload is off", unmodelled, judged)

@@ -43,7 +43,7 @@ first of each is made small; with --out, its plan as it struck, the small one an
 kept.
 
 A fleet fails if a world does, and also if it does not test what it should: if more than a tenth of
-its worlds answer less than a fifth of what clients try; if more than a tenth of all operations are
+its worlds answer less than a fifth of what clients try, or show the judge no answer; if more than a tenth of all operations are
 refused for reasons that the judge has no model of; if in 10,000 worlds or more a common mark is never
 reached, a kind of fault never strikes, or a checker never looks. One world beside the
 seeds is a canary, in which a disk loses synced data: the fleet fails if no checker notices.
@@ -209,8 +209,9 @@ type outcome struct {
 	stats   sim.Stats
 	asked   int // operations of the plan, without rests
 	vacuous bool
-	judged  int // operations in its history
-	outside int // those of them that the judge has no model of
+	judged  int  // operations in its history
+	outside int  // those of them that the judge has no model of
+	nothing bool // it passed, though the judge could decide none of them
 	trace   uint64
 	failure *sim.Failure
 	sign    string   // its signature
@@ -224,6 +225,7 @@ func (c *conditions) try(order int, seed uint64) outcome {
 	r := c.world(p, sim.Options{})
 	o := outcome{order: order, seed: seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, trace: r.Trace, failure: r.Failure}
 	o.judged, o.outside = r.Report.Stats.Operations, r.Report.Stats.Outside
+	o.nothing = r.Vacuous && r.Report.Stats.Definite == 0
 	for _, op := range p.Ops {
 		if op.Kind != sim.DoRest {
 			o.asked++

@@ -134,7 +134,7 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 	dull := func(n int, o outcome) *tally {
 		sum := newTally(&conditions{})
 		sum.add(&o)
-		sum.Seeds, sum.Low = uint64(n), n*sum.Low // as if so many had been like it
+		sum.Seeds, sum.Low, sum.Nothing = uint64(n), n*sum.Low, n*sum.Nothing // as if so many had been like it
 		sum.close(time.Second, false)
 		return sum
 	}
@@ -162,6 +162,7 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 		{"all is well", manySeeds, func(*outcome) {}, ""},
 		{"little is answered", enoughSeeds, func(o *outcome) { o.stats.Acknowledged = 1 }, "answer less than a fifth"},
 		{"the judge sees little", enoughSeeds, func(o *outcome) { o.outside = 11 }, "the judge has no model of"},
+		{"the judge sees nothing", enoughSeeds, func(o *outcome) { o.judged, o.outside, o.nothing = 0, 0, true }, "show the judge no answer"},
 		{"few worlds are no fleet", enoughSeeds - 1, func(o *outcome) { o.outside = 11 }, ""},
 		{"a mark is missing", manySeeds, func(o *outcome) { o.stats.Marks = nil }, fmt.Sprintf("reached the mark %q", common[0])},
 		{"a fault is missing", manySeeds, func(o *outcome) { o.stats.Faults = nil }, "no fault \"crash\" struck"},

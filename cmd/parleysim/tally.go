@@ -30,6 +30,7 @@ type tally struct {
 	Never       []sim.Mark            `json:"never"`  // common marks that none reached
 	Low         int                   `json:"low"`    // worlds that answered less than a fifth of what clients tried
 	Vacuous     int                   `json:"vacuous"`
+	Nothing     int                   `json:"nothing"`    // worlds in which the judge could decide no operation
 	Judged      uint64                `json:"judged"`     // operations in the histories
 	Unmodelled  uint64                `json:"unmodelled"` // those of them that were refused for a reason that the judge has no model of
 	Heat        map[string]hottest    `json:"heat"`       // how near the worlds came to the limits of liveness
@@ -107,6 +108,9 @@ func (t *tally) add(o *outcome) (isNew bool) {
 	}
 	t.Judged += uint64(o.judged)
 	t.Unmodelled += uint64(o.outside)
+	if o.nothing {
+		t.Nothing++
+	}
 	if o.vacuous {
 		t.Vacuous++
 	}
@@ -184,6 +188,7 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 	}
 	if t.Seeds >= enoughSeeds {
 		t.hole(uint64(t.Low) > t.Seeds/10, "%d of %d worlds answer less than a fifth of what clients try", t.Low, t.Seeds)
+		t.hole(uint64(t.Nothing) > t.Seeds/10, "%d of %d worlds show the judge no answer", t.Nothing, t.Seeds)
 		t.hole(t.Unmodelled > t.Judged/10, "%d of %d operations were refused for reasons that the judge has no model of", t.Unmodelled, t.Judged)
 	}
 	if t.Seeds >= manySeeds {
