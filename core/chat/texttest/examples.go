@@ -35,6 +35,7 @@ var All = append([]Example{
 	{"*Köln* ä*ö*ü 「*重点*」 🎉*yes*🎉", "⟦b Köln⟧ ä*ö*ü 「⟦b 重点⟧」 🎉⟦b yes⟧🎉", ""},
 	{"2*3*4 and 2 * 3 * 4, snake_case_name, __init__", "", ""},
 	{`rm *.go *.js a/*/b/*/c ~/a ~/b ¯\_(ツ)_/¯`, "", ""},
+	{"rm -rf *.* *.log* **/node_modules/** ~/notes~", "", ""},
 	{`count(*), sum(*), "*" or "*", f(*args, **kwargs)`, "", ""},
 	{"*one\ntwo* **** ~5 to ~10", "", ""},
 

@@ -46,6 +46,8 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	bob.say("#dev-ops", "the plan")
 	bob.say("#bobsleigh", "another plan")
 	ada.sees("#rooms .badge", "1")
+	// Enter waits two seconds for a server's names. A busy machine may take longer.
+	ada.until("(later => window.setTimeout = (f, ms) => later(f, ms === 2000 ? 60000 : ms))(setTimeout.bind(window)) && true")
 	ada.openSwitcher()
 	ada.keys("bob\r") // before the switcher is loaded, or a server has named anybody
 	ada.sees("#title", "bob")
@@ -150,6 +152,10 @@ func TestComposerOffersNames(t *testing.T) {
 		ada.draft(text)
 		ada.offers("")
 	}
+	bob.createRoom("#team-2", "ada")
+	ada.sees("#rooms", "team-2")
+	ada.draft("fixed in #2")
+	ada.offers("team-2") // and not active, so Enter sends
 	ada.draft("voici :")
 	ada.sees("[role=option]", ":+1:")
 	ada.lookIfAsked("emoji")

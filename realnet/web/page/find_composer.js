@@ -124,7 +124,8 @@ export class Suggestions {
     const exact = names.find((n) => n.fit === EXACT);
     const shown = names.filter((n, i) => n === exact || i < (exact && names.indexOf(exact) >= ROWS ? ROWS - 1 : ROWS));
     const options = shown.map((n) => ({ ...n, href: undefined, unread: 0 }));
-    this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : options.find((o) => !o.weak));
+    const likely = /^\d+$/.test(begun.part) ? undefined : options.find((o) => !o.weak); // so that Enter sends "fixed in #2"
+    this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : likely);
   }
 
   // showEmoji makes none active before the second character, so that Enter sends ":D" and "voici :".

@@ -59,7 +59,7 @@ export function parse(typed) {
       open[mark] = undefined;
       done += mark.length;
     } else {
-      if (bits && BEFORE_STYLE.test(before) && /^[^\t\n )\]},;]/.test(after) && !/^(["'])\1/.test(before.slice(-1) + after)) open[mark] = spans.length;
+      if (bits && BEFORE_STYLE.test(before) && /^[^\t\n )\]},;./]/.test(after) && !/^(["'])\1/.test(before.slice(-1) + after)) open[mark] = spans.length;
       add('text', mark);
     }
   }

@@ -82,9 +82,12 @@ function renderEmoji(typed) {
   return node;
 }
 
-/** renderPlain shows a message in one line, without styles or links. @param {string} text */
+/** renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning. @param {string} text */
 export const renderPlain = (text) => el('bdi', parse(text).map(({ spans }, i) => [i > 0 && ' ',
-  spans.map((span) => (span.kind === 'emoji' ? renderEmoji(span.text) : isolateNames(span.text)))]));
+  spans.map((span) => {
+    const shown = span.kind === 'emoji' ? renderEmoji(span.text) : isolateNames(span.text);
+    return span.style & 4 ? el('s', shown) : shown;
+  })]));
 
 /**
  * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left. Nor do they decide its direction.

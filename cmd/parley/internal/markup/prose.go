@@ -113,10 +113,10 @@ func (p *parser) style(mark string) {
 	p.add(Text, mark)
 }
 
-// opens says whether a mark between two characters stands before a word. Those in 2*3, a/*/b, count(*) and "*" do not.
+// opens says whether a mark between two characters stands before a word. Those in 2*3, a/*/b, count(*), *.log and "*" do not.
 func opens(before, after rune) bool {
 	quoted := before == after && (before == '"' || before == '\'')
-	return isEdge(before, "([{>") && !strings.ContainsRune("\t\n )]},;", after) && !quoted
+	return isEdge(before, "([{>") && !strings.ContainsRune("\t\n )]},;./", after) && !quoted
 }
 
 func closes(before, after rune) bool {

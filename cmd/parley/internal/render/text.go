@@ -109,14 +109,19 @@ func paint(attributes, text string) string {
 	return "\x1b[" + strings.TrimSuffix(attributes, ";") + "m" + safe.Text(text) + "\x1b[0m"
 }
 
-// excerpt is a message's text without its formatting, for a quote.
+// excerpt is a message's text without its formatting, for a quote. Struck words keep their tildes, or they would read as meant.
 func (p Painter) excerpt(body string) string {
 	if !p.formats {
 		return body
 	}
 	var b strings.Builder
 	for _, l := range markup.Parse(body) {
-		for _, span := range l.Spans {
+		struck := false
+		for _, span := range append(l.Spans, markup.Span{}) { // the last one ends a strike
+			if struck != (span.Style&markup.Struck != 0) {
+				struck = !struck
+				b.WriteByte('~')
+			}
 			if span.Kind == markup.Emoji {
 				span.Text = emoji.Typed(span.Text)
 			}
