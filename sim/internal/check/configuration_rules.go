@@ -173,7 +173,7 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 	c, dateMs, sender := changeRequested(s, in)
 	level, want, cause := k.levels.at(s.Status.Applied), from.Clone(), ""
 	var leavers []raft.ID
-	if f := &k.facts[s.ID]; f.full || f.condemned || f.leading.transfer != 0 && f.leading.transfer == s.Status.Raft.Transfer {
+	if f := &k.facts[s.ID]; f.full || f.condemned || k.keptHandingOver(s, in) {
 		k.fail(ofConfiguration, "n%d appends a configuration as entry %d while it must hand over\nits disk is full: %t; its rows are condemned: %t; its successor: %v",
 			s.ID, to.Index, f.full, f.condemned, f.leading.transfer)
 	}

@@ -24,6 +24,7 @@ type leaderFacts struct {
 	answers  [plan.MaxMachines + 1]lastAnswer    // by peer, in that term
 	ready    [plan.MaxMachines + 1]time.Duration // by learner: when it said so, if that was its last word
 	transfer raft.ID                             // under way after the last step
+	begunAt  time.Duration                       // when that server became the successor
 	tried    raft.ID                             // the last successor that an operator has asked for …
 	triedAt  time.Duration                       // … and when that transfer began
 	wished   [plan.MaxMachines + 1]time.Duration // by successor: when it last acted on an operator's wish
@@ -132,6 +133,7 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	if k.givesUp(s, in, begun || mustGo || leaves); !begun {
 		return
 	}
+	l.begunAt = now
 	why := ""
 	switch {
 	case !c.Votes(to):
@@ -156,6 +158,15 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	if why != "" {
 		k.fail(ofLiveness, "needless transfer: n%d stops taking writes to hand over to n%d: %s", s.ID, to, why)
 	}
+}
+
+// keptHandingOver says that one transfer was under way throughout a step. A resigning leader may give one up on a tick, end a joint
+// state, and begin the next transfer to the same successor.
+func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
+	f := &k.facts[s.ID]
+	_, tick := in.(replica.Tick)
+	mayBeNew := tick && f.resigning && k.w.LocalTime(s)+clockStep >= f.leading.begunAt+timing.ElectionBase
+	return f.leading.transfer != 0 && f.leading.transfer == s.Status.Raft.Transfer && !mayBeNew
 }
 
 // givesUp demands that a transfer ends. A successor has an election timeout to catch up, and another from when it is told to
