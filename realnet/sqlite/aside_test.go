@@ -58,8 +58,8 @@ func TestADamagedStoreIsSetAside(t *testing.T) {
 	}
 }
 
-// strip leaves out what every start writes: the first page has a counter of changes, the second the number of starts.
-func strip(db []byte) []byte { return db[2*4096:] }
+// strip leaves out what every start writes: the first page has a counter of changes, the third the number of starts.
+func strip(db []byte) []byte { return db[3*4096:] }
 
 func read(t *testing.T, path string) []byte {
 	t.Helper()

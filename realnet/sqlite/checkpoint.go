@@ -3,6 +3,7 @@ package sqlite
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -63,9 +64,15 @@ func (s *Store) checkpointIfDue(v replica.Save) {
 		s.finishCopy(nil)
 		return
 	}
-	copied := make(chan error, 1)
-	s.copying = copied
+	s.startCopy()
+}
+
+// startCopy begins to copy the WAL beside saves.
+func (s *Store) startCopy() {
+	copied, over := make(chan error, 1), make(chan struct{})
+	s.copying, s.copyOver = copied, over
 	go func() {
+		defer close(over)
 		copied <- steadily(s.pages.Sync, func() error {
 			_, err := s.copyWAL(s.copier, "PASSIVE")
 			return err
@@ -123,6 +130,9 @@ func (s *Store) finishCopy(err error) {
 // somebody fill the disk, a start must copy it into what the ballast held.
 type room struct{ left, wal, others int64 }
 
+// unknownRoom counts until somebody says how much there is.
+var unknownRoom = room{left: math.MaxInt64 / 2, others: math.MaxInt64 / 4}
+
 // with is what would be left now that the WAL has another length.
 func (r *room) with(wal int64) int64 { return r.left - 2*(wal-r.wal) }
 
@@ -177,6 +187,11 @@ func (s *Store) checkpointBeside(cut bool) error {
 // checkpoint copies the WAL into the database, whole or as far as readers let it, or nothing of it: NOOP. It says how many
 // frames the WAL has, and by busy that a reader, perhaps in another process, kept it from finishing.
 func (c *conn) checkpoint(mode string) (frames int64, busy bool, err error) {
+	if mode != "NOOP" {
+		if err := c.limitWiper(); err != nil {
+			return 0, false, err
+		}
+	}
 	p, err := c.prepare("PRAGMA wal_checkpoint(" + mode + ")")
 	if err != nil {
 		return 0, false, err

@@ -95,7 +95,11 @@ func (s *Store) unsound() error {
 	if err != nil {
 		return err
 	}
-	switch _, _, err = rowsOf(s.pages, size, slices.Concat(localTables, s.tables), roots); {
+	p, err := pagesOf(s.pages, size)
+	if err == nil {
+		_, _, err = p.rows(slices.Concat(localTables, s.tables), roots)
+	}
+	switch {
 	case err == nil:
 		return errSound
 	case errors.Is(err, errUnsound), errors.Is(err, io.EOF): // it is cut short

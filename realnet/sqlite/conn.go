@@ -22,6 +22,7 @@ type conn struct {
 	tls   *libc.TLS
 	db    uintptr
 	out   uintptr // where SQLite puts an address
+	wiper uintptr // its gapWiper; 0: it only reads
 	stmts map[string]*stmt
 	verbs map[*row.Table]*verbs
 	known *known
@@ -55,7 +56,7 @@ var (
 	writerSettings = append([]setting{
 		{"journal_mode", "wal", "wal"}, {"synchronous", "FULL", "2"}, {"wal_autocheckpoint", "0", "0"},
 		{"fullfsync", "1", "1"}, {"checkpoint_fullfsync", "1", "1"},
-		{"locking_mode", "normal", "normal"},
+		{"locking_mode", "normal", "normal"}, {"secure_delete", "1", "1"},
 		{"cache_size", "-3072", "-3072"}, // KiB: the pages that one batch of rows changes
 	}, commonSettings...)
 	// Each save empties the caches of readers.
@@ -90,6 +91,9 @@ func connect(d disk, path, mode string) (*conn, error) {
 		query += "&vfs=" + vfs
 	}
 	err := c.open(uri(path, query))
+	if err == nil && mode != reading {
+		err = c.wipeGaps()
+	}
 	if err == nil {
 		err = c.configure(mode)
 	}
@@ -142,9 +146,12 @@ func (c *conn) configure(mode string) error {
 		}
 	}
 	settings := writerSettings
-	if mode == reading {
+	switch mode {
+	case reading:
 		settings = readerSettings
 		lib.Xsqlite3_busy_timeout(c.tls, c.db, readerWaitMs)
+	case making: // only before the first page is written can a database get a pointer map
+		settings = append([]setting{{"auto_vacuum", "incremental", "2"}}, settings...)
 	}
 	for _, p := range settings {
 		if err := c.exec("PRAGMA " + p.name + "=" + p.value); err != nil {
@@ -230,6 +237,20 @@ func (c *conn) one(sql string) (first []any, err error) {
 	})
 }
 
+// number runs a query whose answer is one number.
+func (c *conn) number(sql string, args ...int64) (n int64, err error) {
+	s, err := c.prepare(sql)
+	if err != nil {
+		return 0, err
+	}
+	err = s.ints(args...).each(func(s *stmt) error {
+		v, _ := s.column(0, row.Int)
+		n = v.Int
+		return nil
+	})
+	return n, err
+}
+
 // prepare gives the statement for sql, which it keeps.
 func (c *conn) prepare(sql string) (*stmt, error) {
 	if s, ok := c.stmts[sql]; ok {
@@ -270,6 +291,9 @@ func (c *conn) close() error {
 	var err error
 	if c.db != 0 {
 		err = c.fault(lib.Xsqlite3_close(c.tls, c.db))
+	}
+	if err == nil { // else the file is still open
+		libc.Xfree(c.tls, c.wiper)
 	}
 	libc.Xfree(c.tls, c.out)
 	c.tls.Close()

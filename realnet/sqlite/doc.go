@@ -3,6 +3,7 @@
 //	data/              may be a mount point or a link
 //	  LOCK             flock: one process at a time
 //	  node.db, -wal    the database; application_id "PARL", user_version 2
+//	  node.db.new      a database that is being made, or copied to remove old bytes (rewrite.go)
 //	  marker           how far it has come (marker.go)
 //	  stage/           snapshots on their way in and out; nothing there is ever needed (stage.go)
 //	  before-repair/   the database as it was before damage in it was repaired (aside.go)
@@ -25,6 +26,8 @@
 //   - SQLite never checkpoints by itself: it would hide errors. The store does, at its start, and when
 //     the WAL is above 8 MiB, most of it beside Saves (checkpoint.go). SQLite writes over a WAL that was
 //     copied whole; its head is kept before (spent.go).
+//   - What a Save deletes is overwritten with zeros: by secure_delete, and by the checkpoint where that leaves copies
+//     (gaps.go). Purge gives the free pages back and empties the WAL, in short steps between Saves (purge.go).
 //   - Close copies nothing: an orderly end leaves what a crash would leave.
 //   - Open reads everything before anything is believed: the WAL before SQLite sees it, the marker,
 //     every row, index and page. What is not as it was written is a Refused with a Verdict.

@@ -1,5 +1,62 @@
 package sqlite
 
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"parley/core/replica"
+)
+
+// KeepGaps has checkpoints leave the gaps in pages as they are, so that secure_delete works alone.
+func (s *Store) KeepGaps() {
+	for _, c := range []*conn{s.w, s.copier} {
+		w := at[gapWiper](c.wiper)
+		w.methods.FxWrite = w.write
+	}
+}
+
+// Age makes s write as the released versions do: without a pointer map, and without zeros.
+func (s *Store) Age() error {
+	s.KeepGaps()
+	s.wiped = false
+	return s.w.exec("PRAGMA auto_vacuum=0; VACUUM; PRAGMA secure_delete=0")
+}
+
+// Unwipe has the next purge rewrite the database.
+func (s *Store) Unwipe() { s.wiped = false }
+
+// Wiped says that the next purge need not rewrite the database.
+func (s *Store) Wiped() bool { return s.wiped }
+
+// Abandon makes it long ago that a snapshot was last read.
+func Abandon(p replica.Spool) { p.(*spool).used.Store(new(time.Now().Add(-abandoned))) }
+
+// Failing says whether some operation of p is to fail.
+func (p *Platter) Failing() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fail.Nth > 0
+}
+
+// Files returns the bytes of all files on p, by path.
+func (p *Platter) Files() map[string][]byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	files := map[string][]byte{}
+	var walk func(path string, n *node)
+	walk = func(path string, n *node) {
+		if n.names == nil {
+			files[path] = slices.Clone(n.seen)
+		}
+		for name, at := range maps.All(n.names) {
+			walk(path+"/"+name, p.state.nodes[at])
+		}
+	}
+	walk("", p.state.nodes[0])
+	return files
+}
+
 // WaitsForReaders says that the writer wants a quiet moment, and readers are still inside.
 func (s *Store) WaitsForReaders() bool {
 	s.gate.mu.Lock()

@@ -75,6 +75,32 @@ func TestFailingSyncDuringInstall(t *testing.T) {
 	}
 }
 
+// Every operation of a purge fails, of one that rewrites the database and of one that does not. No save is lost, and a store
+// that goes on after a failed purge keeps what it acknowledges.
+func TestFailingDiskDuringPurge(t *testing.T) {
+	t.Parallel()
+	used := used{t: t, purges: true, tr: truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1, 3000) })}
+	base := sqlite.NewPlatter()
+	t.Cleanup(base.Scrap)
+	used.first(base)
+	healthy := base.Copy()
+	used.again(healthy)
+	runs, noticed := 0, 0
+	for _, kind := range sqlite.Kinds {
+		for nth := used.beforePurge[kind] + 1; nth <= healthy.Done(kind); nth++ {
+			if runs++; runs%(*everyNth**everyNth) == 0 {
+				f := failures[kind][nth%len(failures[kind])]
+				if f.Kind, f.Nth = kind, nth; used.failing(base.Copy(), f) {
+					noticed++
+				}
+			}
+		}
+	}
+	if t.Logf("%d operations, %d failures noticed, %d disks looked at afterwards", runs, noticed, used.disks); noticed == 0 {
+		t.Error("the store noticed no failure")
+	}
+}
+
 // failures are the ways in which operations of a kind fail.
 var failures = map[sqlite.Kind][]sqlite.Failure{
 	sqlite.Reading:    {{}, {More: 20}, {Ever: true}, {Errno: syscall.ENOMEM}},
@@ -95,6 +121,25 @@ type used struct {
 	tr    *truth
 	note  sqlite.Note
 	disks int
+
+	purges      bool                // after the saves 9 and 10
+	beforePurge map[sqlite.Kind]int // operations before the first purge on a healthy disk
+}
+
+// purge purges s, and the second time has it rewritten. Only a disk that fails may keep it from that.
+func (u *used) purge(p *sqlite.Platter, s *sqlite.Store, rewrite bool) {
+	if u.beforePurge == nil {
+		u.beforePurge = map[sqlite.Kind]int{}
+		for _, kind := range sqlite.Kinds {
+			u.beforePurge[kind] = p.Done(kind)
+		}
+	}
+	if rewrite {
+		s.Unwipe()
+	}
+	if err := s.Purge(u.t.Context(), 0); err != nil && !p.Failing() {
+		u.t.Errorf("purge: %v", err)
+	}
 }
 
 // first makes the store, and leaves some saves in its WAL.
@@ -148,6 +193,9 @@ func (u *used) run(p *sqlite.Platter, until int, end bool) (*sqlite.Store, error
 			return s, err
 		}
 		u.note.Acked = uint64(next + 1)
+		if u.purges && (next == 8 || next == 9) {
+			u.purge(p, s, next == 9)
+		}
 		if _, err := s.Rows([]row.Range{{Table: messages, To: 1 << 40}}); err != nil {
 			return s, err
 		}

@@ -57,6 +57,16 @@ func (g *gate) leave(long bool) {
 	}
 }
 
+// hasLong says whether somebody is inside who is not worth waiting for.
+func (g *gate) hasLong() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.long > 0
+}
+
+// release lets in those who wait for a quiet moment that is not wanted any more.
+func (g *gate) release() { g.quiet(false, func() {}) }
+
 // quiet runs do while nobody is inside and says true, or says false. If want is set it then asks for
 // a quiet moment, to be taken by a later call.
 func (g *gate) quiet(want bool, do func()) bool {

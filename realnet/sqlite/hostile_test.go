@@ -85,7 +85,11 @@ func makePages(t testing.TB) (made pagesMade) {
 // check demands that b, if it is taken for good, is good for SQLite.
 func (m *pagesMade) check(t *testing.T, b []byte) (good bool) {
 	t.Helper()
-	_, digest, err := rowsOf(bytes.NewReader(b), int64(len(b)), hostileTables, maps.Clone(m.roots))
+	var digest row.Digest
+	p, err := pagesOf(bytes.NewReader(b), int64(len(b)))
+	if err == nil {
+		_, digest, err = p.rows(hostileTables, maps.Clone(m.roots))
+	}
 	if err != nil || digest != m.digest {
 		return false
 	}

@@ -100,7 +100,6 @@ func (c *conn) intactEntries(h *head) ([]raft.Entry, error) {
 }
 
 // rebuild puts a new database in the place of one whose pages do not hang together. It holds what is intact, condemned or not.
-// The old one has no WAL any more when it goes: that would be taken for one of the new.
 func (s *Store) rebuild() error {
 	fresh := filepath.Join(s.dir, mendedName)
 	for _, name := range []string{fresh, fresh + walSuffix} { // an earlier attempt's
@@ -115,13 +114,19 @@ func (s *Store) rebuild() error {
 	if err := s.empty(); err != nil {
 		return err
 	}
+	return s.replaceDatabase(fresh)
+}
+
+// replaceDatabase puts a synced file in the place of the database, whose WAL is empty. The old one has no WAL any more when it
+// goes: that would be taken for one of the new.
+func (s *Store) replaceDatabase(fresh string) error {
 	if err := s.leaveDatabase(); err != nil {
 		return err
 	}
-	if err := s.disk.remove(s.path + walSuffix); err != nil && !missing(err) {
+	if err := errors.Join(s.disk.removeAll(s.path+walSuffix), s.disk.removeAll(s.path+"-shm"), s.disk.sync(s.dir)); err != nil {
 		return err
 	}
-	if err := errors.Join(s.disk.sync(s.dir), s.disk.rename(fresh, s.path), s.disk.sync(s.dir)); err != nil {
+	if err := errors.Join(s.disk.rename(fresh, s.path), s.disk.sync(s.dir)); err != nil {
 		return err
 	}
 	var err error

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"parley/core/row"
 )
@@ -31,8 +31,8 @@ func open(d disk, dir string, want Identity, tables []*row.Table, mend bool) (s 
 		return nil, err
 	}
 	s = &Store{disk: d, dir: dir, path: filepath.Join(dir, databaseName), tables: tables, lock: lock,
-		stage: stage{dir: filepath.Join(dir, StageName)}, walLimit: walLimit, readers: make(chan *conn, readers)}
-	s.room.Store(&room{left: math.MaxInt64 / 2, others: math.MaxInt64 / 4}) // until somebody says
+		stage: stage{dir: filepath.Join(dir, StageName), out: map[string]*spool{}}, walLimit: walLimit, readers: make(chan *conn, readers)}
+	s.room.Store(&unknownRoom)
 	for range readers {
 		s.readers <- nil
 	}
@@ -52,12 +52,23 @@ func (s *Store) start(want Identity, mend bool) error {
 		why := s.found.Why
 		s.rotten.Store(&why)
 	}
-	for _, step := range []func() error{s.openPages, s.openCopier, s.tidy, s.trust} {
+	for _, step := range []func() error{s.openPages, s.openCopier, s.tidy, s.removeDrafts, s.trust} {
 		if err == nil {
 			err = step()
 		}
 	}
 	return s.quote(judged(LostTail, err))
+}
+
+// removeDrafts removes the copies that an earlier life did not finish. They hold rows, which a purge would miss.
+func (s *Store) removeDrafts() error {
+	names, err := s.disk.names(s.dir)
+	for _, name := range names {
+		if strings.HasPrefix(name, draftName) || strings.HasPrefix(name, mendedName) || name == asideDraft {
+			err = errors.Join(err, s.disk.removeAll(filepath.Join(s.dir, name)))
+		}
+	}
+	return err
 }
 
 // inspect is the order of things: look at the files; let SQLite recover its WAL; compare what is there

@@ -13,7 +13,8 @@ import (
 // (https://sqlite.org/fileformat2.html), once SQLite has copied its WAL there, and nobody writes to it.
 //
 // This reader only ever says that all is well: each page is used once, nothing in it overlaps, keys grow, each row has
-// its sum, and that of a table is known. If it cannot say so, SQLite has to look, and says what is wrong.
+// its sum, and that of a table is known. If it cannot say so, SQLite has to look, and says what is wrong. On its way it sees
+// whether old bytes lie in what is free, so that the first purge must rewrite the database.
 
 // errUnsound is all that it says else.
 var errUnsound = errors.New("the database's pages are damaged")
@@ -35,6 +36,10 @@ type pageFile struct {
 	usable int // … and its part that is not reserved
 	count  uint32
 	used   []atomic.Uint32 // a bit for each page
+
+	pointers map[uint32][]byte // the pages of the pointer map; nil: there is none
+	lastRoot uint32            // the largest root page, as the head has it if there is a map
+	stale    atomic.Bool       // old bytes were seen, or the database cannot shrink step by step
 }
 
 // pagesOf reads the head of a database of so many bytes.
@@ -50,14 +55,18 @@ func pagesOf(f io.ReaderAt, size int64) (*pageFile, error) {
 	}
 	p.usable = p.size - int(head[20])
 	p.count = binary.BigEndian.Uint32(head[28:])
-	// SQLite would keep a map of the pages among them, and write to it.
-	mapped := binary.BigEndian.Uint32(head[52:]) != 0 || binary.BigEndian.Uint32(head[64:]) != 0
-	if mapped || p.size < 512 || p.usable < 480 || int64(p.count)*int64(p.size) != size {
+	p.lastRoot = binary.BigEndian.Uint32(head[52:])
+	incremental := binary.BigEndian.Uint32(head[64:]) != 0
+	p.stale.Store(!incremental)
+	if incremental && p.lastRoot == 0 || p.size < 512 || p.usable < 480 || int64(p.count)*int64(p.size) != size {
 		return nil, errUnsound
 	}
 	p.used = make([]atomic.Uint32, p.count/32+1)
 	if p.count > lockByte/uint32(p.size) {
 		p.use(lockByte/uint32(p.size) + 1)
+	}
+	if p.lastRoot != 0 {
+		return p, p.readMap()
 	}
 	return p, nil
 }
@@ -83,14 +92,14 @@ func (p *pageFile) allUsed() bool {
 
 // free walks the list of pages that are free.
 func (p *pageFile) free() error {
-	w := &pageWalk{pageFile: p}
+	w, leaves := &pageWalk{pageFile: p}, &pageWalk{pageFile: p}
 	b, err := w.read(1)
 	if err != nil {
 		return err
 	}
 	next, left := binary.BigEndian.Uint32(b[32:]), binary.BigEndian.Uint32(b[36:])
 	for next != 0 {
-		if left == 0 || !p.use(next) {
+		if left == 0 || !p.use(next) || !p.mapped(next, freePage, 0) {
 			return errUnsound
 		}
 		if b, err = w.read(next); err != nil {
@@ -100,9 +109,10 @@ func (p *pageFile) free() error {
 		if n > uint32(p.usable/4-2) || n > left-1 {
 			return errUnsound
 		}
+		p.wantPageNumbers(b[:p.usable])
 		for i := range n {
-			if !p.use(binary.BigEndian.Uint32(b[8+4*i:])) {
-				return errUnsound
+			if err := leaves.freeLeaf(binary.BigEndian.Uint32(b[8+4*i:])); err != nil {
+				return err
 			}
 		}
 		next, left = binary.BigEndian.Uint32(b), left-1-n
@@ -113,13 +123,27 @@ func (p *pageFile) free() error {
 	return nil
 }
 
+// freeLeaf takes a free page that is no trunk of the list.
+func (w *pageWalk) freeLeaf(page uint32) error {
+	if !w.use(page) || !w.mapped(page, freePage, 0) {
+		return errUnsound
+	}
+	if w.stale.Load() {
+		return nil
+	}
+	b, err := w.read(page)
+	w.wantZeros(b)
+	return err
+}
+
 // treePage is a page of a tree.
 type treePage struct {
-	page  []byte
-	head  int // where its head begins
-	kind  byte
-	cells int
-	right uint32 // the last child
+	number uint32
+	page   []byte
+	head   int // where its head begins
+	kind   byte
+	cells  int
+	right  uint32 // the last child
 }
 
 func (n *treePage) leaf() bool  { return n.kind == leafTable || n.kind == leafIndex }
@@ -146,7 +170,7 @@ func (w *pageWalk) open(page uint32) (n treePage, err error) {
 	if err != nil {
 		return n, err
 	}
-	n.page = b[:w.usable]
+	n.number, n.page = page, b[:w.usable]
 	if page == 1 {
 		n.head = headerSize
 	}
@@ -157,7 +181,15 @@ func (w *pageWalk) open(page uint32) (n treePage, err error) {
 	if !n.leaf() {
 		n.right = binary.BigEndian.Uint32(b[n.head+8:])
 	}
-	return n, w.filled(&n)
+	if err := w.filled(&n); err != nil {
+		return n, err
+	}
+	for _, child := range n.children() {
+		if !w.mapped(child, childPage, page) {
+			return n, errUnsound
+		}
+	}
+	return n, nil
 }
 
 // filled demands that cells and free blocks do not overlap, and that what is between them is as much as the head says.
@@ -174,6 +206,7 @@ func (w *pageWalk) filled(n *treePage) error {
 	if content < end || content > len(b) {
 		return errUnsound
 	}
+	w.wantZeros(b[end:content])
 	gaps, at := 0, content
 	for _, s := range w.spans {
 		if s.from < at {
@@ -216,6 +249,7 @@ func (w *pageWalk) freeSpans(n *treePage, end int) bool {
 		if size < fewestEach || at+size > len(b) || next != 0 && next < at+size+fewestEach { // neighbours are one
 			return false
 		}
+		w.wantZeros(b[at+fewestEach : at+size])
 		w.spans = append(w.spans, span{at, at + size})
 		at = next
 	}

@@ -139,16 +139,18 @@ func (w *pageWalk) payload(n *treePage, cell []byte, size int) ([]byte, error) {
 	next := binary.BigEndian.Uint32(cell[local:])
 	w.whole = append(w.whole[:0], cell[:local]...)
 	rest := &pageWalk{pageFile: w.pageFile} // reads beside, so that the cells of this page stay
-	for len(w.whole) < size {
-		if !w.use(next) {
+	for role, parent := byte(firstOverflow), n.number; len(w.whole) < size; {
+		if !w.use(next) || !w.mapped(next, role, parent) {
 			return nil, errUnsound
 		}
 		b, err := rest.read(next)
 		if err != nil {
 			return nil, err
 		}
-		next = binary.BigEndian.Uint32(b)
-		w.whole = append(w.whole, b[4:4+min(size-len(w.whole), w.usable-4)]...)
+		role, parent, next = laterOverflow, next, binary.BigEndian.Uint32(b)
+		end := 4 + min(size-len(w.whole), w.usable-4)
+		w.whole = append(w.whole, b[4:end]...)
+		w.wantPageNumbers(b[end:w.usable])
 	}
 	if next != 0 {
 		return nil, errUnsound

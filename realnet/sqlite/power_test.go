@@ -153,7 +153,7 @@ func (l *life) install(t testing.TB, b storagetest.Birth) replica.Save {
 }
 
 // recorded is a run of the truth on a platter: made, filled, closed, killed, with checkpoints and
-// readers at work. tune is called with every store that is opened.
+// readers at work, purged, and rewritten by a purge. tune is called with every store that is opened.
 func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record {
 	t.Helper()
 	p := sqlite.NewPlatter()
@@ -191,6 +191,11 @@ func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record 
 			}
 		}
 	}
+	purge := func(s *sqlite.Store) {
+		if err := s.Purge(t.Context(), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
 	s := open()
 	saves(s, 8)
 	if err := s.Close(); err != nil {
@@ -201,6 +206,11 @@ func recorded(t testing.TB, tr *truth, tune func(*sqlite.Store)) *sqlite.Record 
 	p.Kill()
 	s.Close()
 	s = open()
+	saves(s, 18) // the snapshot has freed pages
+	purge(s)
+	saves(s, 21)
+	s.Unwipe()
+	purge(s)
 	saves(s, len(tr.saves))
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 // Save implements replica.Store: one transaction, one sync. Whatever goes wrong, the store is
 // poisoned; what was written may or may not be there after a restart.
 func (s *Store) Save(v replica.Save) (replica.Saved, error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	if err := s.ready(); err != nil {
 		return replica.Saved{}, err
 	}
@@ -21,9 +23,12 @@ func (s *Store) Save(v replica.Save) (replica.Saved, error) {
 	if v.Install != nil {
 		save = s.saveSteadily
 	}
-	saved, err := save(v)
+	saved, err := s.zeroingIfRoom(v, save)
 	if err != nil {
 		return replica.Saved{}, s.poison(fmt.Errorf("save %d: %w", v.Seq, err))
+	}
+	if s.changes != nil {
+		s.changes.note(v.Effects, v.ReplacesFrom(), v.Install != nil)
 	}
 	s.saves.Add(1)
 	s.checkpointIfDue(v)

@@ -25,7 +25,13 @@ func (s *Store) Scrub(n int) (found replica.Scrubbed, err error) {
 	if err != nil || found.Verdict == Clean {
 		return found, err
 	}
-	if err := errors.Join(s.renewReaders(), s.readable()); err != nil {
+	s.gate.enter(true) // so that no purge replaces the database meanwhile
+	err = s.usable()
+	if err == nil {
+		err = errors.Join(s.renewReaders(), s.readable())
+	}
+	s.gate.leave(true)
+	if err != nil {
 		return replica.Scrubbed{}, ending(fmt.Errorf("look again at what seems damaged: %w", err))
 	}
 	s.scrubbing = was

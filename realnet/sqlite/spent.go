@@ -36,6 +36,9 @@ func (h *walHead) salts() []byte { return h[saltsAt : saltsAt+saltSize] }
 // copyWAL copies the WAL into the database, over one of the connections. Saves beside it cannot begin the WAL anew before
 // its head is kept: they do so only where all of it is copied, and it holds a save that is not.
 func (s *Store) copyWAL(c *conn, mode string) (busy bool, err error) {
+	if size, err := s.walSize(); err != nil || size == 0 { // a purge has cut it
+		return false, err
+	}
 	if err := s.keepHead(); err != nil {
 		return false, err
 	}

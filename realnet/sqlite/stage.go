@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
 )
@@ -30,6 +31,9 @@ const (
 type stage struct {
 	dir  string
 	made atomic.Uint64 // spools in this life
+
+	outMu sync.Mutex
+	out   map[string]*spool // those that are open, by the name of their file
 
 	spent atomic.Int64 // bytes written since somebody said how much room there is
 
@@ -65,8 +69,7 @@ func (s *Store) tidy() error {
 		return nil
 	}
 	for _, name := range names {
-		var index uint64
-		if _, no := fmt.Sscanf(name, inPrefix+"%d-", &index); no != nil || index < uint64(s.head.applied) {
+		if index, ok := incomingIndex(name); !ok || index < s.head.applied {
 			err = errors.Join(err, s.disk.remove(filepath.Join(s.stage.dir, name)))
 		}
 	}
@@ -75,10 +78,13 @@ func (s *Store) tidy() error {
 
 // spool is a snapshot that this store made.
 type spool struct {
-	disk disk
-	path string
-	f    file
-	snap replica.Snapshot
+	store *Store
+	path  string
+	f     file
+	snap  replica.Snapshot
+
+	index atomic.Uint64             // of the snapshot, for a purge; 0: not known yet
+	used  atomic.Pointer[time.Time] // when it was last written or read
 }
 
 // pace is for long work beside saves: it rests as long as it worked, piece by piece, so that it never has more
@@ -109,16 +115,26 @@ func (s *Store) newSpool() (*spool, error) {
 	if err := s.disk.mkdirAll(s.stage.dir); err != nil {
 		return nil, badStage(err)
 	}
-	path := filepath.Join(s.stage.dir, fmt.Sprint(outPrefix, s.stage.made.Add(1)))
+	g := &s.stage
+	g.outMu.Lock()
+	defer g.outMu.Unlock()
+	name := fmt.Sprint(outPrefix, g.made.Add(1))
+	path := filepath.Join(g.dir, name)
 	f, err := s.disk.open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, badStage(err)
 	}
-	return &spool{disk: s.disk, path: path, f: f}, nil
+	p := &spool{store: s, path: path, f: f}
+	p.touch()
+	g.out[name] = p
+	return p, nil
 }
+
+func (p *spool) touch() { p.used.Store(new(time.Now())) }
 
 // put writes the next piece.
 func (p *spool) put(piece []byte) error {
+	p.touch()
 	_, err := p.f.WriteAt(piece, int64(p.snap.Size))
 	p.snap.Size += uint64(len(piece))
 	return badStage(err)
@@ -126,9 +142,26 @@ func (p *spool) put(piece []byte) error {
 
 func (p *spool) Snapshot() replica.Snapshot { return p.snap }
 
-func (p *spool) Load(offset uint64, n int) ([]byte, error) { return load(p.f, offset, n) }
+func (p *spool) Load(offset uint64, n int) ([]byte, error) {
+	p.touch()
+	return load(p.f, offset, n)
+}
 
-func (p *spool) Close() error { return badStage(errors.Join(p.f.Close(), p.disk.remove(p.path))) }
+func (p *spool) Close() error {
+	p.store.stage.outMu.Lock()
+	defer p.store.stage.outMu.Unlock()
+	return badStage(p.discard())
+}
+
+// discard removes the file, unless a purge has done so. The caller holds outMu.
+func (p *spool) discard() error {
+	out, name := p.store.stage.out, filepath.Base(p.path)
+	if out[name] == nil {
+		return nil
+	}
+	delete(out, name)
+	return errors.Join(p.f.Close(), p.store.disk.remove(p.path))
+}
 
 func load(f file, offset uint64, n int) ([]byte, error) {
 	b := make([]byte, n)
@@ -159,6 +192,7 @@ func (s *Store) Export() (replica.Spool, error) {
 		if err != nil {
 			return err
 		}
+		p.index.Store(uint64(h.applied))
 		pace := s.pace()
 		w := replica.NewSnapshotWriter(mark, func(piece []byte) error {
 			if err := pace.rest(); err != nil {
@@ -217,11 +251,14 @@ func (s *Store) Stage(snap replica.Snapshot, offset uint64, piece []byte) (next 
 func (g *stage) load(offset uint64, n int) ([]byte, error) { return load(g.f, offset, n) }
 
 // toInstall is the room that it takes to stage snap from an offset on, and to install it: as much again in the WAL, and
-// in the database what that has to grow. Damaged rows are set aside before.
+// in the database what that has to grow, or in the WAL the zeros for what it shrinks. Damaged rows are set aside before.
 func (s *Store) toInstall(snap *replica.Snapshot, from uint64) int64 {
 	has, _ := s.disk.size(s.path) // not known: nothing
 	size := int64(snap.Size)
 	need := size - int64(from) + size + max(0, size-has)
+	if has > size && !s.dwarfs(has, snap) {
+		need += has - size
+	}
 	if s.rotten.Load() != nil && !s.hasAside() {
 		aside, _ := s.asideSize()
 		need += aside + aside/8
@@ -299,6 +336,45 @@ func (s *Store) outdated(installed bool) {
 	if g.f != nil && (installed || g.snap.Mark.Index < s.head.applied) {
 		_ = s.unstage() // or the next start does
 	}
+}
+
+// abandoned is how long nobody has read a snapshot that a purge takes away from its reader.
+const abandoned = 2 * time.Minute
+
+// purgeStage removes the snapshots below through, and files that belong to none. One that is still being sent, to a server
+// or as a backup, is an error: it could never arrive if each purge took it away.
+func (s *Store) purgeStage(through raft.Index) error {
+	g := &s.stage
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.outMu.Lock()
+	defer g.outMu.Unlock()
+	names, err := s.disk.names(g.dir)
+	if missing(err) {
+		return nil
+	}
+	for _, name := range names {
+		path, p := filepath.Join(g.dir, name), g.out[name]
+		index, incoming := incomingIndex(name)
+		switch {
+		case incoming && index >= through, p != nil && p.index.Load() >= uint64(through):
+		case p != nil && time.Since(*p.used.Load()) < abandoned:
+			err = errors.Join(err, fmt.Errorf("a snapshot from before entry %d is still being sent, to a server or as a backup", through))
+		case p != nil:
+			err = errors.Join(err, p.discard())
+		case path == g.path:
+			err = errors.Join(err, s.unstage())
+		default:
+			err = errors.Join(err, s.disk.removeAll(path))
+		}
+	}
+	return errors.Join(err, s.disk.sync(g.dir))
+}
+
+// incomingIndex returns the index of the snapshot in a file of that name, if it comes from another store.
+func incomingIndex(name string) (index raft.Index, ok bool) {
+	_, err := fmt.Sscanf(name, inPrefix+"%d-", &index)
+	return index, err == nil
 }
 
 // leaveStage closes what is staged; the file stays, to be continued.

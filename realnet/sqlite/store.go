@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 
 	"parley/core/replica"
@@ -20,8 +21,11 @@ type Store struct {
 	id     Identity
 	boot   uint64
 
-	// The writer, and what it knows: they belong to the caller of Save, and between two Saves to the
-	// end of a checkpoint.
+	purging sync.Mutex // held by Purge; taken before writing
+
+	// The writer, and what it knows: they belong to whoever holds writing, which is a Save or a step of a purge, and
+	// between two of those to the end of a checkpoint.
+	writing    sync.Mutex
 	w          *conn
 	kept       walHead // the WAL's head, as it is kept on the disk
 	pages      file    // the database, to be read and synced beside SQLite
@@ -31,11 +35,14 @@ type Store struct {
 	marker     *marker
 	walLimit   int64 // above this the WAL is checkpointed
 	room       atomic.Pointer[room]
-	unseen     int64      // so many bytes may be written before the WAL is looked at
-	urgent     bool       // the WAL is far too long: every Save looks for a moment to cut it
-	copier     *conn      // copies the WAL into the database, beside saves
-	copying    chan error // not nil: it is at work, and says here how it went
-	checkpoint chan error // not nil: a checkpoint ends, and says here how it went
+	unseen     int64         // so many bytes may be written before the WAL is looked at
+	urgent     bool          // the WAL is far too long: every Save looks for a moment to cut it
+	copier     *conn         // copies the WAL into the database, beside saves
+	copying    chan error    // not nil: it is at work, and says here how it went
+	copyOver   chan struct{} // closed when the last copy has said so
+	checkpoint chan error    // not nil: a checkpoint ends, and says here how it went
+	wiped      bool          // the database has a pointer map, and no old bytes in what is free
+	changes    *changes      // not nil: a rewrite is under way
 
 	stage     stage
 	saves     atomic.Uint64          // in this life
@@ -95,6 +102,7 @@ var errClosed = errors.New("it is closed")
 // Close implements replica.Store. It leaves the data as a crash would, and says if anything went wrong since the store
 // was opened.
 func (s *Store) Close() error {
+	s.writing.Lock()
 	err := s.usable()
 	if s.copying != nil { // its end is all there is to wait for
 		s.checkpoint, s.copying = s.copying, nil
@@ -103,6 +111,9 @@ func (s *Store) Close() error {
 		err = settled
 	}
 	s.poison(errClosed)
+	s.writing.Unlock()
+	s.purging.Lock() // a purge ends at its next step
+	defer s.purging.Unlock()
 	for range readers { // waits for those at work; later ones find no connection, and the reason
 		err = errors.Join(err, closeReader(<-s.readers))
 	}

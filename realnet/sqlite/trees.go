@@ -3,7 +3,7 @@ package sqlite
 import (
 	"encoding/binary"
 	"errors"
-	"io"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -38,10 +38,16 @@ func (s *Store) readPages(roots map[string]uint32) (hot []row.Row, err error) {
 	if err := s.openPages(); err != nil {
 		return nil, err
 	}
-	hot, digest, err := rowsOf(s.pages, size, s.tables, roots)
+	s.wiped = false
+	p, err := pagesOf(s.pages, size)
+	if err != nil {
+		return nil, err
+	}
+	hot, digest, err := p.rows(s.tables, roots)
 	if err == nil && digest != s.head.digest {
 		err = errUnsound
 	}
+	s.wiped = err == nil && !p.stale.Load()
 	return hot, err
 }
 
@@ -54,12 +60,8 @@ func (s *Store) openPages() (err error) {
 	return err
 }
 
-// rowsOf reads a database of so many bytes, whose tables begin at roots. It gives the hot rows, and what all come to.
-func rowsOf(f io.ReaderAt, size int64, tables []*row.Table, roots map[string]uint32) (hot []row.Row, digest row.Digest, err error) {
-	p, err := pagesOf(f, size)
-	if err != nil {
-		return nil, digest, err
-	}
+// rows reads a database whose tables begin at roots. It gives the hot rows, and what all come to.
+func (p *pageFile) rows(tables []*row.Table, roots map[string]uint32) (hot []row.Row, digest row.Digest, err error) {
 	trees, err := p.trees(tables, roots)
 	if err != nil {
 		return nil, digest, err
@@ -98,6 +100,9 @@ func (c *conn) roots() (map[string]uint32, error) {
 
 // trees opens the roots of all there are, those of tables first and in their order.
 func (p *pageFile) trees(tables []*row.Table, roots map[string]uint32) ([]tree, error) {
+	if p.lastRoot != 0 && p.lastRoot != slices.Max(slices.Collect(maps.Values(roots))) {
+		return nil, errUnsound
+	}
 	var list []tree
 	for _, t := range tables {
 		if _, made := roots[t.Name]; made || !t.Later {
@@ -115,7 +120,7 @@ func (p *pageFile) trees(tables []*row.Table, roots map[string]uint32) ([]tree, 
 		if t.node, err = (&pageWalk{pageFile: p}).open(t.root); err != nil {
 			return nil, err
 		}
-		if t.table != nil && t.node.rowid() != t.table.Sequential {
+		if t.table != nil && t.node.rowid() != t.table.Sequential || !p.mapped(t.root, rootPage, 0) {
 			return nil, errUnsound
 		}
 		for range t.node.children() {

@@ -87,13 +87,14 @@ func TestWALIsShortOnASmallDisk(t *testing.T) {
 	s, l := opened(t, dir)
 	defer s.Close()
 	const ballast = 1 << 20
+	const zeros = 7 * 16 * 4096 // over the entries of one compaction: their pages are in the database, and take no room there
 	var most int64
 	for range 100 {
 		s.Room(9<<20, ballast)
 		save(t, s, l.next(16, 2000))
 		most = max(most, walSize(t, dir))
 	}
-	if most > ballast/4+320<<10 { // its limit, and the largest of these saves
+	if most > ballast/4+320<<10+zeros { // its limit, and the largest of these saves
 		t.Errorf("the WAL grew to %d bytes", most)
 	}
 }
