@@ -95,7 +95,7 @@ func (s *Store) shrink(ctx context.Context) error {
 			if !s.roomToCopy() {
 				return errNoRoomForWAL
 			}
-			n, err := s.w.vacuum(min(left, stepPages, s.walMost()/usualPage/walSteps))
+			n, err := s.w.vacuum(min(left, stepPages, 1+s.walMost()/usualPage/walSteps))
 			if err != nil {
 				return s.failed("give back free pages", err)
 			}
