@@ -53,7 +53,7 @@ type StoredActivity struct {
 // Activity gives what an account sees of a stored activity. The caller has checked that the account may read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
-	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, a.reactions)}
+	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions))}
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}
@@ -65,8 +65,9 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 type subject struct {
 	view
 	message  *Message
-	activity // as the command leaves it
-	stored   string
+	activity        // as the command leaves it
+	stored   string // the bytes of its row; empty: it has none
+	found    string // those of the activity that the command began with
 }
 
 // subject finds message seq of a conversation that the caller is in, and reads its activity from the evidence.
@@ -75,29 +76,40 @@ func (s *State) subject(x execution, in Where, seq uint64) (*subject, Code) {
 	if code != OK {
 		return nil, code
 	}
-	if seq < v.first() || seq > v.thread.last {
+	if !v.has(seq) {
 		return nil, NoSuchMessage
 	}
-	msg := x.evidence.Message
-	a, err := decodeActivity(x.evidence.Activity)
-	if msg == nil || msg.Conversation != v.thread.id || msg.Seq != seq || err != nil { // it was not there yet when the leader looked
+	if !x.evidence.isOf(v.thread, seq) {
 		return nil, Retry
 	}
-	return &subject{v, msg, a, x.evidence.Activity}, OK
+	return s.subjectIn(v, x.evidence), OK
 }
 
-// publicSubject is subject for a change that others see, which an archive or a block forbids.
+// isOf says whether the evidence has a message. It has not if the message was not there yet when the leader looked.
+func (ev Evidence) isOf(c *conversation, seq uint64) bool {
+	_, err := decodeActivity(ev.Activity)
+	return ev.Message != nil && ev.Message.Conversation == c.id && ev.Message.Seq == seq && err == nil
+}
+
+// subjectIn makes a subject of evidence that isOf has checked.
+func (s *State) subjectIn(v view, ev Evidence) *subject {
+	a, _ := decodeActivity(ev.Activity)
+	a = s.pruned(a, ev.Message.Author)
+	return &subject{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
+}
+
+// publicSubject is subject for a change that others see, which an archive or a block forbids. The message must have its text.
 func (s *State) publicSubject(x execution, in Where, seq uint64) (*subject, Code) {
 	sub, code := s.subject(x, in, seq)
 	if code != OK {
 		return nil, code
 	}
-	return sub, sub.refuseWriting()
+	return sub, cmp.Or(sub.refuseWriting(), s.refuseUnsent(x.evidence))
 }
 
 // keepActivity writes the subject's rows, if the command has changed anything.
 func (s *State) keepActivity(x execution, sub *subject) {
-	if string(sub.activity.appendTo(nil)) == cmp.Or(sub.stored, noActivity) {
+	if string(sub.activity.appendTo(nil)) == sub.found {
 		return
 	}
 	before, _ := decodeActivity(sub.stored) // subject has read it
@@ -159,9 +171,6 @@ func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	}
 	return list
 }
-
-// noActivity is the bytes of the zero activity.
-var noActivity = string(new(activity).appendTo(nil))
 
 // appendTo appends the position of the last change, the reactions, who pinned, and the thread.
 func (a *activity) appendTo(b []byte) []byte {

@@ -47,16 +47,20 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.order {
 		c, places := m.s.threadOf(id), m.threads[id].places
 		runs := map[uint64]run{}
-		for seq := uint64(1); c != nil && seq <= c.last; seq++ {
+		orphans := map[uint64]*activity{} // of the roots that are swept, by number
+		for seq := m.threads[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
 			msg := m.messages[places[seq]]
 			if msg.Placement == InConversation {
 				continue
 			}
-			root := places[msg.ReplyTo]
-			if byMessage[root] == nil {
-				byMessage[root] = &activity{}
+			roots, root := byMessage, places[msg.ReplyTo]
+			if m.isSwept(id, msg.ReplyTo) {
+				roots, root = orphans, msg.ReplyTo
 			}
-			a := byMessage[root]
+			if roots[root] == nil {
+				roots[root] = &activity{}
+			}
+			a := roots[root]
 			a.count(msg)
 			a.changed = max(a.changed, msg.Index)
 			m.cold = append(m.cold, replyRow(msg, a.replies))

@@ -13,6 +13,8 @@ type RoomOverview struct {
 	Members  int            `json:"members"`
 	Private  bool           `json:"private"`
 	Archived bool           `json:"archived"`
+
+	RetentionSec int64 `json:"retention_sec,omitempty"` // its own, as in SetRetention
 }
 
 // MaxShownOwners bounds RoomOverview.Owners.
@@ -21,13 +23,13 @@ const MaxShownOwners = 5
 // AllRooms gives a page of all rooms, by id from behind after. Groups are left out, as direct conversations are.
 func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, more bool) {
 	for _, r := range following(s.rooms.all, after, compareRoomID) {
-		if r.isGroup() {
+		if r.isGroup() || r.isDeleted() {
 			continue
 		}
 		if len(list) == limit {
 			return list, true
 		}
-		shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived}
+		shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
 		for _, m := range r.members {
 			if m.owner && len(shown.Owners) < MaxShownOwners {
 				shown.Owners = append(shown.Owners, m.account.name)
@@ -60,7 +62,7 @@ func (ManageRoom) decode(r *reader) Command {
 func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageRoom(x.at, c, x.out) }
 
 func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
-	r, user := s.roomByID(c.Room), s.recipient(c.Owner)
+	r, user := s.room(Where{ID: c.Room}), s.recipient(c.Owner)
 	switch appoints := c.Owner != ""; {
 	case r == nil || r.isGroup() || r.archived && appoints:
 		return NoSuchRoom

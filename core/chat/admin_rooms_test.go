@@ -14,7 +14,7 @@ func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
 	manage := func(owner string, want Code, audit string) {
 		t.Helper()
 		cmd := ManageRoom{id, owner}
-		w.internal(ByOperator{w.s.OperatorSeq() + 1, cmd})
+		w.internal(ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd})
 		equal(t, "code", w.out.Result.Code, want)
 		equal(t, "log", Audit(cmd, &w.out), audit)
 	}

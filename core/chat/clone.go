@@ -73,7 +73,7 @@ func (s *State) cloneDevices(from *State) { s.changed.devices = slices.Clone(fro
 func (s *State) cloneConversations(from *State) {
 	for _, c := range from.conversations {
 		twin := *c
-		twin.places, twin.marks = slices.Clone(c.places), nil
+		twin.places, twin.marks, twin.erased = slices.Clone(c.places), nil, nil
 		twin.members = [2]*account{s.byUID(c.members[0].uid), s.byUID(c.members[1].uid)}
 		s.addConversation(&twin)
 	}

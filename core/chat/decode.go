@@ -71,7 +71,7 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 			r.byte()
 			ev.Own = r.ownCount()
 		} else if len(r.rest) > 0 {
-			if ev.Message = r.message(); len(r.rest) > 0 {
+			if ev.Message, ev.Unsent = r.message(); len(r.rest) > 0 {
 				if ev.Activity, ev.Named = r.text(), r.text(); ev.Activity+ev.Named == "" {
 					r.fail(errCanonical)
 				}
@@ -89,17 +89,17 @@ func DecodeEvidence(b []byte) (Evidence, error) {
 	return ev, nil
 }
 
-func (r *reader) message() *Message {
-	m := &Message{
+func (r *reader) message() (m *Message, marked bool) {
+	m = &Message{
 		Index: r.number(), Conversation: ConversationID(r.number()), Seq: r.number(), Author: UID(r.number()),
 		Time: unzigzag(r.number()), Date: unzigzag(r.number()), ReplyTo: r.number(),
 	}
 	flags := uint64(r.byte())
-	if m.setFlags(flags); m.flags() != flags || !m.Placement.Known() {
+	if m.setFlags(flags); m.flags() != flags&^markedFlag || !m.Placement.Known() {
 		r.fail(errCanonical)
 	}
 	copy(m.Chain[:], r.take(len(m.Chain)))
-	return m
+	return m, flags&markedFlag != 0
 }
 
 // DecodeResult reads a result.

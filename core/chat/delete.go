@@ -1,20 +1,31 @@
 package chat
 
 // DeleteAccount ends the account (chat semantics: "Deleting an account").
-type DeleteAccount struct{}
+type DeleteAccount struct {
+	Erase bool // its messages, reactions and files go too: see EraseUser
+}
 
-func (DeleteAccount) info() Info {
-	return Info{
+func (c DeleteAccount) info() Info {
+	info := Info{
 		Kind: 5, Name: "deleteaccount", Level: FirstLevel, From: FromAccounts, Rate: Unlimited,
 		ChecksPassword: true, WhenDiskIsShort: true,
 	}
+	if c.Erase {
+		info.Level = Teams
+	}
+	return info
 }
 
 func (DeleteAccount) appendTo(b []byte) []byte { return b }
 
 func (DeleteAccount) decode(*reader) Command { return DeleteAccount{} }
 
-func (DeleteAccount) apply(s *State, x execution) { s.deleteAccount(x.at, x.device, x.evidence, x.out) }
+func (c DeleteAccount) apply(s *State, x execution) {
+	a := x.caller()
+	if s.deleteAccount(x.at, x.device, x.evidence, x.out); c.Erase && x.out.Result.Code == OK {
+		s.eraseAccount(x.at, a, x.out)
+	}
+}
 
 // deleteAccount ends an account in one entry. What it wrote stays; what waited for it is discarded,
 // and whoever wrote that is told.

@@ -166,7 +166,7 @@ func (p *pair) manage(t *rapid.T) {
 		CreateReset{name, hash, 1000 * second}, CreateReset{name, hash, 20 * second}, CreateReset{name, hash, 8 * dayNs},
 	}).Draw(t, "command")
 	if rapid.Bool().Draw(t, "operator") {
-		p.inside(t, ByOperator{p.twin.operated + 1, cmd})
+		p.inside(t, ByOperator{Seq: p.twin.operated + 1, Command: cmd})
 	} else {
 		p.both(t, p.device(t), cmd, Evidence{})
 	}

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// A message's row keeps what was first said, which the chain covers. Its newest text is a row of the edit table. Unsend
-// empties both. Apply reads no rows, so what it needs of the message comes as evidence.
+// The newest text of an edited message is a row of the edit table. The message's own row has ReplacedBody then, or below level Teams the
+// first text, which the chain covers. Unsend empties both. Apply reads no rows, so what it needs of the message comes as evidence.
 
 // Edit gives one's own message another text.
 type Edit struct {
@@ -32,17 +32,17 @@ func (c Edit) appendTo(b []byte) []byte {
 func (Edit) decode(r *reader) Command { return Edit{In: r.where(), Seq: r.number(), Body: r.text()} }
 
 func (c Edit) apply(s *State, x execution) {
-	s.revise(x.at, x.caller(), c, false, x.evidence.Message, x.out)
+	s.revise(x, c, false)
 }
 
-// Unsend takes one's own message back.
+// Unsend takes one's own message back, with its files, reactions and pin.
 type Unsend struct {
 	In  Where
 	Seq uint64
 }
 
 func (c Unsend) info() Info {
-	return Info{Kind: 17, Name: "unsend", Level: Rooms, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq, NeedsMessage: true}
+	return Info{Kind: 17, Name: "unsend", Level: Rooms, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true}
 }
 
 func (c Unsend) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
@@ -50,51 +50,84 @@ func (c Unsend) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c
 func (Unsend) decode(r *reader) Command { return Unsend{In: r.where(), Seq: r.number()} }
 
 func (c Unsend) apply(s *State, x execution) {
-	s.revise(x.at, x.caller(), Edit{In: c.In, Seq: c.Seq}, true, x.evidence.Message, x.out)
+	s.revise(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
-// unsent is a message that was taken back, for as long as it could otherwise be edited.
+// unsent is a message that has lost its text, for as long as an edit could be allowed or evidence from before could be under way.
 type unsent struct {
 	index uint64
-	time  int64 // when it was said
+	time  int64 // when it was said; from level Teams on, when it lost its text
 }
 
 func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
 
-// revise executes an Edit, or with unsend an Unsend. said is the evidence.
-func (s *State) revise(at Stamp, a *account, c Edit, unsend bool, said *Message, out *Outcome) {
-	v, code := s.memberView(a, c.In)
+// revise executes an Edit, or with unsend an Unsend.
+func (s *State) revise(x execution, c Edit, unsend bool) {
+	v, code := s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
 		code = s.refuseEdit(v, c.Body)
 	}
 	if code == OK {
-		code = s.refuseRevision(at, v, c.Seq, said)
+		code = s.refuseRevision(x, v, c.Seq, unsend)
 	}
-	if out.Result.Code = code; code != OK {
-		return
+	if x.out.Result.Code = code; code == OK {
+		msg := *x.evidence.Message
+		msg.Body = c.Body
+		s.rewrite(x, v, msg)
 	}
-	msg := *said
-	msg.Body, msg.Edited = c.Body, at.Index
+}
+
+// rewrite gives the message of the evidence a new text, or none, and tells its readers.
+func (s *State) rewrite(x execution, v view, msg Message) {
+	at, out := x.at, x.out
+	msg.Edited = at.Index
 	out.said, out.Edited = msg, &out.said
 	out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq, Date: at.Date}
+
 	id := uint64(msg.Conversation)
 	edit := numberRow(editTable, id, msg.Seq, at.Index, msg.Index)
-	edit.Values[4].Str = c.Body
+	edit.Values[4].Str = msg.Body
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: edit},
 		row.Effect{Op: row.Put, Row: editedRow(edit)},
 		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, id, msg.Seq)})
-	if unsend {
-		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
-		s.unsent = insert(s.unsent, unsent{msg.Index, msg.Time}, msg.Index, compareUnsent)
-		s.touchUnsent(msg.Index)
-		s.removeFilesOf(msg.Index, out)
+	if msg.Unsent() {
+		s.unsend(x, v, msg)
+	} else if at.Level >= Teams {
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
+	}
+	if at.Level >= Teams {
+		s.noteErasure(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
 	v.thread.edited = true
-	if v.room != nil && (unsend || at.Level >= Teams) {
-		s.reviseMentions(at, v.room, a, &msg, out)
+	if v.room != nil && (msg.Unsent() || at.Level >= Teams) {
+		s.reviseMentions(at, v.room, v.viewer, &msg, out)
 	}
 	s.tellEdit(v, &msg, out)
+}
+
+// unsend erases the first text of a message, and what is attached to it. Its thread stays.
+func (s *State) unsend(x execution, v view, msg Message) {
+	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
+	s.removeFilesOf(msg.Index, x.out)
+	u := unsent{msg.Index, msg.Time}
+	if x.at.Level >= Teams {
+		u.time = x.at.Time
+		sub := s.subjectIn(v, x.evidence)
+		sub.reactions, sub.pinnedBy = nil, 0
+		s.keepActivity(x, sub)
+	}
+	s.unsent = insert(s.unsent, u, u.index, compareUnsent)
+	s.touchUnsent(u.index)
+}
+
+// ReplacedBody stands in the row of an edited message in place of its first text. Only a reader who may not get the present text sees it.
+const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
+
+// Replaced gives the message with ReplacedBody.
+func (m Message) Replaced() Message {
+	m.Body = ReplacedBody
+	return m
 }
 
 func editedRow(edit row.Row) row.Row {
@@ -116,21 +149,39 @@ func (v view) refuseWriting() Code {
 	return OK
 }
 
-func (s *State) refuseRevision(at Stamp, v view, seq uint64, msg *Message) Code {
-	switch {
-	case seq < v.first() || seq > v.thread.last:
+func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Code {
+	switch msg := x.evidence.Message; {
+	case !v.has(seq):
 		return NoSuchMessage
-	case msg == nil || msg.Conversation != v.thread.id || msg.Seq != seq: // it was not there yet when the leader looked
+	case !x.evidence.isOf(v.thread, seq):
 		return Retry
 	case msg.Author != v.viewer.uid || msg.Notice:
 		return NotAllowed
-	case at.Time-msg.Time >= EditWindowNs:
+	case x.at.Time-msg.Time >= EditWindowNs && !(unsend && s.settings.UnsendAlways && x.at.Level >= Teams):
 		return TooLate
 	}
-	if _, gone := slices.BinarySearchFunc(s.unsent, msg.Index, compareUnsent); gone {
+	return s.refuseUnsent(x.evidence)
+}
+
+// refuseEvidence checks that the leader has read a message, and that it still has its text.
+func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
+	if !x.evidence.isOf(c, seq) {
+		return Retry
+	}
+	return s.refuseUnsent(x.evidence)
+}
+
+// refuseUnsent checks that the message of the evidence had its text when the leader read it, and has not lost it since.
+func (s *State) refuseUnsent(ev Evidence) Code {
+	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.isErased(ev.Message.Author) {
 		return Unsent
 	}
 	return OK
+}
+
+func (s *State) wasJustUnsent(message uint64) bool {
+	_, found := slices.BinarySearchFunc(s.unsent, message, compareUnsent)
+	return found
 }
 
 func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
@@ -145,7 +196,7 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 		return
 	}
 	s.touchConversation(v.thread)
-	if s.feedOpen(v.viewer) {
+	if v.viewer.ended == 0 && s.feedOpen(v.viewer) {
 		s.tell(v.viewer, e, out)
 	}
 	if p := v.thread.partner(v.viewer); p != v.viewer && p.ended == 0 && !p.blocks(v.viewer) && s.feedOpen(p) {
@@ -170,10 +221,13 @@ func (s *State) FollowsEdits(uid UID, msg *Message) bool {
 
 // expireUnsent forgets the messages that are too old to be edited.
 func (s *State) expireUnsent(at Stamp) {
-	for len(s.unsent) > 0 && at.Time-s.unsent[0].time >= EditWindowNs {
-		s.touchUnsent(s.unsent[0].index)
-		s.unsent = s.unsent[1:]
-	}
+	s.unsent = slices.DeleteFunc(s.unsent, func(u unsent) bool {
+		old := at.Time-u.time >= EditWindowNs
+		if old {
+			s.touchUnsent(u.index)
+		}
+		return old
+	})
 }
 
 // HasEdits says whether any message of a conversation was edited or taken back. If none was, readers need no EditRange.
@@ -237,7 +291,7 @@ func (m *mender) learnRevision(r row.Row) {
 func (m *mender) revisions(rows []row.Row) {
 	for _, r := range rows {
 		rev, err := RevisionOf(r)
-		if err != nil || m.s.threadOf(rev.Conversation) == nil {
+		if err != nil || m.s.threadOf(rev.Conversation) == nil || m.isSwept(rev.Conversation, rev.Seq) {
 			continue
 		}
 		m.s.threadOf(rev.Conversation).edited = true
@@ -257,7 +311,10 @@ type Revision struct {
 	Message      uint64 // that of the message
 	Conversation ConversationID
 	Seq          uint64
-	Body         string // empty: the message was taken back
+	Body         string // empty: the message has lost its text
+
+	RemovedBy    UID // as in Message
+	AuthorErased bool
 }
 
 // EditRange asks for the newest revisions of the messages from…to of a conversation.
@@ -271,11 +328,14 @@ func EditedRange(edits row.Range) row.Range {
 	return edits
 }
 
-// RevisionsOf reads the rows of EditRanges and their EditedRanges, and sorts them by message. It fails if a revision is missing.
+// RevisionsOf reads the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails if a revision is missing.
 func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	var list, wanted []Revision
+	removedBy := map[uint64]UID{}
 	for _, r := range rows {
 		switch rev, err := RevisionOf(r); {
+		case r.Table == removalTable:
+			removedBy[uint64(r.Values[2].Int)] = UID(r.Values[3].Int)
 		case err != nil:
 			return nil, err
 		case r.Table == editedTable:
@@ -284,15 +344,19 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 			list = append(list, rev)
 		}
 	}
-	byMessage := func(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
-	slices.SortFunc(list, byMessage)
+	slices.SortFunc(list, compareRevisions)
+	for i := range list {
+		list[i].RemovedBy = removedBy[list[i].Message]
+	}
 	for _, rev := range wanted {
-		if _, found := slices.BinarySearchFunc(list, rev, byMessage); !found {
+		if _, found := slices.BinarySearchFunc(list, rev, compareRevisions); !found {
 			return nil, fmt.Errorf("the edit of message %d of conversation %d is missing", rev.Seq, rev.Conversation)
 		}
 	}
 	return list, nil
 }
+
+func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
 
 // EditLogRange asks for the revisions at the positions from…to, without their bodies.
 func EditLogRange(from, to uint64) row.Range {

@@ -18,7 +18,7 @@ import (
 //
 // Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
 // bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
-// numbers, time and date signed, reply to number, flags one byte, chain 16 bytes, then the texts activity and named
+// numbers, time and date signed, reply to number, flags one byte (8: unsent), chain 16 bytes, then the texts activity and named
 // unless both are empty. An OwnCount stands in the place of a message: a zero, then its four numbers.
 //
 // A result is a number whose bits say which fields are not zero, then those fields in the order of
@@ -70,14 +70,21 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 	if m == nil {
 		return b
 	}
-	for _, n := range [...]uint64{m.Index, uint64(m.Conversation), m.Seq, uint64(m.Author), zigzag(m.Time), zigzag(m.Date), m.ReplyTo} {
-		b = appendNumber(b, n)
-	}
-	b = append(append(b, byte(m.flags())), m.Chain[:]...)
-	if ev.Activity+ev.Named == "" {
+	if b = appendMessage(b, m, ev.Unsent); ev.Activity+ev.Named == "" {
 		return b
 	}
 	return appendText(appendText(b, ev.Activity), ev.Named)
+}
+
+// markedFlag is the bit among a message's flags that its container may use.
+const markedFlag = 8
+
+// appendMessage appends what never changes of a message, and one bit more.
+func appendMessage(b []byte, m *Message, marked bool) []byte {
+	for _, n := range [...]uint64{m.Index, uint64(m.Conversation), m.Seq, uint64(m.Author), zigzag(m.Time), zigzag(m.Date), m.ReplyTo} {
+		b = appendNumber(b, n)
+	}
+	return append(append(b, byte(m.flags()|markedFlag*bit(marked))), m.Chain[:]...)
 }
 
 // The bits of a result's mask, in the order of the fields.

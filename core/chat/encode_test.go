@@ -313,7 +313,7 @@ func FuzzDecodeEvidence(f *testing.F) {
 
 // An activity that is read has these bytes and no others, and can be shown.
 func FuzzDecodeActivity(f *testing.F) {
-	f.Add(noActivity)
+	f.Add(string(new(activity).appendTo(nil)))
 	f.Add(string(busyActivity.appendTo(nil)))
 	f.Fuzz(func(t *testing.T, b string) {
 		a, err := decodeActivity(b)

@@ -116,7 +116,7 @@ func (s *State) filesOfSend(from *account, c *Send) (list []*file, code Code) {
 	return list, OK
 }
 
-// removeFilesOf removes the files of a message that is taken back.
+// removeFilesOf removes the files of a message that is erased.
 func (s *State) removeFilesOf(message uint64, out *Outcome) {
 	for i, f := range slices.Clone(s.files.byMessage[message]) {
 		if i == 0 {
@@ -170,11 +170,11 @@ func (s *State) photo(a *account) FileKey {
 }
 
 // MayReadFile says whether an account may read a file now. The rights are those of its message, or of seeing whose photo it is.
-// Until something names a file, only its uploader may.
+// Until something names a file, only its uploader may. Administrators may read the files of a message that is reported.
 func (s *State) MayReadFile(uid UID, id FileID) bool {
 	a, f := s.byUID(uid), s.files.byID(id)
 	switch {
-	case a == nil || f == nil:
+	case a == nil || f == nil || s.isErasedFile(f):
 		return false
 	case f.use == waits:
 		return f.owner == uid
@@ -182,7 +182,7 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 		return s.Sees(uid, f.owner)
 	}
 	v, code := s.view(a, Where{ID: f.conversation})
-	return code == OK && f.seq >= v.first()
+	return code == OK && f.seq >= v.first() || a.admin && s.reportOn(f.conversation, f.seq) != nil
 }
 
 // FileList asks for the messages with files that an account may read of a conversation, the newest first.

@@ -138,7 +138,10 @@ func (m *mender) learnFile(r row.Row) {
 
 // files keeps those whose message or account stands, and makes the lists anew.
 func (m *mender) files(rows []row.Row) {
-	salvagedAtTeams((*State).loadFile)(m, rows)
+	salvagedAtTeams((*State).loadFile)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+		f, err := fileOf(r.Values)
+		return err == nil && f.use == inMessage && m.isSwept(f.conversation, f.seq)
+	}))
 	for _, f := range m.s.files.all {
 		if f.use == inMessage && m.s.files.byMessage[f.message][0] == f {
 			m.cold = append(m.cold, f.listRow())

@@ -28,7 +28,7 @@ func administered(t failer) *world {
 	for _, name := range []string{"ada", "bob", "eve"} {
 		w.join(name, founding)
 	}
-	w.internal(ByOperator{1, SetRole{Name: "bob", Admin: true}})
+	w.internal(ByOperator{Seq: 1, Command: SetRole{Name: "bob", Admin: true}})
 	w.must(dev("bob"), CreateInvite{Hash: InviteHash{1}, Uses: 2, LifeNs: 100 * second})
 	w.must(dev("ada"), Suspend{"eve"})
 	w.s = w.reload()
@@ -92,7 +92,7 @@ func TestInvitesAreBounded(t *testing.T) {
 	equal(t, "stored", len(w.reload().invites), 3)
 
 	w = atNewest(t, closedRegistration)
-	w.internal(ByOperator{1, CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1}})
+	w.internal(ByOperator{Seq: 1, Command: CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1}})
 	equal(t, "where registration is closed", w.out.Result.Code, RegistrationClosed)
 }
 
@@ -115,7 +115,7 @@ func TestSuspendAndReset(t *testing.T) {
 func TestLateCopyOfAnOperatorsCommand(t *testing.T) {
 	w := administered(t)
 	w.must(dev("ada"), SetRole{Name: "bob"})
-	w.internal(ByOperator{1, SetRole{Name: "bob", Admin: true}})
+	w.internal(ByOperator{Seq: 1, Command: SetRole{Name: "bob", Admin: true}})
 	w.refused(dev("bob"), Resume{"eve"}, NotAdmin)
 }
 
@@ -140,7 +140,7 @@ func TestInvitesEndWithThePassword(t *testing.T) {
 	for level, want := range map[uint8]Code{Rooms: OK, Teams: NoSuchInvite} {
 		for name, change := range map[string]func(*world){
 			"reset":    func(w *world) { w.try(dev("ada"), ResetPassword{"bob"}, Evidence{Hash: "new"}) },
-			"operator": func(w *world) { w.internal(ByOperator{2, SetPassword{"bob", "new"}}) },
+			"operator": func(w *world) { w.internal(ByOperator{Seq: 2, Command: SetPassword{"bob", "new"}}) },
 			"own":      func(w *world) { w.must(dev("bob"), Passwd{}) },
 		} {
 			w := administeredAt(t, level)
@@ -178,7 +178,7 @@ func TestListAndRevokeInvites(t *testing.T) {
 	}
 	equal(t, "revoked", w.join("dan", InviteHash{1}), NoSuchInvite)
 	equal(t, "the other", w.join("dan", founding), OK)
-	w.internal(ByOperator{2, RevokeInvite{founding}})
+	w.internal(ByOperator{Seq: 2, Command: RevokeInvite{founding}})
 	equal(t, "stored", len(w.reload().invites), 0)
 }
 

@@ -26,7 +26,7 @@ const (
 	// Rooms: rooms, read marks and edits.
 	Rooms uint8 = 6
 	// Teams: limits for each account, invites that can be revoked, stretches of the log, threads, reactions, pins, groups, profiles
-	// and guests, files, and rooms with longer names that can be renamed, reopened and shared.
+	// and guests, files, erasure, and rooms with longer names that can be renamed, reopened and shared.
 	Teams uint8 = 7
 
 	// NewestLevel is the highest level that this program knows.
@@ -61,6 +61,9 @@ func (s *State) Level() uint8 { return max(s.level, FirstLevel) }
 func (s *State) raise(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
 		s.openGeneral(at)
+	}
+	if level >= Teams && s.level < Teams && s.anyEdited() { // what was replaced or taken back is still in the servers' files
+		s.beginWalk(at)
 	}
 	if level > s.Level() {
 		s.level, s.changed.level = level, true

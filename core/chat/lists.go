@@ -6,7 +6,7 @@ import "parley/core/row"
 // the position of a message. A row gives no right to read that message: readers check that.
 
 func listRange(t *row.Table, owner, from uint64) row.Range {
-	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: 1<<63 - 1, Desc: true}
+	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: maxKey, Desc: true}
 }
 
 // Listed reads a row of PinList, MentionList or FollowedList.

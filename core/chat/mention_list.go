@@ -96,10 +96,4 @@ var (
 // MentionList asks for the messages that mention an account, the newest first.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
-func (m *mender) mentions(rows []row.Row) {
-	for _, r := range rows {
-		if _, index := Listed(r); m.standing(index) != nil {
-			m.cold, m.s.level = append(m.cold, r), max(m.s.level, Teams)
-		}
-	}
-}
+func (m *mender) mentions(rows []row.Row) { m.keepStanding(rows, 1) }

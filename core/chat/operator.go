@@ -1,10 +1,13 @@
 package chat
 
+import "cmp"
+
 // ByOperator is the leader's: a command of an operator. These are numbered 1, 2, 3, … in the whole cluster, and only the
 // next number has an effect. So a copy that comes late cannot undo a later command.
 type ByOperator struct {
 	Seq     uint64
 	Command Command // see OperatorMay
+	Date    int64   // of the operator's server, from level Teams on: a leader that no client calls does not know the date
 }
 
 func (c ByOperator) info() Info {
@@ -13,16 +16,28 @@ func (c ByOperator) info() Info {
 	case Suspend, Resume: // operators got these a level after administrators
 		level = Members
 	}
+	if c.Date != 0 {
+		level = max(level, Teams)
+	}
 	return Info{Kind: 68, Name: "byoperator", Level: level, From: FromLeader, Rate: Unlimited}
 }
 
 func (c ByOperator) appendTo(b []byte) []byte {
-	return AppendCommand(appendNumber(b, c.Seq), c.Command)
+	if b = appendNumber(b, c.Seq); c.Date != 0 {
+		b = appendNumber(append(b, 0), zigzag(c.Date)) // no command has the kind 0
+	}
+	return AppendCommand(b, c.Command)
 }
 
 func (ByOperator) decode(r *reader) Command {
 	c := ByOperator{Seq: r.number()}
-	if inner := byKind[r.byte()]; OperatorMay(inner) { // so it is no ByOperator: bytes must not choose the depth of the stack
+	kind := r.byte()
+	if kind == 0 {
+		if c.Date, kind = unzigzag(r.number()), r.byte(); c.Date == 0 {
+			r.fail(errCanonical)
+		}
+	}
+	if inner := byKind[kind]; OperatorMay(inner) { // so it is no ByOperator: bytes must not choose the depth of the stack
 		c.Command = inner.decode(r)
 	} else {
 		r.fail(errKind)
@@ -38,7 +53,9 @@ func (c ByOperator) apply(s *State, x execution) {
 	s.operatorSeq++
 	s.change(settingRow(operatorSeqName, int64(s.operatorSeq)))
 	if OperatorMay(c.Command) {
+		x.at.Date = cmp.Or(c.Date, x.at.Date)
 		c.Command.apply(s, x)
+		record(x.at, "", c.Command, x.out)
 	}
 }
 

@@ -25,6 +25,10 @@ type Outcome struct {
 	NotifyChanged  []UID // accounts whose settings for notifications, or whose subscriptions, have changed
 	WebPushChanged bool  // so have the cluster's settings
 
+	ErasedChanged    bool // State.Erasures, a retention or Settings.UnsendAlways has changed
+	RetentionChanged bool
+	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
+
 	said Message // what Message or Edited points at
 }
 
@@ -60,6 +64,8 @@ type Settings struct {
 	MaxFile          int64 `json:",omitempty"`
 	FileQuota        int64 `json:",omitempty"` // of one account
 	ClusterFileQuota int64 `json:",omitempty"`
+
+	UnsendAlways bool `json:",omitempty"` // authors can take a message back at any age
 }
 
 // DefaultSettings are those of a new cluster.

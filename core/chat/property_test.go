@@ -118,7 +118,7 @@ func (p *pair) administer(t *rapid.T) {
 	if a := p.twin.named(rapid.SampledFrom(people).Draw(t, "caller")); a != nil && len(a.devices) > 0 {
 		p.both(t, a.devices[len(a.devices)-1].id, cmd, Evidence{Hash: "reset"})
 	} else if OperatorMay(cmd) {
-		p.inside(t, ByOperator{p.twin.operated + rapid.SampledFrom([]uint64{1, 1, 1, 0, 2}).Draw(t, "number"), cmd})
+		p.inside(t, ByOperator{Seq: p.twin.operated + rapid.SampledFrom([]uint64{1, 1, 1, 0, 2}).Draw(t, "number"), Command: cmd})
 	}
 }
 
@@ -133,7 +133,7 @@ func (p *pair) invite(t *rapid.T) CreateInvite {
 func (p *pair) join(t *rapid.T) {
 	invite := p.invite(t)
 	if rapid.Bool().Draw(t, "new") {
-		p.inside(t, ByOperator{p.twin.operated + 1, invite})
+		p.inside(t, ByOperator{Seq: p.twin.operated + 1, Command: invite})
 	}
 	p.both(t, p.device(t), Signup{Name: rapid.SampledFrom(people).Draw(t, "name")}, Evidence{Hash: "joined", Invite: invite.Hash})
 }

@@ -22,6 +22,8 @@ type room struct {
 
 	shared   bool       // its members read all of it, although it is private
 	oldNames []*oldName // the oldest first
+
+	retention int64 // its own, as in SetRetention
 }
 
 // membership is one account's part in a room, from a join until it leaves.
@@ -72,10 +74,13 @@ func without[T, K any](list []T, key K, compare func(T, K) int) []T {
 
 func (s *State) roomByID(id ConversationID) *room { return lookup(s.rooms.all, id, compareRoomID) }
 
-// room finds a room, whoever may see it.
+// room finds a room that is not deleted, whoever may see it.
 func (s *State) room(w Where) *room {
 	if w.ID != 0 {
-		return s.roomByID(w.ID)
+		if r := s.roomByID(w.ID); r != nil && !r.isDeleted() {
+			return r
+		}
+		return nil
 	}
 	key := fold(w.Name)
 	if old := lookup(s.rooms.oldNames, key, compareOldName); old != nil {
@@ -97,10 +102,11 @@ func (r *room) managedBy(a *account) bool {
 
 // first is the first number that the member may read.
 func (m *membership) first() uint64 {
+	kept := m.room.thread.erasedPart().through + 1
 	if m.room.shared {
-		return 1
+		return kept
 	}
-	return m.firstUnread()
+	return max(kept, m.firstUnread())
 }
 
 // firstUnread is the first number that can be behind the member's read mark. It stays readable when a history is hidden again.

@@ -70,7 +70,7 @@ func TestGeneral(t *testing.T) {
 	w.must(dev("eve"), DeleteAccount{})
 	equal(t, "members", w.summary("bob", general).Members, 2)
 	w.refused(dev("ada"), ChangeRoom{Op: ArchiveRoom, Room: general}, NotAllowed)
-	w.internal(ByOperator{1, SetRole{Name: "ada", Admin: true}})
+	w.internal(ByOperator{Seq: 1, Command: SetRole{Name: "ada", Admin: true}})
 	w.must(dev("ada"), ChangeRoom{Op: ArchiveRoom, Room: general})
 	w.refused(dev("bob"), ChangeRoom{Op: CreateRoom, Room: general}, NotAllowed)
 	w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: general, Private: true})

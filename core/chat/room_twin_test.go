@@ -349,7 +349,7 @@ func (tw *roomTwin) evidence(w *world, who string, cmd Command) Evidence {
 func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool, limited bool) {
 	tw := &roomTwin{queued: map[string]int{}, open: []int{1, 4, 200}[draw(3)]}
 	w := withRooms(t, queue(2*tw.open))
-	w.internal(ByOperator{1, SetRole{Name: "eve", Admin: true}})
+	w.internal(ByOperator{Seq: 1, Command: SetRole{Name: "eve", Admin: true}})
 	w.every = uint64(1 + draw(9))
 	for step := range 200 { // too few for anybody to say more than KeptNumbers messages in one room
 		who := people[draw(3)]

@@ -89,6 +89,9 @@ type Summary struct {
 	UnreadReplies uint64
 	Group         bool
 	SharedHistory bool // of a private room: members read what was said before they joined
+
+	Erased       uint64 // the messages up to here are erased for everybody
+	RetentionSec int64  // the one in force; 0: none
 }
 
 // FullName is the inverse of ParseWhere.

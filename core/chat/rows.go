@@ -50,7 +50,7 @@ func MessageRow(m Message) row.Row {
 }
 
 func fillMessage(v []row.Value, m *Message, chain string) {
-	v[0].Int = int64(m.Index<<placeBits | m.flags())
+	v[0].Int = int64(m.id())
 	v[1].Int, v[2].Int, v[3].Int = int64(m.Conversation), int64(m.Seq), int64(m.Author)
 	v[4].Int, v[5].Int = m.Time, m.Date
 	v[6].Str = m.Body
@@ -60,6 +60,9 @@ func fillMessage(v []row.Value, m *Message, chain string) {
 
 // placeBits leave room in a message's id for several messages of one entry. The lowest three hold its flags.
 const placeBits = 16
+
+// id is the key of the message's row.
+func (m *Message) id() uint64 { return m.Index<<placeBits | m.flags() }
 
 // flags is 1 for a notice, plus twice the placement.
 func (m *Message) flags() uint64 { return uint64(m.Placement)<<1 | bit(m.Notice) }

@@ -10,9 +10,8 @@ import (
 
 // ChangesAfter asks for the first n messages after an index, and for the first n edits.
 func ChangesAfter(index uint64, n int) []row.Range {
-	const last = 1<<63 - 1
-	messages, edits := MessageAt(index+1), EditLogRange(index+1, last)
-	messages.To, messages.Limit, edits.Limit = last, n, n
+	messages, edits := MessageAt(index+1), EditLogRange(index+1, maxKey)
+	messages.To, messages.Limit, edits.Limit = maxKey, n, n
 	return []row.Range{messages, edits}
 }
 

@@ -97,7 +97,8 @@ type conversation struct {
 	authors uint64       // a 1, then the side that wrote each of the last messages: see noteAuthor. 0: none
 	marks   *[2]readMark // by side, without those messages; nil: never written
 
-	active *active // nil: no message has an activity
+	active *active     // nil: no message has an activity
+	erased *erasedPart // nil: it has its first message
 }
 
 // side is one member's part in a conversation.
@@ -185,7 +186,7 @@ func (s *State) refuseSend(at Stamp, from, to *account, c *Send) Result {
 	}
 	conv, room := s.pairs[pairOf(from.uid, to.uid)], s.queueLimit()
 	if at.Level >= InboxIsKept {
-		if c.ReplyTo != 0 && (conv == nil || c.ReplyTo > conv.last) {
+		if c.ReplyTo != 0 && (conv == nil || c.ReplyTo > conv.last || c.ReplyTo <= conv.erasedPart().through) {
 			return Result{Code: NoSuchMessage}
 		}
 		if conv != nil && conv.last-conv.side(to).delivered > room/little {

@@ -50,7 +50,13 @@ func (c Set) apply(s *State, x execution) {
 		x.out.Result.Code = s.setWebPush(x, c)
 		return
 	}
+	if c.Name == takeBackName && x.device != nil {
+		x.out.Result.Code = NotAllowed
+		return
+	}
+	before := s.settings.UnsendAlways
 	s.set(x.at, c, x.out)
+	x.out.ErasedChanged = s.settings.UnsendAlways != before
 }
 
 func (c Set) audit(*Outcome) string { return "set " + c.Name + " to " + c.Value }

@@ -8,14 +8,16 @@ import (
 	"parley/core/row"
 )
 
-// The settings of level Teams that tell servers what to do: the minimum for passwords, the schedule of backups, and the sizes of
-// files. A cluster can be founded with them, so their rows may be there before that level is in force. Older programs
+// The settings of level Teams that tell servers what to do: the minimum for passwords, the schedule of backups, the sizes of files,
+// and how long authors can take messages back. A cluster can be founded with them, so their rows may be there before that level is in force. Older programs
 // refuse such a store, because they do not know the table.
 
 // DefaultBackupKeep is how many backups a server keeps if Settings.BackupKeep is 0.
 const DefaultBackupKeep = 7
 
 const daySec = 24 * 3600
+
+const takeBackName = "take-back"
 
 // teamList has these settings. The place of one is the key of its row, so a new one comes last.
 func (s *Settings) teamList() []setting {
@@ -26,6 +28,7 @@ func (s *Settings) teamList() []setting {
 		{name: "max-file", time: &s.MaxFile, max: maxFileSize},
 		{name: "file-quota", time: &s.FileQuota, max: maxFileQuota},
 		{name: "file-quota-cluster", time: &s.ClusterFileQuota, max: maxFileQuota},
+		{name: takeBackName, flag: &s.UnsendAlways, max: 1},
 	}
 }
 
@@ -41,6 +44,7 @@ func (s *Settings) teamOptions() []option {
 		{name: file.name, meaning: "size of a file", number: file, unit: 1, size: true, unset: defaultMaxFile},
 		{name: own.name, meaning: "size of one person's files together", number: own, unit: 1, size: true},
 		{name: all.name, meaning: "size of all files together", number: all, unit: 1, size: true},
+		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
 	}
 }
 

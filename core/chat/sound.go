@@ -46,6 +46,7 @@ const (
 	LostConversation                 // how far it was delivered, and perhaps with whom it was
 	LostMessage                      // its text: a note takes its place
 	LostRoom                         // its name and topic: it becomes private
+	LostRetention                    // which rooms the cluster's retention spares: it is turned off
 )
 
 func (l Lost) String() string {
@@ -58,6 +59,8 @@ func (l Lost) String() string {
 		return fmt.Sprintf("what waits to be delivered to %s: all that is not known to be delivered is announced again", l.Account)
 	case LostConversation:
 		return fmt.Sprintf("how far the messages of conversation %d, between %s and %s, were delivered", l.Conversation, l.Members[0], l.Members[1])
+	case LostRetention:
+		return "perhaps the retention of some rooms: the cluster's own is turned off, so check them before you set it again"
 	case LostRoom:
 		return fmt.Sprintf("the name and topic of a room, now private and called %s", l.Members[0])
 	}
@@ -104,10 +107,10 @@ func Reached(rows []row.Row) (at uint64) {
 		}
 	}
 	at = max(at, messages, m.lastFile)
-	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable]) {
+	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable], by[reportTable], by[actionTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
-	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable]) {
+	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable]) {
 		at = max(at, uint64(r.Values[1].Int))
 	}
 	for _, r := range by[activityTable] {
@@ -150,6 +153,7 @@ type mender struct {
 	cold     []row.Row
 	made     map[uint64]bool // the entries that made messages, as far as anything says so
 	lastFile uint64          // the last entry that has changed a file
+	remade   bool            // some message had lost its row
 }
 
 // remainder is what is known of a conversation.
@@ -160,6 +164,7 @@ type remainder struct {
 	members []UID             // those who wrote in it or were told of it
 	authors uint64            // as in conversation
 	edited  bool
+	erased  erasedPart
 	isRoom  bool
 	room    *room // as its row has it; nil: there is none
 }
@@ -389,6 +394,7 @@ func (m *mender) devices(rows []row.Row) {
 
 // conversations puts all of them together, rooms too, whether they have a row or not.
 func (m *mender) conversations([]row.Row) {
+	maps.DeleteFunc(m.messages, func(_ uint64, msg *Message) bool { return m.isSwept(msg.Conversation, msg.Seq) })
 	for _, id := range m.order {
 		m.conversation(id, m.threads[id])
 	}
@@ -441,7 +447,14 @@ func (m *mender) fill(c *conversation, t *remainder) {
 	}
 	var before Message
 	var places []byte
-	for seq := uint64(1); seq <= t.last; seq++ {
+	swept := t.erased.swept
+	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ { // their places share a row with later ones
+		places = appendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
+	}
+	if swept > 0 {
+		before.Chain = before.Chain.Next(swept, 0, "") // nothing says what it was
+	}
+	for seq := swept + 1; seq <= t.last; seq++ {
 		index := t.places[seq]
 		if index == 0 {
 			index = m.free(max(before.Index, uint64(c.id)))
@@ -485,6 +498,10 @@ func (m *mender) free(index uint64) uint64 {
 
 // again makes up a message, of what the log has of it, or of nothing. Who wrote it the chain can tell.
 func (m *mender) again(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
+	if m.remade = true; msg.Seq <= m.threads[c.id].erased.through { // only the sweep will read it
+		msg.Chain = before.Next(msg.Seq, 0, "")
+		return &msg
+	}
 	said, known := m.left.Said[msg.Index]
 	if known {
 		msg.Body, msg.ReplyTo, msg.Time, msg.Date = said.Send.Body, said.Send.ReplyTo, said.Time, said.Date
@@ -520,6 +537,22 @@ func (m *mender) announce() {
 	}
 	for _, e := range out.Effects {
 		m.cold = append(m.cold, e.Row)
+	}
+}
+
+// withStanding gives the rows whose message stands. A column has its position.
+func (m *mender) withStanding(rows []row.Row, column int) []row.Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return m.standing(uint64(r.Values[column].Int)) == nil })
+}
+
+func (m *mender) keepStanding(rows []row.Row, column int) {
+	m.keepAtTeams(m.withStanding(rows, column))
+}
+
+// keepAtTeams keeps rows of a cold table of level Teams. Each proves that level.
+func (m *mender) keepAtTeams(rows []row.Row) {
+	if m.cold = append(m.cold, rows...); len(rows) > 0 {
+		m.s.level = max(m.s.level, Teams)
 	}
 }
 

@@ -12,7 +12,8 @@
 // command.go lists the commands, and tables.go the kinds of stored state. Each command stands with its bytes and rules in the file of
 // its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room,
 // room_clean, room_configure, group, edit, unread, reaction, pin, replies, people, file, bucket, warning, notify_settings,
-// web_push, subscription. read and view say what may be asked.
+// web_push, subscription, remove, report, room_delete, retention, erase_account (see erase.go).
+// read and view say what may be asked.
 package chat
 
 import "parley/core/row"
@@ -41,7 +42,7 @@ type State struct {
 	pairs         map[[2]UID]*conversation // members, sorted
 
 	rooms  rooms
-	unsent []unsent // by index, and so by time
+	unsent []unsent // by index
 
 	stretches []stretch          // by their first entries
 	days      map[UID]writingDay // of living accounts; looked up only
@@ -60,6 +61,9 @@ type State struct {
 	webPush     WebPush
 	subscribers []*account // those who have a subscription, by uid
 	alertCount  int        // of all of them
+
+	erasure erasure
+	reports []*report // the open ones, by position
 
 	changed changes
 	chained []byte      // scratch of Chain
@@ -113,12 +117,24 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 			cmd.apply(s, x)
 		}
 		s.updateAlerts(out)
+		s.finish(at, dev, cmd, out)
 	case info.From.Any(FromAdmins):
 		out.Result.Code = NotAdmin
 	}
 	_, login := cmd.(Login)
 	if d = s.devices[dev]; d != nil && !s.fenced(d) && !(login && out.Result.Code != OK) { // a Set may fence its caller
 		s.use(at, d)
+	}
+}
+
+// finish writes the rows that follow from what a device's command has done.
+func (s *State) finish(at Stamp, dev DeviceID, cmd Command, out *Outcome) {
+	if at.Level < Teams {
+		return
+	}
+	noteReferences(at, out)
+	if _, ok := cmd.(audited); ok {
+		record(at, s.Whoami(dev).Name, cmd, out)
 	}
 }
 

@@ -23,6 +23,7 @@ var tables = []*table{
 	profileState, oldNameState, sharedHistoryState,
 	bucketState, fileState, sharedFileState,
 	webPushState, notifySettingState, notifyLevelState, subscriptionState, alertState,
+	erasedState, erasedAccountState, erasureState, retentionState, removalState, referenceState, reportState, actionState,
 }
 
 // Tables lists the row kinds of the chat.
@@ -87,6 +88,17 @@ func checkedElsewhere(*State) error { return nil }
 
 // rowKey is the key of a row whose key columns are one or two numbers.
 type rowKey [2]uint64
+
+// keyOf gives the key of such a row.
+func keyOf(r row.Row) (key rowKey) {
+	for i, v := range r.Key() {
+		key[i] = uint64(v.Int)
+	}
+	return key
+}
+
+// maxKey is the highest number that a key column can hold.
+const maxKey = 1<<63 - 1
 
 // touchedRow is a row that differs from what was flushed last.
 type touchedRow struct {

@@ -61,7 +61,7 @@ func (p *team) arrive(name string, guest bool) {
 }
 
 func (p *team) setRole(c SetRole) {
-	p.internal(ByOperator{p.s.OperatorSeq() + 1, c})
+	p.internal(ByOperator{Seq: p.s.OperatorSeq() + 1, Command: c})
 	who := p.twin.named(c.Name)
 	who.Admin, who.Guest = c.Admin, c.Guest
 }

@@ -31,9 +31,11 @@ func (s *State) place(c *conversation, index uint64, out *Outcome) {
 			n++
 		}
 	}
-	v := s.cut(len(threadTable.Columns))
-	v[0].Int, v[1].Int, v[2].Str = int64(c.id), int64(placesStart(c.last)/threadBlock-1), s.texts.cut(c.places[:size])
-	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: row.Row{Table: threadTable, Values: v}})
+	if end := placesStart(c.last); end > c.erasedPart().swept {
+		v := s.cut(len(threadTable.Columns))
+		v[0].Int, v[1].Int, v[2].Str = int64(c.id), int64(end/threadBlock-1), s.texts.cut(c.places[:size])
+		out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: row.Row{Table: threadTable, Values: v}})
+	}
 	c.places = append(c.places[:0], c.places[size:]...)
 }
 

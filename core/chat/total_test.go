@@ -77,7 +77,7 @@ func (w *world) notifyCommand(kind, x, y byte) Command {
 	return []Command{
 		SetPushKey{testPushKey, uint64(x)}, AskPushKey{}, subscription(string([]byte{'a' + y})), Unsubscribe{}, Notified{[]NotifiedItem{item}},
 		SetNotify{NotifyParts(x), NotifySettings{int64(int8(y)), int(x), int(y) * 8, string([]byte{y}), int(int8(x)), y%2 == 0}},
-		SetNotifyLevel{Where{Name: []string{"#a", General, "ada", "bob"}[x%4]}, NotifyLevel(y)}, ByOperator{w.s.OperatorSeq() + 1, set},
+		SetNotifyLevel{Where{Name: []string{"#a", General, "ada", "bob"}[x%4]}, NotifyLevel(y)}, ByOperator{Seq: w.s.OperatorSeq() + 1, Command: set},
 	}[kind%8]
 }
 
@@ -95,7 +95,7 @@ func (w *world) fileCommand(kind, x, y byte) Command {
 		ReserveFile{Upload{owner, uint64(y >> 4), int64(y>>2) << (y % 64), [32]byte{x}, name}, "image/png", uint32(y & 8), 1, int64(int8(x)) << (y % 64)},
 		StoreFiles{FileIDsOf(id, FileID(y)), w.s.Bucket().Since * uint64(y%2), int64(y) * second}, LoseFiles{FileIDsOf(id), y%2 == 0}, ExpireFiles{},
 		Send{To: []string{"bob", General}[y>>7], Body: WithFiles("", name), Files: FileIDsOf(id)}, DropFile{id}, SetPhoto{id},
-		ByOperator{w.s.OperatorSeq() + 1, SetBucket{name[:y>>7], name, uint64(x % 2)}},
+		ByOperator{Seq: w.s.OperatorSeq() + 1, Command: SetBucket{name[:y>>7], name, uint64(x % 2)}},
 	}[kind%8]
 }
 
@@ -111,7 +111,7 @@ func command(kind, x, y byte) Command {
 			Suspend{name}, Resume{name}, ResetPassword{name}, Block{name}, Unblock{name}, SetRole{Name: name, Admin: true},
 		}[kind%8]
 		if kind&8 != 0 {
-			return ByOperator{uint64(kind >> 4 & 3), cmd}
+			return ByOperator{Seq: uint64(kind >> 4 & 3), Command: cmd}
 		}
 		return cmd
 	}
@@ -123,8 +123,8 @@ func command(kind, x, y byte) Command {
 	}
 	if kind >= 120 {
 		return []Command{
-			LeaveRooms{name}, CleanRooms{name, y%2 == 0}, ByOperator{uint64(y % 4), CleanRooms{Name: name}},
-			ByOperator{uint64(y % 4), Set{limitRules[x%byte(limitCount)].name, fmt.Sprint(y >> 2)}},
+			LeaveRooms{name}, CleanRooms{name, y%2 == 0}, ByOperator{Seq: uint64(y % 4), Command: CleanRooms{Name: name}},
+			ByOperator{Seq: uint64(y % 4), Command: Set{limitRules[x%byte(limitCount)].name, fmt.Sprint(y >> 2)}},
 		}[kind%4]
 	}
 	if in, seq := (Where{Name: []string{"#a", General, "bob", "ada,bob,a"}[y%4]}), uint64(x%8); kind >= 96 {

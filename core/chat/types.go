@@ -44,6 +44,8 @@ type Evidence struct {
 	Activity string
 	// Named is the names that Message mentions, for a reply in its thread: see NamedIn.
 	Named string
+	// Unsent says that Message had lost its text when the leader read it, from level Teams on.
+	Unsent bool
 }
 
 // Code is why a command or a read was refused; empty means it was not.
@@ -121,6 +123,8 @@ func (k EventKind) Level() uint8 {
 		return FirstLevel
 	case EditEvent <= k && k <= MemberEvent:
 		return Rooms
+	case k == ErasedEvent:
+		return Teams
 	}
 	return 0
 }
@@ -157,9 +161,13 @@ type Message struct {
 	Activity  *Activity // in histories, searches and lists, but not in feeds. nil: there is none
 
 	Files *Attachments // as they are now; nil: there are none. See Text
+
+	// A message without a text was taken back by its author, unless one of these is set.
+	RemovedBy    string // the name of who gave a RemoveMessage
+	AuthorErased bool
 }
 
-// Unsent says that the message was taken back.
+// Unsent says that the message has lost its text: it was taken back or removed, or its author was erased.
 func (m *Message) Unsent() bool { return m.Body == "" }
 
 // Ending is a feed that ends with this entry.

@@ -54,19 +54,24 @@ func (v view) first() uint64 {
 	case v.room != nil && v.room.private: // an administrator who only manages it
 		return v.thread.last + 1
 	}
-	return 1
+	return v.thread.erasedPart().through + 1
 }
 
-// firstUnread is the first number that can be behind the viewer's read mark.
+// has says whether there is a message of that number that the viewer may read.
+func (v view) has(seq uint64) bool { return v.first() <= seq && seq <= v.thread.last }
+
+// firstUnread is the first number that can ever have been behind the read mark of the viewer, who is a member.
 func (v view) firstUnread() uint64 {
 	if v.member != nil {
 		return v.member.firstUnread()
 	}
-	return v.first()
+	return 1
 }
 
 // clamp gives the read mark that is nearest to seq.
-func (v view) clamp(seq uint64) uint64 { return min(max(seq, v.firstUnread()-1), v.thread.last) }
+func (v view) clamp(seq uint64) uint64 {
+	return min(max(seq, v.firstUnread()-1, v.thread.erasedPart().through), v.thread.last)
+}
 
 // mark is the viewer's read mark. The viewer must be a member.
 func (v view) mark() readMark {
@@ -76,9 +81,9 @@ func (v view) mark() readMark {
 	return v.thread.markOf(v.thread.sideOf(v.viewer))
 }
 
-func (v view) summary() Summary {
+func (s *State) summary(v view) Summary {
 	t := v.thread
-	sum := Summary{ID: t.id, First: v.first(), Last: t.last}
+	sum := Summary{ID: t.id, First: v.first(), Last: t.last, Erased: t.erasedPart().through, RetentionSec: s.retentionIn(v.room)}
 	if sum.First <= t.last {
 		sum.LastIndex = t.lastIndex()
 	}
@@ -146,7 +151,7 @@ func (s *State) Find(uid UID, w Where) (Summary, Code) {
 	if code != OK {
 		return Summary{}, code
 	}
-	return v.summary(), OK
+	return s.summary(v), OK
 }
 
 // Conversations gives a page of an account's rooms and direct conversations, by id. Those with accounts that it blocks are left out,
@@ -171,7 +176,7 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, v.summary())
+		list = append(list, s.summary(v))
 	}
 	return list, false
 }
@@ -186,7 +191,7 @@ func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, mor
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, r.view(a).summary())
+		list = append(list, s.summary(r.view(a)))
 	}
 	return list, false
 }
@@ -214,5 +219,5 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	for _, m := range slices.SortedFunc(slices.Values(r.members), byName) {
 		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner})
 	}
-	return r.view(a).summary(), list, OK
+	return s.summary(r.view(a)), list, OK
 }

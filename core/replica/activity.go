@@ -68,10 +68,9 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 	return ranges
 }
 
-// present gives a fetched message as an account sees it now. One that was taken back keeps only its thread.
+// present gives a fetched message as an account sees it now. One without a text keeps only its thread.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
-	msg = f.edits.applied(msg)
-	msg.Files = m.chat.Attachments(msg.Index)
+	msg = m.revised(msg, f.edits)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int { return cmp.Compare(a.Message, index) }); found {
 		if msg.Activity = m.chat.Activity(uid, &f.activities[i]); msg.Unsent() {
 			msg.Activity.Reactions, msg.Activity.PinnedBy = nil, ""

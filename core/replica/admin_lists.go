@@ -92,9 +92,11 @@ func (m *Machine) admitsAdmin(a asking) bool {
 }
 
 func (m *Machine) answerList(a asking, r Reply) {
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(r.lines())*costOfName)
+	m.charge(&m.turns.people[a.fetch.place], reading, costOfLines(&r))
 	m.answerNow(a, r)
 }
+
+func costOfLines(r *Reply) time.Duration { return time.Duration(r.lines()) * costOfName }
 
 // lines counts the lines of the list in a reply.
 func (r *Reply) lines() int {
@@ -107,6 +109,10 @@ func (r *Reply) lines() int {
 		return len(r.Rooms.Rooms)
 	case r.Settings != nil:
 		return len(r.Settings.Settings)
+	case r.Actions != nil:
+		return len(r.Actions.Actions)
+	case r.Erased != nil:
+		return len(r.Erased.Conversations) + len(r.Erased.Rooms) + len(r.Erased.Accounts)
 	}
 	return 0
 }

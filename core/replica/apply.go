@@ -39,6 +39,7 @@ func (m *Machine) apply(now time.Duration, e *raft.Entry, out *Output) {
 	m.filesApplied()
 	m.pushNotifyChanged(out)
 	m.notifier.texts.forget(m.outcome.Edited)
+	m.erasureApplied(out)
 	m.feeds.end(m, m.outcome.Endings, out)
 	if e.Term == m.role.Term && m.leads() {
 		m.ready = true

@@ -104,6 +104,10 @@ func (m *Machine) Hash() uint64 {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
 	}
 	fmt.Fprint(f, m.files.summary(), m.notifier.summary())
+	if m.chat.LastErasure() != 0 || m.expirer.lookAt != 0 && m.expirer.lookAt != never {
+		e, w := &m.expirer, &m.sweeper
+		fmt.Fprint(f, m.purging, s.compacted, e.survey, e.read.id, e.entry, e.lookAt, w.piece, w.read.id, w.entry, w.nextAt, w.walked)
+	}
 	return f.Sum64()
 }
 

@@ -44,6 +44,8 @@ type Config struct {
 	FileGrace time.Duration // the bytes of a file outlast its row by so long, 0: 5 minutes
 	FileWait  time.Duration // a stored file waits so long for a message to name it, 0: a day
 	FileCache int64         // bytes that are kept here of the files in a bucket, 0: 1 GiB
+
+	PurgeAfter time.Duration // the log keeps an erased text for one to two times so long, 0: 2 minutes
 }
 
 func (c Config) withDefaults() Config {
@@ -65,6 +67,7 @@ func (c Config) withDefaults() Config {
 	c.FileGrace = cmp.Or(c.FileGrace, 5*time.Minute)
 	c.FileWait = cmp.Or(c.FileWait, 24*time.Hour)
 	c.FileCache = cmp.Or(c.FileCache, 1<<30)
+	c.PurgeAfter = cmp.Or(c.PurgeAfter, 2*time.Minute)
 	c.Raft.Base = cmp.Or(c.Raft.Base, 200*time.Millisecond)
 	return c
 }

@@ -72,7 +72,7 @@ func (m *Machine) deposed() {
 
 func (m *Machine) leads() bool { return m.role.Kind == raft.Leader }
 
-// decides says that this replica may propose entries about files and notifications.
+// decides says that this replica may propose entries about files, notifications and erasure.
 func (m *Machine) decides() bool {
 	return m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && m.chat.Level() >= chat.Teams
 }
@@ -216,9 +216,13 @@ func (m *Machine) compact(now time.Duration, out *Output) {
 		}
 	}
 	if to := m.log.excess(bytes, entries, upTo, m.mayCut(now)); to != 0 {
-		m.log.cut(to)
-		m.log.save = m.store.seq
-		m.stepRaft(now, raft.Compact{To: to}, out)
-		out.Notes = append(out.Notes, Note{Kind: LogCompacted, Index: to})
+		m.cutLog(to, out)
 	}
+}
+
+func (m *Machine) cutLog(to raft.Index, out *Output) {
+	m.log.cut(to)
+	m.log.save = m.store.seq
+	m.stepRaft(m.now, raft.Compact{To: to}, out)
+	out.Notes = append(out.Notes, Note{Kind: LogCompacted, Index: to})
 }

@@ -29,7 +29,9 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 		}
 	}
 	for i := range len(ranges) {
-		ranges = append(ranges, chat.EditedRange(ranges[i]))
+		if ranges = append(ranges, chat.EditedRange(ranges[i])); m.chat.Level() >= chat.Teams {
+			ranges = append(ranges, chat.RemovalRange(ranges[i]))
+		}
 	}
 	if f.call != nil { // a feed has no activities
 		activities := m.activityRanges(f.got)
@@ -57,10 +59,15 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 // edits are the newest revisions of some messages, by the position of the message.
 type edits []chat.Revision
 
-// applied gives a message as it is now.
-func (e edits) applied(msg chat.Message) chat.Message {
+// revised gives a message as it is now, with its files.
+func (m *Machine) revised(msg chat.Message, e edits) chat.Message {
 	if i, found := slices.BinarySearchFunc(e, msg.Index, func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }); found {
-		msg.Body, msg.Edited = e[i].Body, e[i].Index
+		if msg.Body, msg.Edited, msg.AuthorErased = e[i].Body, e[i].Index, e[i].AuthorErased; e[i].RemovedBy != 0 {
+			msg.RemovedBy = m.chat.ShownName(e[i].RemovedBy)
+		}
+	}
+	if !msg.Unsent() {
+		msg.Files = m.chat.Attachments(msg.Index)
 	}
 	return msg
 }
@@ -106,12 +113,15 @@ func (m *Machine) leadsTo(uid chat.UID, name string, id chat.ConversationID) boo
 }
 
 // shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the event, it
-// gets the first one: those between are not stored.
+// gets chat.ReplacedBody, or below level Teams the first one: those between are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits) *chat.Message {
-	msg := edits.applied(first)
-	if msg.Edited > e.Index && !msg.Unsent() && !m.chat.FollowsEdits(e.Account, &msg) {
+	msg := m.revised(first, edits)
+	switch {
+	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
+	case m.chat.Level() >= chat.Teams:
+		msg = msg.Replaced()
+	default:
 		msg = first
 	}
-	msg.Files = m.chat.Attachments(msg.Index)
 	return &msg
 }

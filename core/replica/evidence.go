@@ -9,7 +9,8 @@ import (
 	"parley/core/session"
 )
 
-// Before a command with chat.Info.NeedsMessage is proposed, the leader reads its message as evidence. What it reads of that never changes.
+// Before a command with chat.Info.NeedsMessage is proposed, the leader reads its message as evidence. What it reads of that never changes,
+// but for the loss of its text, which Apply remembers for a day.
 //
 // With NeedsActivity it also reads the message's activity, which does change. That evidence is right when the entry is applied, because:
 //
@@ -22,9 +23,10 @@ import (
 type lookup struct {
 	conversation chat.ConversationID
 	seq          uint64
-	index        uint64 // of the message; 0: its place is read first
-	fetch        uint64 // that is under way; 0: none is
-	activity     bool   // it is read too, once the message is there
+	index        uint64        // of the message; 0: its place is read first
+	fetch        uint64        // that is under way; 0: none is
+	activity     bool          // it is read too, once the message is there
+	replaced     *chat.Message // the message, while its present text is read
 
 	count counting // for a chat.MarkRead, in place of one message
 }
@@ -42,12 +44,12 @@ func (m *Machine) lookupFor(c *Call) lookup {
 		return lookup{}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
-	in, code := m.chat.Find(uid, info.In)
-	if code != chat.OK || info.Seq < in.First || info.Seq > in.Last {
+	id := m.chat.Locate(uid, info.In, info.Seq)
+	if id == 0 {
 		return lookup{}
 	}
-	l := lookup{conversation: in.ID, seq: info.Seq, activity: info.NeedsActivity}
-	if places := m.chat.Places(in.ID, l.seq, l.seq); len(places) > 0 {
+	l := lookup{conversation: id, seq: info.Seq, activity: info.NeedsActivity && m.chat.Level() >= chat.Teams}
+	if places := m.chat.Places(id, l.seq, l.seq); len(places) > 0 {
 		l.index = places[0]
 	}
 	return l
@@ -159,6 +161,8 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}
 		if w.evidence.Message != nil {
 			ranges = chat.ActivityRanges(l.conversation, l.seq, l.seq)
+		} else if l.replaced != nil {
+			ranges[0] = chat.EditRange(l.conversation, l.seq, l.seq)
 		} else if l.index != 0 {
 			ranges[0] = chat.MessageAt(l.index)
 		}
@@ -191,14 +195,16 @@ func (m *Machine) lookupFetched(in Fetched) {
 
 func (m *Machine) lookedUp(w *waiting, rows []row.Row) {
 	l := w.lookup
-	if err := w.takeRows(rows); err != nil {
+	if l.seq <= m.chat.ErasedThrough(l.conversation) { // its rows may be gone, and Apply will not ask for it
+		w.lookup = lookup{}
+	} else if err := w.takeRows(rows, m.chat.Level()); err != nil {
 		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
 	}
 }
 
 var errRowMissing = errors.New("its row is missing")
 
-func (w *waiting) takeRows(rows []row.Row) error {
+func (w *waiting) takeRows(rows []row.Row, level uint8) error {
 	l := &w.lookup
 	if l.fetch = 0; l.index == 0 {
 		places, err := chat.PlacesOf(rows, l.conversation, l.seq, l.seq)
@@ -212,16 +218,33 @@ func (w *waiting) takeRows(rows []row.Row) error {
 		w.takeActivity(append(list, chat.StoredActivity{})[0].Bytes)
 		return err
 	}
-	if len(rows) != 1 {
-		return errRowMissing
+	if l.replaced != nil {
+		msg := *l.replaced
+		revisions, err := chat.RevisionsOf(rows)
+		msg.Body = append(revisions, chat.Revision{})[0].Body
+		w.takeMessage(msg, level)
+		return err
 	}
-	msg, err := chat.MessageOf(rows[0])
-	if send, ok := w.call.Command.(chat.Send); ok && send.Placement != chat.InConversation {
-		w.evidence.Named = chat.NamedIn(msg.Body)
-	}
-	msg.Body = ""
-	if w.evidence.Message = &msg; !l.activity {
-		*l = lookup{}
+	msg, err := messageIn(rows, l.conversation, l.seq)
+	if w.isReply() && msg.Body == chat.ReplacedBody {
+		l.replaced = &msg
+	} else {
+		w.takeMessage(msg, level)
 	}
 	return err
+}
+
+func (w *waiting) isReply() bool {
+	send, ok := w.call.Command.(chat.Send)
+	return ok && send.Placement != chat.InConversation
+}
+
+func (w *waiting) takeMessage(msg chat.Message, level uint8) {
+	if w.isReply() {
+		w.evidence.Named = chat.NamedIn(msg.Body)
+	}
+	w.evidence.Unsent, msg.Body = level >= chat.Teams && msg.Unsent(), ""
+	if w.evidence.Message = &msg; !w.lookup.activity {
+		w.lookup = lookup{}
+	}
 }

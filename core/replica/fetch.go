@@ -45,8 +45,9 @@ type fetch struct {
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
 
-	load   *load  // a feed's Load
-	filter Filter // a Search's
+	load   *load   // a feed's Load
+	filter Filter  // a Search's
+	survey *survey // a PreviewErasure's
 
 	place    int // whose turn it was
 	loading  int // messages that this piece counts for
@@ -143,6 +144,9 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 		m.textsFetched(in)
 		return
 	}
+	if m.ownFetched(in, out) {
+		return
+	}
 	i := slices.IndexFunc(m.fetches.out, func(f fetch) bool { return f.id == in.ID })
 	if i < 0 {
 		m.lookupFetched(in)
@@ -153,6 +157,11 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 	defer func() { m.turns.loads(f.place, -f.loading) }()
 	invariant(in.Rows.Index >= f.at && len(in.Rows.Sets) == len(f.ranges),
 		"fetch %d asked for %d sets at %d, got %d at %d", f.id, len(f.ranges), f.at, len(in.Rows.Sets), in.Rows.Index)
+	if f.step == readsAges && f.call != nil {
+		m.surveyFor(f, m.surveyed(*f.survey, in.Rows), out)
+		m.dropOverlay()
+		return
+	}
 	var rows []row.Row
 	for i, r := range f.ranges {
 		if set := in.Rows.Sets[i]; f.messages && !f.editing {
@@ -165,12 +174,17 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 	switch {
 	case f.call == nil && f.load == nil: // who asked has gone
 		m.done(&f)
+	case m.wasErased(&f):
+		m.done(&f)
+		m.await(f.call)
 	case f.editing:
 		m.editsFetched(f, rows, out)
 	case f.messages:
 		m.pieceFound(f, rows, out)
 	case f.step == readsList:
 		m.listFetched(f, in.Rows.Sets[0], rows, out)
+	case f.step == readsActions:
+		m.actionsFetched(f, rows, out)
 	case f.step == readsPlaces:
 		m.placesFound(f, rows, out)
 	case f.step != noIndexStep:
@@ -180,12 +194,22 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 	}
 }
 
+// wasErased says that a History has lost some of its messages since it began. Their rows may be gone, so it begins anew.
+func (m *Machine) wasErased(f *fetch) bool {
+	return f.reply != nil && f.reply.Thread != nil && m.chat.ErasedThrough(f.reply.Thread.Conversation) >= max(f.reply.Thread.First, 1)
+}
+
 // found goes on with the rows that were asked for.
 func (m *Machine) found(f fetch, rows []row.Row, out *Output) {
 	if f.messages {
 		m.done(&f)
+		f.edits = m.chat.WithErasedAuthors(rows, f.edits)
 	}
 	switch {
+	case m.wasErased(&f):
+		m.await(f.call)
+	case f.step == readsReports:
+		m.reportsFetched(f, rows, out)
 	case f.call != nil && !f.messages:
 		m.placesFetched(f, rows, out)
 	case f.step == readsList:
@@ -257,6 +281,11 @@ func (m *Machine) dropOverlay() {
 	}
 	if texts := &m.notifier.texts; texts.fetch != 0 {
 		upTo = min(upTo, texts.at)
+	}
+	for _, own := range [...]*ownFetch{&m.sweeper.read, &m.expirer.read} {
+		if own.id != 0 {
+			upTo = min(upTo, own.at)
+		}
 	}
 	m.overlay.drop(upTo)
 }

@@ -85,6 +85,9 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 		m.rejectQuery(c, chat.NoSuchUser, out)
 		return
 	}
+	if erased := m.chat.ErasedThrough(id); erased > 0 {
+		t.First, q.After = erased+1, max(q.After, erased)
+	}
 	m.page(f, c, q, t, out)
 }
 

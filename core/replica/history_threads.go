@@ -20,6 +20,9 @@ const (
 	readsReplies           // of one thread
 	readsPlaces            // of fetch.seqs
 	readsList              // of a ListMessages
+	readsReports           // the messages of a ListReports
+	readsActions           // of a ListActions
+	readsAges              // for fetch.survey
 )
 
 func (q History) hasGaps() bool { return q.Root != 0 || q.WithoutReplies }

@@ -94,7 +94,7 @@ type (
 
 		Anchor session.Anchor // of the history in which After counts: rollback.go
 
-		Live bool // it wants Push.Activity, Push.Typist and Push.NotifyChanged
+		Live bool // it wants Push.Activity, Push.Typist, Push.NotifyChanged and Push.Erased
 	}
 
 	// Ack says that a device has stored its feed up to N, and the messages named by Marks.
@@ -240,6 +240,11 @@ type Reply struct {
 	Survey *FileSurvey // SurveyFiles
 
 	Notify *NotifyState // ShowNotify
+
+	Erased  *ErasedList   // ListErased
+	Preview *chat.Preview // PreviewErasure
+	Reports *ReportList   // ListReports
+	Actions *ActionList   // ListActions
 }
 
 // Page is a page of names in key order.
@@ -258,7 +263,7 @@ type Thread struct {
 
 	// A room has these instead of Members and Names.
 	Room    string
-	First   uint64   // the first number that the account may read
+	First   uint64   // the first number that the account may read. A direct conversation has it once its beginning is erased
 	Authors []string // of each message, as they are shown
 
 	Namesake int64 // of the partner in a direct conversation: see chat.State.Namesake
@@ -289,11 +294,12 @@ type Push struct {
 	Activity      *ActivityChange
 	Typist        *Typist
 	NotifyChanged bool // the answer to ShowNotify has changed
+	Erased        bool // that to ListErased may have changed, or a retention has
 }
 
 // IsEvent says whether p has a number in its feed.
 func (p *Push) IsEvent() bool {
-	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged
+	return p.Read == nil && p.Activity == nil && p.Typist == nil && !p.NotifyChanged && !p.Erased
 }
 
 // Attached answers an Attach that was granted: events follow from After+1.
@@ -489,6 +495,8 @@ type Output struct {
 
 	Notifications []Notification // see notify_input.go
 	Clock         *ClockQuery
+
+	Purge *Purge // see purge.go
 }
 
 // Reset empties o and keeps its capacity.

@@ -85,7 +85,7 @@ func (m *Machine) eventsFetched(f fetch, rows []row.Row, out *Output) {
 func (m *Machine) loadMessages(f fetch, events []chat.Event, out *Output) {
 	var entries []uint64
 	for _, e := range events {
-		if index := e.MessageIndex(); index != 0 {
+		if index := m.unlessErased(e).MessageIndex(); index != 0 {
 			entries = append(entries, index)
 		}
 	}
@@ -93,6 +93,14 @@ func (m *Machine) loadMessages(f fetch, events []chat.Event, out *Output) {
 	entries = slices.Compact(entries)
 	f.load = &load{load: f.load.load, events: events}
 	m.fetchMessages(f, entries, out)
+}
+
+// unlessErased gives an event, or the one that stands for it if its message is erased with the beginning of its conversation.
+func (m *Machine) unlessErased(e chat.Event) *chat.Event {
+	if e.MessageIndex() != 0 && e.From <= m.chat.ErasedThrough(e.Conversation) {
+		e.Kind, e.Said = chat.ErasedEvent, 0
+	}
+	return &e
 }
 
 // dropped tells whether rows of a load are gone by right: the same device has acknowledged them on
@@ -107,6 +115,7 @@ func (m *Machine) pushLoaded(l *load, messages []chat.Message, edits edits, out 
 	pushes := make([]Push, 0, len(l.events))
 	for _, e := range l.events {
 		var msg *chat.Message
+		e = *m.unlessErased(e)
 		if index := e.MessageIndex(); index != 0 {
 			i, found := slices.BinarySearchFunc(messages, index, func(msg chat.Message, index uint64) int { return compareUint(msg.Index, index) })
 			if !found {

@@ -60,6 +60,10 @@ type Machine struct {
 	files    files
 	notifier notifier
 
+	expirer expirer
+	sweeper sweeper
+	purging purging
+
 	resigning  bool
 	handOverAt time.Duration // when a successor is asked for again
 	fatal      string
@@ -90,7 +94,7 @@ func (m *Machine) begin(rec Recovered, now time.Duration) (err error) {
 		return err
 	}
 	m.applied, m.clockedAt = rec.Raft.Applied, now
-	m.store = storing{seq: rec.Seq, durable: rec.Raft.Applied, digest: rec.Digest, hard: rec.Raft.Hard, drop: m.store.drop}
+	m.store = storing{seq: rec.Seq, durable: rec.Raft.Applied, digest: rec.Digest, hard: rec.Raft.Hard, drop: m.store.drop, compacted: rec.Raft.Compact.Index}
 	m.overlay.floor = rec.Raft.Applied
 	m.comparing.copy = rec.Copy
 	m.clock = rec.Raft.Compact.Time
@@ -214,6 +218,8 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.notificationDone(in, out)
 	case ClockRead:
 		m.clockRead(in)
+	case Purged:
+		m.purged(in)
 	}
 	m.settle(now, out)
 }
@@ -240,6 +246,8 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.takeTurns(now, out)
 	m.tendFiles(now, out)
 	m.notify(now, out)
+	m.expire(out)
+	m.sweep(out)
 	m.forwardOperations(now, out)
 	m.tickChanges(out)
 	if m.cfg.CutWithRows {
@@ -248,6 +256,7 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.compact(now, out)
 	m.dropRotten(now, out)
 	m.dropUnwanted(out)
+	m.purge(out)
 	m.save(now, out)
 	out.Idle = m.idle()
 	if m.fatal != "" {
@@ -266,7 +275,7 @@ func (m *Machine) Deadline() time.Duration {
 		m.leadDeadline(), m.handOverDeadline(), m.presenceDeadline(), m.courierDeadline(),
 		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(), m.operationDeadline(),
 		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(), m.changeDeadline(), m.filesDeadline(),
-		m.notifyDeadline(),
+		m.notifyDeadline(), m.expireDeadline(), m.sweepDeadline(), m.purgeDeadline(),
 	} {
 		d = min(d, t)
 	}

@@ -111,7 +111,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		m.await(f.call) // and is refused as any read
 		return
 	}
-	if len(rows) != len(f.places) {
+	if len(rows) != len(f.places) && !m.chat.LacksMessages() { // a list does not say in which conversation a missing one was
 		m.stop("read a list of messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}

@@ -117,7 +117,10 @@ func (m *Machine) textsFetched(in Fetched) {
 		for _, r := range rangesOf(&alert) {
 			rows, sets = append(rows, m.overlay.merge(r, in.Rows.Index, sets[0])...), sets[1:]
 		}
-		msg, err := revisedMessage(rows)
+		if alert.Seq <= m.chat.ErasedThrough(alert.Conversation) {
+			continue
+		}
+		msg, err := m.revisedMessage(rows)
 		if err != nil {
 			m.stop("read message %d of conversation %d: %v; verify the store", alert.Seq, alert.Conversation, err)
 			return
@@ -130,13 +133,13 @@ func (m *Machine) textsFetched(in Fetched) {
 }
 
 // revisedMessage reads the rows of rangesOf.
-func revisedMessage(rows []row.Row) (chat.Message, error) {
+func (m *Machine) revisedMessage(rows []row.Row) (chat.Message, error) {
 	if len(rows) == 0 {
 		return chat.Message{}, errRowMissing
 	}
 	msg, err := chat.MessageOf(rows[0])
 	revisions, revisionErr := chat.RevisionsOf(rows[1:])
-	return edits(revisions).applied(msg), cmp.Or(err, revisionErr)
+	return m.revised(msg, revisions), cmp.Or(err, revisionErr)
 }
 
 // wallClock is the shell's last answer to a ClockQuery.

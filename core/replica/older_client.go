@@ -69,6 +69,8 @@ func (m *Machine) inWords(p *Push) string {
 	switch e := p.Event; e.Kind {
 	case chat.CatchUpEvent:
 		return fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
+	case chat.ErasedEvent:
+		return "a message was erased before it reached you"
 	case chat.JoinedEvent:
 		return "you are a member now"
 	case chat.LeftEvent, chat.RemovedEvent:
@@ -83,6 +85,10 @@ func (m *Machine) inWords(p *Push) string {
 	}
 	msg, author := p.Message, m.chat.ShownName(p.Message.Author)
 	switch {
+	case msg.RemovedBy != "":
+		return msg.RemovedBy + " removed a message of " + author
+	case msg.AuthorErased:
+		return "a message of " + author + " was erased"
 	case msg.Unsent():
 		return author + " took back a message"
 	case p.Event.Kind == chat.EditEvent && msg.Edited == 0: // see shown

@@ -45,6 +45,9 @@ const (
 // operate takes a command once the state here is as new as the call.
 func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd}
+	if m.chat.Level() >= chat.Teams {
+		numbered.Date = c.Date
+	}
 	switch {
 	case !chat.OperatorMay(cmd) || c.Stale:
 		m.rejectQuery(c, chat.Code(session.Misuse), out)
@@ -111,7 +114,7 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 			return false
 		}
 		r := Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied)}
-		if bytes.Equal(chat.EncodeCommand(o.command), chat.EncodeCommand(cmd)) {
+		if bytes.Equal(chat.EncodeCommand(o.command.Command), chat.EncodeCommand(cmd.Command)) {
 			r.setResult(m.outcome.Result)
 		}
 		m.deliver(r, out)

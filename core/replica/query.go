@@ -24,6 +24,7 @@ var queries = []Query{
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
 	ListDevices{}, ListAccounts{}, ListAllRooms{}, ListSettings{},
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{},
+	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
 }

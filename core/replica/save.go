@@ -23,6 +23,9 @@ type storing struct {
 	digest  row.Digest // of the rows there
 	hard    raft.Hard  // the last one given to the store
 
+	compacting raft.Index // where the log begins once the Save that is out is answered …
+	compacted  raft.Index // … and where it begins in the store now
+
 	raft    raft.Save     // raft's next Save, waiting; Seq 0: none
 	condemn bool          // the store is to know that its rows are of no use
 	proven  bool          // … or that others hold the same, with the next Save that there is
@@ -167,6 +170,7 @@ func (m *Machine) save(now time.Duration, out *Output) {
 	}
 	s.condemn, s.proven, s.drop = false, false, 0
 	m.addHard(save)
+	s.compacting = save.Compact
 	s.out = true
 	out.Save = save
 }
@@ -239,7 +243,7 @@ func (m *Machine) saveDeadline() time.Duration {
 func (m *Machine) stored(now time.Duration, saved Saved, out *Output) {
 	s := &m.store
 	invariant(s.out && saved.Seq == s.seq, "stored %d, save %d is out: %t", saved.Seq, s.seq, s.out)
-	s.out, s.digest = false, saved.Digest
+	s.out, s.digest, s.compacted = false, saved.Digest, max(s.compacted, s.compacting)
 	if s.install != nil {
 		m.installed(now, s.install, saved, out)
 		s.install = nil
@@ -276,7 +280,7 @@ func (m *Machine) installed(now time.Duration, snap *Snapshot, saved Saved, out 
 	s.condemn, m.scrubbing.outdated = false, m.scrubbing.out
 	m.copied(index, out)
 	m.overlay, m.files.indexed = overlay{floor: index}, false
-	m.log = logSize{compact: index}
+	m.log, s.compacted, m.purging = logSize{compact: index}, index, purging{out: m.purging.out}
 	m.feeds.closeAll(m, Resume, out)
 	m.fetches.restart(m, out)
 	m.door.installed(m, snap.Mark.Term, out)

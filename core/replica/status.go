@@ -30,6 +30,7 @@ type Status struct {
 
 	Files   FileStatus
 	WebPush WebPushStatus
+	Erasure ErasureStatus
 }
 
 // Status tells what others may want to know.
@@ -47,5 +48,6 @@ func (m *Machine) Status() Status {
 		Free: m.room.free, Short: m.room.short, Full: m.room.full, Crowded: m.store.crowded(),
 		Quarantine: m.quarantined.text(), Diverged: m.comparing.split, Copy: m.comparing.copy,
 		Aside: m.aside.kept, Level: m.chat.Level(), Behind: behind, Files: m.fileStatus(), WebPush: m.webPushStatus(),
+		Erasure: m.erasureStatus(),
 	}
 }

@@ -385,6 +385,9 @@ func (r *Reply) size() int {
 	if r.Listing != nil {
 		n = r.Listing.size()
 	}
+	if r.Reports != nil {
+		n = r.Reports.size()
+	}
 	if r.People != nil {
 		n = r.People.size()
 	}

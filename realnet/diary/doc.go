@@ -53,7 +53,7 @@ var closed = slices.Concat(anys(chat.Commands()), anys(replica.Queries()), []any
 	replica.Hangup{}, replica.Resign{}, replica.Disk{}, replica.Loaded{}, replica.Staged{}, replica.Scrubbed{},
 	replica.Knows{}, replica.Taken{}, replica.Matched{},
 	replica.FilesFound{}, replica.FileDone{}, replica.FileDamaged{},
-	replica.SpareKey{}, replica.NotificationDone{}, replica.ClockRead{},
+	replica.SpareKey{}, replica.NotificationDone{}, replica.ClockRead{}, replica.Purged{},
 })
 
 func anys[T any](values []T) (list []any) {

@@ -59,6 +59,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Send]():                 {4, 4, 4, 4},
 	reflect.TypeFor[chat.SetRole]():              {2, 2, 2, 2},
 	reflect.TypeFor[chat.CreateInvite]():         {4, 4, 4, 4},
+	reflect.TypeFor[chat.DeleteAccount]():        {0, 0, 0, 0},
+	reflect.TypeFor[chat.ByOperator]():           {2, 2, 2, 2},
 	reflect.TypeFor[chat.Summary]():              {15, 15, 15, 15},
 	reflect.TypeFor[replica.ListConversations](): {3, 3, 3, 3},
 	reflect.TypeFor[replica.Listing]():           {3, 3, 3, 3},

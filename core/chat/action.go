@@ -1,0 +1,55 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/core/row"
+)
+
+// Action is a line in the record of what administrators and operators did. It never has what a message said, and no erasure removes it.
+type Action struct {
+	Index uint64 `json:"position"`
+	Date  int64  `json:"date_ms"`
+	By    string `json:"by"`   // the name of the account; empty: an operator
+	Kind  string `json:"kind"` // Info.Name of the command
+	Text  string `json:"text"` // as Audit gives it
+}
+
+// record adds a command to the record, if Audit tells of it. What servers do by themselves is left out.
+func record(at Stamp, by string, cmd Command, out *Outcome) {
+	text := Audit(cmd, out)
+	if at.Level < Teams || text == "" || cmd.info().Background {
+		return
+	}
+	r := numberRow(actionTable, at.Index, uint64(at.Date))
+	r.Values[2].Str, r.Values[3].Str, r.Values[4].Str = by, cmd.info().Name, strings.ToValidUTF8(text, "?")
+	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: r})
+}
+
+// countOf writes "1 day" or "30 days".
+func countOf(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// ActionRange asks for the last n actions before a position, the newest first.
+func ActionRange(before uint64, n int) row.Range {
+	return row.Range{Table: actionTable, To: int64(before - 1), Desc: true, Limit: n}
+}
+
+// ActionOf reads a row of an ActionRange.
+func ActionOf(r row.Row) Action {
+	v := r.Values
+	return Action{uint64(v[0].Int), v[1].Int, v[2].Str, v[3].Str, v[4].Str}
+}
+
+var actionTable = &row.Table{
+	Name: "admin_action", Key: 1, Sequential: true, Later: true,
+	Columns: append(numberColumns("entry", "date"),
+		row.Column{Name: "account", Kind: row.Text}, row.Column{Name: "kind", Kind: row.Text}, row.Column{Name: "text", Kind: row.Text}),
+}
+
+var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams}

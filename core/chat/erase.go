@@ -1,0 +1,313 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// Erasure has three stages (docs/erasure-rules.md):
+//
+//  1. One entry erases. From then on no answer has what it has erased.
+//  2. If that is more than one message, the leader sweeps: it reads the rows, and commits small steps that delete them (erase_delete.go)
+//     or blank them (erase_blank.go). No answer changes by that.
+//  3. Each server purges its own files of what the rows and the log have left there (core/replica/purge.go).
+//
+// Retention (retention.go) and the deletion of a room (room_delete.go) erase the first messages of a conversation, which is here. A
+// message in the middle keeps its number and loses its text: see edit.go, remove.go and erase_account.go.
+
+// erasure is what the state knows of all that was erased.
+type erasure struct {
+	last          uint64          // position of the last entry that has erased or swept something
+	conversations []*conversation // those with an erasedPart, by id
+	toDelete      uint64          // their messages that are erased and not swept
+	accounts      []erasedAccount // by uid
+	walk          walk
+	retention     int64 // of the cluster, in seconds; 0: none
+}
+
+// erasedPart is the beginning of a conversation. Invariant: swept ≤ through ≤ the last number.
+type erasedPart struct {
+	through uint64 // the messages up to here are erased …
+	swept   uint64 // … and the rows of those up to here are deleted
+	changed uint64 // position of the entry that has moved through
+	deleted bool   // it is a room that was deleted
+}
+
+func (c *conversation) erasedPart() erasedPart {
+	if c.erased == nil {
+		return erasedPart{}
+	}
+	return *c.erased
+}
+
+func (s *State) putErasedPart(c *conversation, p erasedPart) {
+	if c.erased == nil {
+		s.erasure.conversations = insert(s.erasure.conversations, c, c.id, compareConversation)
+	}
+	before := c.erasedPart()
+	s.erasure.toDelete += p.through - p.swept - (before.through - before.swept)
+	c.erased = &p
+}
+
+func (s *State) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
+	s.putErasedPart(c, p)
+	s.touchRow(erasedTable, rowKey{uint64(c.id)})
+	s.noteErasure(at)
+}
+
+// eraseThrough erases the messages of a conversation up to a number.
+func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
+	p := c.erasedPart()
+	p.through, p.changed = through, at.Index
+	s.changeErasedPart(at, c, p)
+	s.passErased(c, through)
+	for _, v := range s.subscribersIn(c.id) {
+		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
+	}
+	s.closeReports(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
+	out.ErasedChanged = true
+}
+
+// passErased lets erased messages count as read, and as delivered.
+func (s *State) passErased(c *conversation, through uint64) {
+	if r := s.roomByID(c.id); r != nil {
+		for _, m := range r.members {
+			if m.readMark.pass(through, c.last) {
+				s.touchMark(m.account, c.id)
+			}
+		}
+		return
+	}
+	s.settleMarks(c)
+	for i, a := range c.members {
+		if c.sideOf(a) == i {
+			c.marks[i].pass(through, c.last)
+			c.sides[i].delivered = max(c.sides[i].delivered, through)
+		}
+	}
+}
+
+// pass moves the mark up to seq, and says whether it was before that. Nothing tells which of the older own messages it passes, so it
+// passes all of them.
+func (m *readMark) pass(seq, last uint64) bool {
+	if m.read >= seq {
+		return false
+	}
+	if m.read = seq; m.older > 0 {
+		m.read, m.older = max(seq, append(m.own.list(), last+1)[0]-1), 0
+	}
+	return true
+}
+
+// noteErasure tells all servers that their files may now hold bytes that have to go.
+func (s *State) noteErasure(at Stamp) {
+	s.erasure.last = at.Index
+	s.touchRow(erasureTable, rowKey{})
+}
+
+// LastErasure is the position of the last entry that has erased or swept something. 0: none has.
+func (s *State) LastErasure() uint64 { return s.erasure.last }
+
+// ErasedThrough is the number up to which the messages of a conversation are erased. Their rows may be missing.
+func (s *State) ErasedThrough(id ConversationID) uint64 {
+	if c := lookup(s.erasure.conversations, id, compareConversation); c != nil {
+		return c.erased.through
+	}
+	return 0
+}
+
+// LacksMessages says whether the rows of some messages may be missing by right.
+func (s *State) LacksMessages() bool { return len(s.erasure.conversations) > 0 }
+
+// ErasedEvent stands in a feed in place of an event whose message is erased with all before it. From and To are the number of that
+// message. A server makes it when it reads the feed, and never stores it.
+const ErasedEvent = MemberEvent + 1
+
+// Erasures lists what was erased in bulk, so that whoever has copies can drop them.
+type Erasures struct {
+	Conversations []ErasedSpan
+	Rooms         []ConversationID // that are deleted
+	Accounts      []UID            // whose messages and reactions are erased
+}
+
+// ErasedSpan says that the messages of a conversation are erased up to a number.
+type ErasedSpan struct {
+	Conversation ConversationID
+	Through      uint64
+}
+
+func (e *Erasures) add(id ConversationID, p erasedPart) {
+	if p.deleted {
+		e.Rooms = append(e.Rooms, id)
+	} else {
+		e.Conversations = append(e.Conversations, ErasedSpan{id, p.through})
+	}
+}
+
+// Erasures lists what was erased after a position. Of rooms that the account may not read it names only the ids of deleted ones.
+func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
+	a := s.byUID(uid)
+	for _, c := range s.erasure.conversations {
+		if _, code := s.view(a, Where{ID: c.id}); c.erased.changed > after && (code == OK || c.erased.deleted) {
+			list.add(c.id, *c.erased)
+		}
+	}
+	for _, e := range s.erasure.accounts {
+		if e.index > after {
+			list.Accounts = append(list.Accounts, e.uid)
+		}
+	}
+	return list
+}
+
+// ErasureRanges asks a store for all that ErasuresOf reads.
+func ErasureRanges() []row.Range {
+	return []row.Range{{Table: erasedTable, To: maxKey}, {Table: erasedAccountTable, To: maxKey}}
+}
+
+// ErasuresOf reads the rows of ErasureRanges.
+func ErasuresOf(rows []row.Row) (list Erasures, err error) {
+	for _, r := range rows {
+		if fits(r, erasedAccountTable) == nil {
+			list.Accounts = append(list.Accounts, UID(r.Values[0].Int))
+		} else if err := fits(r, erasedTable); err != nil {
+			return Erasures{}, err
+		} else {
+			list.add(ConversationID(r.Values[0].Int), erasedPartOf(r.Values))
+		}
+	}
+	return list, nil
+}
+
+// LastErasureRange asks a store for the row that LastErasureOf reads.
+func LastErasureRange() row.Range { return row.Range{Table: erasureTable} }
+
+// LastErasureOf is State.LastErasure, from the rows of LastErasureRange.
+func LastErasureOf(rows []row.Row) uint64 {
+	if len(rows) == 0 {
+		return 0
+	}
+	return uint64(rows[0].Values[1].Int)
+}
+
+var erasedTable = &row.Table{
+	Name: "erased_messages", Key: 1, Hot: true, Later: true, Columns: numberColumns("conversation", "through", "swept", "changed", "deleted"),
+}
+
+var erasedState = &table{
+	Table: erasedTable, forget: outlivesAccounts, check: (*State).checkErased,
+	loadRow: (*State).loadErased, learn: (*mender).learnErased, salvage: (*mender).erasedParts,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return s.threadOf(ConversationID(key[0])).erasedRow(), true
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, c := range s.erasure.conversations {
+			each(c.erasedRow())
+		}
+	},
+}
+
+func (c *conversation) erasedRow() row.Row {
+	p := c.erased
+	return numberRow(erasedTable, uint64(c.id), p.through, p.swept, p.changed, bit(p.deleted))
+}
+
+func erasedPartOf(v []row.Value) erasedPart {
+	return erasedPart{uint64(v[1].Int), uint64(v[2].Int), uint64(v[3].Int), v[4].Int != 0}
+}
+
+func (s *State) loadErased(v []row.Value) error {
+	id, p := ConversationID(v[0].Int), erasedPartOf(v)
+	c := s.threadOf(id)
+	if c == nil || !s.fitsErased(c, p) {
+		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d", id, p.through, p.swept)
+	}
+	s.putErasedPart(c, p)
+	return nil
+}
+
+func (s *State) fitsErased(c *conversation, p erasedPart) bool {
+	r := s.roomByID(c.id)
+	return p.swept <= p.through && p.through <= c.last && (!p.deleted || r != nil && r.archived && len(r.members) == 0 && p.through == c.last)
+}
+
+func (s *State) checkErased() error {
+	toDelete := uint64(0)
+	for _, c := range s.erasure.conversations {
+		if toDelete += c.erased.through - c.erased.swept; !s.fitsErased(c, *c.erased) {
+			return fmt.Errorf("conversation %d with %d messages cannot be erased so: %+v", c.id, c.last, *c.erased)
+		}
+	}
+	if toDelete != s.erasure.toDelete {
+		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, s.erasure.toDelete)
+	}
+	return nil
+}
+
+func (m *mender) learnErased(r row.Row) {
+	t := m.thread(ConversationID(r.Values[0].Int))
+	t.erased = erasedPartOf(r.Values)
+	t.isRoom = t.isRoom || t.erased.deleted
+	m.note(t, t.erased.through, 0)
+}
+
+// isSwept says whether the rows of a message were deleted. A row that names it is then a leftover, and goes too.
+func (m *mender) isSwept(id ConversationID, seq uint64) bool {
+	return m.threads[id] != nil && seq <= m.threads[id].erased.swept
+}
+
+func (m *mender) erasedParts(rows []row.Row) {
+	for _, stored := range rows {
+		if r := m.s.roomByID(ConversationID(stored.Values[0].Int)); r != nil && !r.archived && erasedPartOf(stored.Values).deleted {
+			m.s.archive(r) // its own row is lost
+		}
+	}
+	salvagedAtTeams((*State).loadErased)(m, rows)
+}
+
+// erasureTable has one row, once anything was erased.
+var erasureTable = &row.Table{
+	Name: "erasure", Key: 1, Hot: true, Later: true, Columns: numberColumns("zero", "last_entry", "walk", "conversation", "seq", "again"),
+}
+
+var erasureState = &table{
+	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere, // when it is loaded
+	loadRow: (*State).loadErasure, salvage: (*mender).erasure,
+	rowAt: func(s *State, _ rowKey) (row.Row, bool) { return s.erasure.row(), true },
+	rows: func(s *State, each func(row.Row)) {
+		if s.erasure.last != 0 {
+			each(s.erasure.row())
+		}
+	},
+}
+
+func (e *erasure) row() row.Row {
+	w := &e.walk
+	return numberRow(erasureTable, 0, e.last, w.began, uint64(w.done.Conversation), w.done.Seq, bit(w.again))
+}
+
+func (s *State) loadErasure(v []row.Value) error {
+	if v[0].Int != 0 || v[1].Int <= 0 {
+		return fmt.Errorf("key %d and last erasure %d, want 0 and a position", v[0].Int, v[1].Int)
+	}
+	s.erasure.last = uint64(v[1].Int)
+	s.erasure.walk = walk{uint64(v[2].Int), Cursor{ConversationID(v[3].Int), uint64(v[4].Int)}, v[5].Int != 0}
+	return nil
+}
+
+// erasure has all conversations blanked again if the log has brought back a message, or nothing says how far that had come.
+func (m *mender) erasure(rows []row.Row) {
+	s := m.s
+	salvagedAtTeams((*State).loadErasure)(m, rows)
+	needed := len(s.erasure.accounts) > 0 || s.LacksMessages() || s.level >= Teams && s.anyEdited()
+	if needed && (m.remade || s.erasure.last == 0) {
+		s.beginWalk(Stamp{Index: max(m.left.Applied, 1)})
+	}
+}
+
+func (s *State) anyEdited() bool {
+	return slices.ContainsFunc(s.conversations, func(c *conversation) bool { return c.edited }) ||
+		slices.ContainsFunc(s.rooms.all, func(r *room) bool { return r.thread.edited })
+}

@@ -1,0 +1,143 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// The messages of an erased account lie anywhere, so readers hide them by their author until the sweep has blanked their rows. They
+// keep their numbers, and the account keeps its name.
+
+// EraseUser deletes an account, unless it is deleted already, and erases its messages, reactions and files. An account does that to
+// itself with DeleteAccount.
+type EraseUser struct {
+	Name string
+	UID  UID // so that a repeated command spares a namesake. State.PreviewAccount tells it
+}
+
+func (EraseUser) info() Info {
+	return Info{Kind: 38, Name: "eraseuser", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c EraseUser) appendTo(b []byte) []byte {
+	return appendNumber(appendText(b, c.Name), uint64(c.UID))
+}
+func (EraseUser) decode(r *reader) Command { return EraseUser{Name: r.text(), UID: UID(r.number())} }
+
+func (c EraseUser) apply(s *State, x execution) {
+	a := s.byUID(c.UID)
+	switch {
+	case a == nil || a.key != fold(c.Name):
+		x.out.Result.Code = NoSuchUser
+		return
+	case a.uid == x.by():
+		x.out.Result.Code = Yourself
+		return
+	case a.ended == 0:
+		s.setSuspended(a, false)
+		s.endAccount(x.at, a, x.out)
+	}
+	if x.out.Result.UID = a.uid; s.erasedAt(a.uid) == 0 {
+		x.out.Name = a.name
+		s.eraseAccount(x.at, a, x.out)
+	}
+}
+
+func (EraseUser) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "erased the account " + out.Name
+}
+
+// erasedAccount is a deleted account whose messages are erased.
+type erasedAccount struct {
+	uid   UID
+	index uint64 // of the entry that did it
+}
+
+func compareErased(e erasedAccount, uid UID) int { return cmp.Compare(e.uid, uid) }
+
+// erasedAt is the position at which an account was erased, or 0.
+func (s *State) erasedAt(uid UID) uint64 {
+	if i, found := slices.BinarySearchFunc(s.erasure.accounts, uid, compareErased); found {
+		return s.erasure.accounts[i].index
+	}
+	return 0
+}
+
+func (s *State) isErased(uid UID) bool { return s.erasedAt(uid) != 0 }
+
+func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
+	s.erasure.accounts = insert(s.erasure.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
+	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
+	for _, other := range s.subscribers {
+		s.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
+	}
+	s.closeReports(func(r *report) bool { return r.author == a.uid || r.by == a.uid })
+	s.beginWalk(at)
+	out.ErasedChanged = true
+}
+
+// WithErasedAuthors gives the revisions of some messages, sorted as RevisionsOf sorts them, with one for each message whose author is erased.
+func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
+	if len(s.erasure.accounts) == 0 {
+		return revisions
+	}
+	var list []Revision
+	for _, r := range messages {
+		if msg, err := MessageOf(r); err == nil && s.isErased(msg.Author) {
+			list = append(list, Revision{Index: s.erasedAt(msg.Author), Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, AuthorErased: true})
+		}
+	}
+	list = append(list, revisions...)
+	slices.SortStableFunc(list, compareRevisions)
+	return slices.CompactFunc(list, func(a, b Revision) bool { return a.Message == b.Message })
+}
+
+// withoutErased gives reactions without those of erased accounts. It does not change its argument.
+func (s *State) withoutErased(reactions []reaction) (left []reaction) {
+	if len(s.erasure.accounts) == 0 {
+		return reactions
+	}
+	for _, r := range reactions {
+		if r.by = slices.DeleteFunc(slices.Clone(r.by), s.isErased); len(r.by) > 0 {
+			left = append(left, r)
+		}
+	}
+	return left
+}
+
+// pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how far the sweep is.
+func (s *State) pruned(a activity, author UID) activity {
+	if a.reactions = s.withoutErased(a.reactions); s.isErased(author) {
+		a.reactions, a.pinnedBy = nil, 0
+	}
+	return a
+}
+
+var erasedAccountTable = &row.Table{Name: "erased_account", Key: 1, Hot: true, Later: true, Columns: numberColumns("account", "entry")}
+
+var erasedAccountState = &table{
+	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadErasedAccount, salvage: salvagedAtTeams((*State).loadErasedAccount),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return numberRow(erasedAccountTable, key[0], s.erasedAt(UID(key[0]))), true
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, e := range s.erasure.accounts {
+			each(numberRow(erasedAccountTable, uint64(e.uid), e.index))
+		}
+	},
+}
+
+func (s *State) loadErasedAccount(v []row.Value) error {
+	if a := s.byUID(UID(v[0].Int)); a == nil || a.ended == 0 || v[1].Int <= 0 {
+		return fmt.Errorf("no deleted account %d that entry %d can have erased", v[0].Int, v[1].Int)
+	}
+	s.erasure.accounts = append(s.erasure.accounts, erasedAccount{UID(v[0].Int), uint64(v[1].Int)})
+	return nil
+}

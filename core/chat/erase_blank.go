@@ -1,0 +1,187 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+
+	"parley/core/row"
+)
+
+// The sweep that blanks rows in the middle of conversations. Nothing lists them, so it walks through all messages. It blanks the
+// messages and reactions of erased accounts, and the first texts of messages that were edited below level Teams.
+
+// walk is how far that sweep is.
+type walk struct {
+	began uint64 // position of the entry that started it; 0: none is under way
+	done  Cursor
+	again bool // an account was erased meanwhile, so another one follows
+}
+
+// Cursor stands behind all conversations with lower ids, and behind message Seq of this one.
+type Cursor struct {
+	Conversation ConversationID
+	Seq          uint64
+}
+
+func (c Cursor) before(other Cursor) bool {
+	return cmp.Or(cmp.Compare(c.Conversation, other.Conversation), cmp.Compare(c.Seq, other.Seq)) < 0
+}
+
+func (s *State) beginWalk(at Stamp) {
+	if w := &s.erasure.walk; w.began == 0 {
+		*w = walk{began: at.Index}
+	} else {
+		w.again = true
+	}
+	s.noteErasure(at)
+}
+
+func (s *State) nextWalked(walked Piece, n uint64) Piece {
+	w := s.erasure.walk
+	if walked.Walk == w.began && w.done.before(walked.Done) {
+		w.done = walked.Done
+	}
+	for c := s.threadFrom(w.done.Conversation); c != nil; c = s.threadFrom(c.id + 1) {
+		done := c.erasedPart().through
+		if c.id == w.done.Conversation {
+			done = max(done, w.done.Seq)
+		}
+		if done >= c.last || !s.mayNeedBlanking(c) {
+			continue
+		}
+		p := Piece{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
+		if p.Done = (Cursor{c.id, p.To}); p.To == c.last { // what is said from now on needs nothing
+			p.Done = Cursor{Conversation: c.id + 1}
+		}
+		return p
+	}
+	return Piece{Walk: w.began}
+}
+
+// threadFrom gives the conversation of either kind with the lowest id from one on, or nil.
+func (s *State) threadFrom(id ConversationID) (first *conversation) {
+	if i, _ := slices.BinarySearchFunc(s.conversations, id, compareConversation); i < len(s.conversations) {
+		first = s.conversations[i]
+	}
+	if i, _ := slices.BinarySearchFunc(s.rooms.all, id, compareRoomID); i < len(s.rooms.all) && (first == nil || s.rooms.all[i].thread.id < first.id) {
+		first = &s.rooms.all[i].thread
+	}
+	return first
+}
+
+func (s *State) mayNeedBlanking(c *conversation) bool {
+	if c.members[0] == nil { // nobody knows who has been in a room
+		return c.edited || len(s.erasure.accounts) > 0
+	}
+	return c.edited || s.isErased(c.members[0].uid) || s.isErased(c.members[1].uid)
+}
+
+// BlankErased is the leader's: one step of a walk. It carries rows as the leader has read them, because Apply reads none.
+type BlankErased struct {
+	Walk     uint64    // as in Piece
+	Done     Cursor    // zero: the walk ends
+	Messages []Blanked // that need it
+}
+
+// Blanked is a message whose text or activity a walk changes.
+type Blanked struct {
+	Message  Message // as in Evidence
+	Text     bool    // its row holds a text that has to go
+	Activity string  // as in Evidence, if that has something to lose. No entry before this one may be waiting to change it
+}
+
+func (BlankErased) info() Info {
+	return Info{Kind: 76, Name: "blankerased", Level: Teams, From: FromLeader, Rate: Unlimited}
+}
+
+func (c BlankErased) appendTo(b []byte) []byte {
+	b = appendNumber(appendNumber(appendNumber(b, c.Walk), uint64(c.Done.Conversation)), c.Done.Seq)
+	b = appendNumber(b, uint64(len(c.Messages)))
+	for i := range c.Messages {
+		m := &c.Messages[i]
+		b = appendText(appendMessage(b, &m.Message, m.Text), m.Activity)
+	}
+	return b
+}
+
+func (BlankErased) decode(r *reader) Command {
+	one := func() Blanked {
+		msg, text := r.message()
+		return Blanked{*msg, text, r.text()}
+	}
+	return BlankErased{Walk: r.number(), Done: Cursor{ConversationID(r.number()), r.number()}, Messages: readList(r, 25, one)}
+}
+
+func (c BlankErased) apply(s *State, x execution) {
+	w := &s.erasure.walk
+	if c.Walk == 0 || c.Walk != w.began {
+		return
+	}
+	for i := range c.Messages {
+		s.blank(&c.Messages[i], x.out)
+	}
+	switch {
+	case c.Done != Cursor{}:
+		w.done = c.Done
+	case w.again:
+		*w = walk{began: x.at.Index}
+	default:
+		*w = walk{}
+	}
+	s.noteErasure(x.at)
+	x.out.Swept = true
+}
+
+func (s *State) blank(b *Blanked, out *Outcome) {
+	msg, c := b.Message, s.threadOf(b.Message.Conversation)
+	if c == nil || msg.Seq <= c.erasedPart().through || msg.Seq > c.last {
+		return
+	}
+	if a, err := decodeActivity(b.Activity); err == nil && b.Activity != "" {
+		left := s.pruned(a, msg.Author)
+		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index, Bytes: string(left.appendTo(nil))}
+		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}), a.listRows(&msg), left.listRows(&msg))
+	}
+	switch {
+	case !b.Text:
+	case s.isErased(msg.Author):
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
+		s.removeFilesOf(msg.Index, out)
+		if c.edited {
+			s.deleteRow(editTable, rowKey{uint64(c.id), msg.Seq}, out)
+			s.deleteRow(editedTable, rowKey{uint64(c.id), msg.Seq}, out)
+		}
+	case !s.wasJustUnsent(msg.Index):
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
+	}
+}
+
+// Blanking makes the step for a piece of a walk out of its messages and the rows of its SweepRanges. The step may end before the piece does.
+func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankErased, error) {
+	activities, others, err := ActivitiesOf(rows)
+	if err != nil {
+		return BlankErased{}, err
+	}
+	edited := map[uint64]bool{}
+	for _, r := range others {
+		edited[keyOf(r)[1]] = true
+	}
+	c, size := BlankErased{Walk: p.Walk, Done: p.Done}, 0
+	for _, msg := range messages {
+		if size > MaxCommand/4 {
+			c.Done = Cursor{p.Conversation, msg.Seq - 1}
+			break
+		}
+		b := Blanked{Text: msg.Body != "" && (s.isErased(msg.Author) || edited[msg.Seq] && msg.Body != ReplacedBody)}
+		if len(activities) > 0 && activities[0].Message == msg.Index {
+			if left := s.pruned(activities[0].activity, msg.Author); string(left.appendTo(nil)) != activities[0].Bytes {
+				b.Activity = activities[0].Bytes
+			}
+			activities = activities[1:]
+		}
+		if b.Message, b.Message.Body = msg, ""; b.Text || b.Activity != "" {
+			c.Messages, size = append(c.Messages, b), size+len(b.Activity)
+		}
+	}
+	return c, nil
+}

@@ -1,0 +1,238 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// The sweep that deletes the rows of a conversation's first messages. No command is allowed on an erased message, so its rows stay as
+// the leader has read them.
+
+// Piece is the messages that the leader reads for one step of a sweep.
+type Piece struct {
+	Conversation ConversationID // 0: none are left, and the step ends the walk
+	From, To     uint64
+	Walk         uint64 // the position at which its walk began; 0: the messages are to be deleted
+	Done         Cursor // how far the walk is behind it
+}
+
+// Sweeps says how many erased messages still have their rows, and whether a walk is under way.
+func (s *State) Sweeps() (toDelete uint64, walking bool) {
+	return s.erasure.toDelete, s.erasure.walk.began != 0
+}
+
+// NextPiece gives up to n messages to sweep. Some sweep must be due. walked is the last piece of a walk that needed no step.
+func (s *State) NextPiece(walked Piece, n uint64) Piece {
+	for i := 0; s.erasure.toDelete > 0; i++ {
+		if c := s.erasure.conversations[i]; c.erased.swept < c.erased.through {
+			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through)}
+		}
+	}
+	return s.nextWalked(walked, n)
+}
+
+// SweepRanges asks for what a step needs beside the messages of its piece.
+func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
+	c := s.threadOf(p.Conversation)
+	if c.edited {
+		ranges = append(ranges, EditedRange(EditRange(c.id, p.From, p.To)))
+	}
+	if c.active != nil {
+		ranges = append(ranges, ActivityRanges(c.id, p.From, p.To)[0])
+	}
+	if p.Walk == 0 {
+		ranges = append(ranges,
+			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
+			row.Range{Table: referenceTable, Eq: int64(c.id), To: maxKey, Limit: stepRows})
+	}
+	return ranges
+}
+
+// DeleteErased is the leader's: it deletes the rows of the erased messages From…To, which must be the first that still have theirs.
+type DeleteErased struct {
+	Conversation ConversationID
+	From, To     uint64
+	Rows         []RowKey
+}
+
+// RowKey names a row that a sweep can delete.
+type RowKey struct {
+	Table uint8 // a place in sweptTables
+	Key   [2]uint64
+}
+
+// sweptTables are the cold tables with rows about single messages. Log entries name them by their places, so a new one comes last.
+var sweptTables = []*row.Table{
+	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
+	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
+}
+
+// stepRows is about how many rows one step deletes. All replicas write them at once, and others' messages wait meanwhile.
+const stepRows = 512
+
+func (DeleteErased) info() Info {
+	return Info{Kind: 75, Name: "deleteerased", Level: Teams, From: FromLeader, Rate: Unlimited}
+}
+
+func (c DeleteErased) appendTo(b []byte) []byte {
+	b = appendNumber(appendNumber(appendNumber(b, uint64(c.Conversation)), c.From), c.To)
+	b = appendNumber(b, uint64(len(c.Rows)))
+	for _, k := range c.Rows {
+		b = appendNumber(appendNumber(append(b, k.Table), k.Key[0]), k.Key[1])
+	}
+	return b
+}
+
+func (DeleteErased) decode(r *reader) Command {
+	key := func() RowKey { return RowKey{r.byte(), [2]uint64{r.number(), r.number()}} }
+	return DeleteErased{Conversation: ConversationID(r.number()), From: r.number(), To: r.number(), Rows: readList(r, 3, key)}
+}
+
+func (c DeleteErased) apply(s *State, x execution) {
+	t := s.threadOf(c.Conversation)
+	if t == nil || c.From != t.erasedPart().swept+1 || c.To < c.From || c.To > t.erasedPart().through {
+		return
+	}
+	for _, k := range c.Rows {
+		if int(k.Table) >= len(sweptTables) {
+			continue
+		}
+		if s.deleteRow(sweptTables[k.Table], k.Key, x.out); sweptTables[k.Table] == messageTable {
+			s.removeFilesOf(k.Key[0]>>placeBits, x.out)
+		}
+	}
+	for b := t.erased.swept / threadBlock; b < c.To/threadBlock; b++ {
+		s.deleteRow(threadTable, rowKey{uint64(t.id), b}, x.out)
+	}
+	p := *t.erased
+	p.swept, x.out.Swept = c.To, true
+	s.changeErasedPart(x.at, t, p)
+}
+
+func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
+	v := s.cut(t.Key)
+	for i := range v {
+		v[i].Int = int64(key[i])
+	}
+	out.Effects = append(out.Effects, row.Effect{Op: row.Delete, Row: row.Row{Table: t, Values: v}})
+}
+
+// Deletion makes the step for a piece out of its messages and the rows of its SweepRanges. The step may end before the piece does.
+func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
+	d := doomed{messages: messages}
+	for i := range messages {
+		msg := &messages[i]
+		if d.add(msg.Index, messageTable, rowKey{msg.id()}); msg.Placement != InConversation {
+			d.addRow(msg.Index, replyRow(msg, 0))
+		}
+	}
+	for _, r := range rows {
+		if err := d.addOthers(r); err != nil {
+			return DeleteErased{}, err
+		}
+	}
+	slices.SortStableFunc(d.rows, func(a, b doomedRow) int { return cmp.Compare(a.message, b.message) })
+	c, rest := DeleteErased{Conversation: p.Conversation, From: p.From}, d.rows
+	for i := 0; i < len(messages) && len(c.Rows) < stepRows; i++ {
+		for c.To = messages[i].Seq; len(rest) > 0 && rest[0].message <= messages[i].Index; rest = rest[1:] {
+			c.Rows = append(c.Rows, rest[0].RowKey)
+		}
+	}
+	return c, nil
+}
+
+// doomed gathers the rows that go with some consecutive messages.
+type doomed struct {
+	messages []Message
+	rows     []doomedRow
+}
+
+type doomedRow struct {
+	message uint64 // its position
+	RowKey
+}
+
+func (d *doomed) add(message uint64, t *row.Table, key rowKey) {
+	d.rows = append(d.rows, doomedRow{message, RowKey{uint8(slices.Index(sweptTables, t)), key}})
+}
+
+func (d *doomed) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
+
+// addOthers adds a row of SweepRanges, and those that it tells of.
+func (d *doomed) addOthers(r row.Row) error {
+	key, first := keyOf(r), d.messages[0].Seq
+	switch r.Table {
+	case editedTable:
+		message := uint64(r.Values[3].Int)
+		for _, t := range []*row.Table{editTable, editedTable, removalTable} {
+			d.add(message, t, key)
+		}
+		d.add(message, editLogTable, rowKey{uint64(r.Values[2].Int)}) // an edit below level Teams has no reference
+	case activityTable:
+		a, err := activityOf(r)
+		if err != nil {
+			return err
+		}
+		for _, listed := range append(a.activity.listRows(&d.messages[a.Seq-first]), r, a.keyRow()) {
+			d.addRow(a.Message, listed)
+		}
+	case runTable:
+		if last := max(uint64(r.Values[2].Int), first) - first; last < uint64(len(d.messages)) {
+			d.addRow(d.messages[last].Index, r)
+		}
+	case referenceTable:
+		return d.addReferred(r)
+	}
+	return nil
+}
+
+func (d *doomed) addReferred(r row.Row) error {
+	entry, message := uint64(r.Values[1].Int), uint64(r.Values[2].Int)
+	if message > d.messages[len(d.messages)-1].Index {
+		return nil
+	}
+	if d.addRow(message, r); entry != message {
+		d.add(message, editLogTable, rowKey{entry})
+	}
+	accounts := reader{rest: []byte(r.Values[3].Str)}
+	for len(accounts.rest) > 0 {
+		d.add(message, mentionTable, rowKey{accounts.number(), message})
+	}
+	if err := accounts.end(); err != nil {
+		return fmt.Errorf("the accounts that entry %d has mentioned: %w", entry, err)
+	}
+	return nil
+}
+
+// referenceTable lets a sweep find the rows about a message whose keys do not begin with its conversation. It has a row for each entry
+// that has edited a message, which leads to edit_log, or has put it on the lists of some accounts' mentions.
+var referenceTable = &row.Table{
+	Name: "reference", Key: 2, Later: true, Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
+}
+
+var referenceState = &table{
+	Table: referenceTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) { m.keepStanding(rows, 2) },
+}
+
+// noteReferences writes the row for the entry that has had an outcome, if it needs one.
+func noteReferences(at Stamp, out *Outcome) {
+	msg := cmp.Or(out.Message, out.Edited)
+	if msg == nil {
+		return
+	}
+	var accounts []byte
+	for i := range out.Effects {
+		if e := &out.Effects[i]; e.Row.Table == mentionTable && e.Op == row.Put {
+			accounts = appendNumber(accounts, uint64(e.Row.Values[0].Int))
+		}
+	}
+	if accounts != nil || out.Edited != nil {
+		r := numberRow(referenceTable, uint64(msg.Conversation), at.Index, msg.Index)
+		r.Values[3].Str = string(accounts)
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
+	}
+}

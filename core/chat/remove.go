@@ -1,0 +1,115 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// RemoveMessage erases anybody's message as Unsend does, at any age, and readers see who did it. A room's owners and administrators may
+// remove what they can read there. An administrator may also remove a message that is reported: In.ID then names its conversation.
+type RemoveMessage struct {
+	In  Where
+	Seq uint64
+}
+
+func (c RemoveMessage) info() Info {
+	return Info{
+		Kind: 34, Name: "removemessage", Level: Teams, From: FromAccounts, Rate: Writing,
+		In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true, WhenDiskIsShort: true,
+	}
+}
+
+func (c RemoveMessage) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
+func (RemoveMessage) decode(r *reader) Command   { return RemoveMessage{In: r.where(), Seq: r.number()} }
+
+func (c RemoveMessage) apply(s *State, x execution) {
+	caller := x.caller()
+	v, code := s.moderated(caller, c.In, c.Seq)
+	if code == OK {
+		code = s.refuseEvidence(x, v.thread, c.Seq)
+	}
+	if x.out.Result.Code = code; code != OK {
+		return
+	}
+	msg := *x.evidence.Message
+	if msg.RemovedBy = caller.name; v.room == nil { // the partners hear of it as if the author had taken it back
+		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
+	}
+	s.rewrite(x, v, msg)
+	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(caller.uid))})
+	s.closeReports(func(r *report) bool { return r.message == msg.Index })
+	if caller.admin {
+		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)
+	}
+}
+
+// audit leaves out a room's owner who is no administrator.
+func (RemoveMessage) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "removed " + out.Name
+}
+
+// moderated finds the conversation of a message that an account may remove.
+func (s *State) moderated(a *account, in Where, seq uint64) (view, Code) {
+	v, code := s.view(a, in)
+	if code == OK {
+		in.ID = v.thread.id
+	}
+	switch {
+	case a.admin && s.reportOn(in.ID, seq) != nil:
+		return view{viewer: a, thread: s.threadOf(in.ID), room: s.roomByID(in.ID)}, OK
+	case code != OK:
+		return v, code
+	case !v.has(seq):
+		return v, NoSuchMessage
+	case v.room == nil || v.room.isGroup() || !a.admin && (v.member == nil || !v.member.owner):
+		return v, NotAllowed
+	}
+	return v, OK
+}
+
+// Locate finds the conversation whose message seq the leader reads as evidence for a command of an account. 0: Apply will refuse it.
+func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
+	a := s.byUID(uid)
+	if a == nil {
+		return 0
+	}
+	v, code := s.view(a, in)
+	if code == OK && v.has(seq) {
+		return v.thread.id
+	}
+	if v, code = s.moderated(a, in, seq); code == OK {
+		return v.thread.id
+	}
+	return 0
+}
+
+// describeMessage names a message for the record of actions, without anything that it says.
+func (s *State) describeMessage(id ConversationID, seq uint64, author UID) string {
+	return fmt.Sprintf("message %d of %s in %s", seq, s.ShownName(author), s.ConversationName(id))
+}
+
+// ConversationName is the name of a room or a group, or those of the two partners: "ada,bob".
+func (s *State) ConversationName(id ConversationID) string {
+	if c := s.byID[id]; c != nil {
+		return groupName(c.members[:])
+	}
+	return s.RoomName(id)
+}
+
+// removalTable says who has removed a message.
+var removalTable = &row.Table{Name: "removal", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message", "account")}
+
+var removalState = &table{
+	Table: removalTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) { m.keepStanding(rows, 2) },
+}
+
+// RemovalRange asks who has removed messages of an EditRange. RevisionsOf reads its rows, too.
+func RemovalRange(edits row.Range) row.Range {
+	edits.Table = removalTable
+	return edits
+}

@@ -1,0 +1,217 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// A report shows one message to administrators, wherever it stands, and lets them remove it. It holds no copy of the text.
+
+// ReportMessage reports a message of somebody else that the caller may read. If the caller has reported it already, nothing happens.
+type ReportMessage struct {
+	In     Where
+	Seq    uint64
+	Reason string // one line; may be empty
+}
+
+// MaxReason is the length of a report's reason, in bytes.
+const MaxReason = 500
+
+// So many reports can be open: of one account, and in all.
+const (
+	maxOwnReports = 50
+	maxReports    = 1000
+)
+
+// The refusals about reports.
+const (
+	TooManyReports Code = "E_TOO_MANY_REPORTS"
+	NoSuchReport   Code = "E_NO_SUCH_REPORT"
+)
+
+const reportedText = "A message was reported. The page has it under Administration, Reports; so has the command parley reports."
+
+func (c ReportMessage) info() Info {
+	return Info{
+		Kind: 35, Name: "reportmessage", Level: Teams, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Reason), In: c.In, Quiet: true, Seq: c.Seq, NeedsMessage: true,
+	}
+}
+
+func (c ReportMessage) appendTo(b []byte) []byte {
+	return appendText(appendNumber(appendWhere(b, c.In), c.Seq), c.Reason)
+}
+
+func (ReportMessage) decode(r *reader) Command {
+	return ReportMessage{In: r.where(), Seq: r.number(), Reason: r.text()}
+}
+
+func (c ReportMessage) apply(s *State, x execution) {
+	if x.out.Result.Code = s.refuseReport(x, c); x.out.Result.Code != OK {
+		return
+	}
+	msg, by := x.evidence.Message, x.caller().uid
+	switch {
+	case slices.ContainsFunc(s.reports, func(r *report) bool { return r.message == msg.Index && r.by == by }):
+	case count(s.reports, func(r *report) bool { return r.by == by }) >= maxOwnReports:
+		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("own-reports=", maxOwnReports)}
+		return
+	case len(s.reports) >= maxReports:
+		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("reports=", maxReports)}
+		return
+	default:
+		if s.reportOn(msg.Conversation, msg.Seq) == nil {
+			s.tellAdministrators(x.at, reportedText, x.out)
+		}
+		s.reports = append(s.reports, &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by, x.at.Date, strings.Clone(c.Reason)})
+		s.touchRow(reportTable, rowKey{x.at.Index})
+	}
+	x.out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq}
+}
+
+func (s *State) refuseReport(x execution, c ReportMessage) Code {
+	v, code := s.view(x.caller(), c.In)
+	switch {
+	case code != OK:
+		return code
+	case !v.has(c.Seq):
+		return NoSuchMessage
+	}
+	if code = s.refuseEvidence(x, v.thread, c.Seq); code == OK && x.evidence.Message.Author == x.caller().uid {
+		return Yourself
+	}
+	return cmp.Or(code, refuseReason(c.Reason))
+}
+
+func refuseReason(reason string) Code {
+	switch {
+	case len(reason) > MaxReason:
+		return TooLarge
+	case !validLine(reason):
+		return BadText
+	}
+	return OK
+}
+
+// DismissReport closes all reports on a message, and leaves the message. In.ID names its conversation.
+type DismissReport struct {
+	In  Where
+	Seq uint64
+}
+
+func (DismissReport) info() Info {
+	return Info{Kind: 36, Name: "dismissreport", Level: Teams, From: FromAdmins, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c DismissReport) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
+func (DismissReport) decode(r *reader) Command   { return DismissReport{In: r.where(), Seq: r.number()} }
+
+func (c DismissReport) apply(s *State, x execution) {
+	if v, code := s.view(x.caller(), c.In); code == OK {
+		c.In.ID = v.thread.id
+	}
+	first := s.reportOn(c.In.ID, c.Seq)
+	if first == nil {
+		x.out.Result.Code = NoSuchReport
+		return
+	}
+	s.closeReports(func(r *report) bool { return r.message == first.message })
+	x.out.Result, x.out.Name = Result{Conversation: first.conversation, Seq: c.Seq}, s.describeMessage(first.conversation, c.Seq, first.author)
+}
+
+func (DismissReport) audit(out *Outcome) string { return "dismissed the reports on " + out.Name }
+
+// report is an open one. It never changes.
+type report struct {
+	index        uint64 // of the entry that made it
+	conversation ConversationID
+	seq, message uint64
+	author, by   UID
+	date         int64
+	reason       string
+}
+
+func compareReport(r *report, index uint64) int { return cmp.Compare(r.index, index) }
+
+// reportOn gives the first open report on a message, or nil.
+func (s *State) reportOn(id ConversationID, seq uint64) *report {
+	for _, r := range s.reports {
+		if r.conversation == id && r.seq == seq {
+			return r
+		}
+	}
+	return nil
+}
+
+func (s *State) closeReports(closes func(*report) bool) {
+	s.reports = slices.DeleteFunc(s.reports, func(r *report) bool {
+		closed := closes(r)
+		if closed {
+			s.touchRow(reportTable, rowKey{r.index})
+		}
+		return closed
+	})
+}
+
+// Report is an open report as administrators see it.
+type Report struct {
+	ID      uint64 // its position
+	Message uint64 // that of the message
+	By      string
+	Date    int64
+	Reason  string
+}
+
+// Reports gives up to limit open reports from behind an id, the oldest first, and says whether there are more.
+func (s *State) Reports(after uint64, limit int) (list []Report, more bool) {
+	rest := following(s.reports, after, compareReport)
+	for _, r := range rest[:min(len(rest), limit)] {
+		list = append(list, Report{r.index, r.message, s.ShownName(r.by), r.date, r.reason})
+	}
+	return list, len(rest) > limit
+}
+
+// OpenReports is how many there are.
+func (s *State) OpenReports() int { return len(s.reports) }
+
+var reportTable = &row.Table{
+	Name: "report", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("entry", "conversation", "seq", "message", "author", "account", "date"), row.Column{Name: "reason", Kind: row.Text}),
+}
+
+var reportState = &table{
+	Table: reportTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadReport,
+	salvage: func(m *mender, rows []row.Row) { salvagedAtTeams((*State).loadReport)(m, m.withStanding(rows, 3)) },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if r := lookup(s.reports, key[0], compareReport); r != nil {
+			return r.row(), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, r := range s.reports {
+			each(r.row())
+		}
+	},
+}
+
+func (r *report) row() row.Row {
+	made := numberRow(reportTable, r.index, uint64(r.conversation), r.seq, r.message, uint64(r.author), uint64(r.by), uint64(r.date))
+	made.Values[7].Str = r.reason
+	return made
+}
+
+func (s *State) loadReport(v []row.Value) error {
+	n := func(i int) uint64 { return uint64(v[i].Int) }
+	r := &report{n(0), ConversationID(n(1)), n(2), n(3), UID(n(4)), UID(n(5)), v[6].Int, strings.Clone(v[7].Str)}
+	if c := s.threadOf(r.conversation); c == nil || r.seq <= c.erasedPart().through || r.seq > c.last || refuseReason(r.reason) != OK {
+		return fmt.Errorf("no message %d in conversation %d, or a bad reason", r.seq, r.conversation)
+	}
+	s.reports = append(s.reports, r)
+	return nil
+}

@@ -1,0 +1,235 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+
+	"parley/core/row"
+)
+
+// Retention erases messages when they reach an age. Age is cluster time, so no clock that is set wrong erases anything early. Apply does
+// not know the times of old messages: the leader looks them up (core/replica/erase_expire.go), and Apply checks what it has found.
+
+// SetRetention says for how long the cluster, or one room, keeps messages. The cluster's retention holds for direct conversations,
+// groups, and rooms without one of their own.
+type SetRetention struct {
+	Cluster bool // instead of Room. A missing id must not be taken for the whole cluster
+	Room    ConversationID
+	Seconds int64 // 0: the cluster keeps everything, or the room follows the cluster. A room can also have KeepForever
+}
+
+const (
+	// KeepForever is the retention of a room that keeps everything, whatever the cluster's is.
+	KeepForever int64 = -1
+	// MaxRetentionSec is the longest retention: 36,500 days.
+	MaxRetentionSec int64 = 36_500 * daySec
+)
+
+// BadRetention refuses a SetRetention whose Seconds are out of range, or that names both or neither of the cluster and a room.
+const BadRetention Code = "E_BAD_RETENTION"
+
+func (SetRetention) info() Info {
+	return Info{Kind: 39, Name: "setretention", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c SetRetention) appendTo(b []byte) []byte {
+	return appendNumber(appendNumber(appendFlag(b, c.Cluster), uint64(c.Room)), zigzag(c.Seconds))
+}
+
+func (SetRetention) decode(r *reader) Command {
+	return SetRetention{Cluster: r.flag(), Room: ConversationID(r.number()), Seconds: unzigzag(r.number())}
+}
+
+func (c SetRetention) apply(s *State, x execution) {
+	r, code := s.retentionTarget(c)
+	if x.out.Result.Code = code; code != OK {
+		return
+	}
+	if x.out.Result.Conversation = c.Room; s.putRetention(r, c.Seconds) {
+		x.out.Name, x.out.ErasedChanged, x.out.RetentionChanged = "the cluster", true, true
+		if r != nil {
+			x.out.Name = r.name
+		}
+	}
+}
+
+func (c SetRetention) audit(out *Outcome) string {
+	to := countOf(c.Seconds, "second")
+	switch {
+	case out.Name == "":
+		return ""
+	case c.Seconds == KeepForever, c.Seconds == 0 && c.Cluster:
+		to = "off"
+	case c.Seconds == 0:
+		to = "that of the cluster"
+	case c.Seconds%daySec == 0:
+		to = countOf(c.Seconds/daySec, "day")
+	}
+	return fmt.Sprintf("set the retention of %s to %s", out.Name, to)
+}
+
+// retentionTarget finds the room that a command is for; nil: the cluster.
+func (s *State) retentionTarget(c SetRetention) (*room, Code) {
+	switch {
+	case c.Cluster == (c.Room != 0), c.Seconds > MaxRetentionSec, c.Seconds < 0 && (c.Cluster || c.Seconds != KeepForever):
+		return nil, BadRetention
+	case c.Cluster:
+		return nil, OK
+	}
+	if r := s.room(Where{ID: c.Room}); r != nil && !r.isGroup() {
+		return r, OK
+	}
+	return nil, NoSuchRoom
+}
+
+// ownRetention points at the setting of a room, or with nil at the cluster's.
+func (s *State) ownRetention(r *room) *int64 {
+	if r == nil {
+		return &s.erasure.retention
+	}
+	return &r.retention
+}
+
+// putRetention says whether that is a change.
+func (s *State) putRetention(r *room, seconds int64) bool {
+	own, key := s.ownRetention(r), rowKey{}
+	if *own == seconds {
+		return false
+	}
+	if *own = seconds; r != nil {
+		key[0] = uint64(r.thread.id)
+	}
+	s.touchRow(retentionTable, key)
+	return true
+}
+
+// retentionIn is the one in force in a room, or with nil in a direct conversation. 0: none.
+func (s *State) retentionIn(r *room) int64 {
+	return max(cmp.Or(*s.ownRetention(r), s.erasure.retention), 0)
+}
+
+// RetentionSec is the cluster's retention; 0: none.
+func (s *State) RetentionSec() int64 { return s.erasure.retention }
+
+// ShortestRetentionSec is the shortest one that is set anywhere; 0: none is.
+func (s *State) ShortestRetentionSec() int64 {
+	shortest := s.erasure.retention
+	for _, r := range s.rooms.all {
+		if r.retention > 0 && (shortest == 0 || r.retention < shortest) {
+			shortest = r.retention
+		}
+	}
+	return shortest
+}
+
+// Aging is a conversation whose first messages may be too old.
+type Aging struct {
+	Conversation ConversationID
+	Last         uint64 // its last number
+	Cutoff       int64  // what was said up to this cluster time is too old
+}
+
+// Aging lists the conversations that have a retention and messages, at a cluster time.
+func (s *State) Aging(now int64) []Aging { return s.aging(now, s.retentionIn) }
+
+// aging asks retention for that of each room, and with nil for that of direct conversations.
+func (s *State) aging(now int64, retention func(*room) int64) (list []Aging) {
+	add := func(c *conversation, seconds int64) {
+		if seconds > 0 && c.kept() > 0 {
+			list = append(list, Aging{c.id, c.last, now - seconds*second})
+		}
+	}
+	for _, c := range s.conversations {
+		add(c, retention(nil))
+	}
+	for _, r := range s.rooms.all {
+		add(&r.thread, retention(r))
+	}
+	return list
+}
+
+// ExpireMessages is the leader's: it erases the first messages of conversations, if they are as old as the retention that is in force now.
+type ExpireMessages struct{ Items []Expiry }
+
+// Expiry says that message Through of a conversation was said at a cluster time, and so all before it no later.
+type Expiry struct {
+	Conversation ConversationID
+	Through      uint64
+	Time         int64
+}
+
+func (ExpireMessages) info() Info {
+	return Info{Kind: 74, Name: "expiremessages", Level: Teams, From: FromLeader, Rate: Unlimited}
+}
+
+func (c ExpireMessages) appendTo(b []byte) []byte {
+	b = appendNumber(b, uint64(len(c.Items)))
+	for _, e := range c.Items {
+		b = appendNumber(appendNumber(appendNumber(b, uint64(e.Conversation)), e.Through), zigzag(e.Time))
+	}
+	return b
+}
+
+func (ExpireMessages) decode(r *reader) Command {
+	return ExpireMessages{readList(r, 3, func() Expiry { return Expiry{ConversationID(r.number()), r.number(), unzigzag(r.number())} })}
+}
+
+func (c ExpireMessages) apply(s *State, x execution) {
+	for _, e := range c.Items {
+		t, seconds := s.threadOf(e.Conversation), s.retentionIn(s.roomByID(e.Conversation))
+		if t != nil && t.erasedPart().through < e.Through && e.Through <= t.last && seconds > 0 && e.Time <= x.at.Time-seconds*second {
+			s.eraseThrough(x.at, t, e.Through, x.out)
+		}
+	}
+}
+
+// FirstExpiries gives as many from the front of a list as one entry should hold: each may move the read marks of all members.
+func (s *State) FirstExpiries(list []Expiry) []Expiry {
+	for i, marks := 0, 0; i < len(list); i++ {
+		if r := s.roomByID(list[i].Conversation); r != nil {
+			marks += len(r.members)
+		}
+		if marks += 2; marks >= MaxItems {
+			return list[:i+1]
+		}
+	}
+	return list
+}
+
+// retentionTable has a row for each room with a retention of its own, and one with the key 0 for the cluster's.
+var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "seconds")}
+
+var retentionState = &table{
+	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
+	loadRow: (*State).loadRetention, salvage: (*mender).retentions,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		seconds := *s.ownRetention(s.roomByID(ConversationID(key[0])))
+		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0
+	},
+	rows: func(s *State, each func(row.Row)) {
+		if seconds := s.erasure.retention; seconds != 0 {
+			each(numberRow(retentionTable, 0, uint64(seconds)))
+		}
+		for _, r := range s.rooms.all {
+			if r.retention != 0 {
+				each(numberRow(retentionTable, uint64(r.thread.id), uint64(r.retention)))
+			}
+		}
+	},
+}
+
+func (s *State) loadRetention(v []row.Value) error {
+	r, code := s.retentionTarget(SetRetention{v[0].Int == 0, ConversationID(v[0].Int), v[1].Int})
+	if code != OK || v[1].Int == 0 {
+		return fmt.Errorf("no room %d, or it cannot have a retention of %d seconds", v[0].Int, v[1].Int)
+	}
+	*s.ownRetention(r) = v[1].Int
+	return nil
+}
+
+// retentions turns the cluster's retention off. A room's row that has exempted it may be lost, and nothing would tell.
+func (m *mender) retentions(rows []row.Row) {
+	if salvagedAtTeams((*State).loadRetention)(m, rows); m.s.putRetention(nil, 0) {
+		m.lose(Lost{What: LostRetention})
+	}
+}

@@ -1,0 +1,80 @@
+package chat
+
+import "fmt"
+
+// DeleteRoom ends all memberships of a room, and erases all that was said there. Result.Discarded counts the messages. Only the room's
+// id and name are kept, because events in feeds may still name it. If it is deleted already, nothing happens.
+type DeleteRoom struct {
+	Room ConversationID
+	Name string // the room's, typed again
+}
+
+// NotConfirmed refuses a DeleteRoom with another name than the room's.
+const NotConfirmed Code = "E_NOT_CONFIRMED"
+
+func (c DeleteRoom) info() Info {
+	return Info{
+		Kind: 37, Name: "deleteroom", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, In: Where{ID: c.Room}, WhenDiskIsShort: true,
+	}
+}
+
+func (c DeleteRoom) appendTo(b []byte) []byte {
+	return appendText(appendNumber(b, uint64(c.Room)), c.Name)
+}
+
+func (DeleteRoom) decode(r *reader) Command {
+	return DeleteRoom{Room: ConversationID(r.number()), Name: r.text()}
+}
+
+func (c DeleteRoom) apply(s *State, x execution) {
+	r := s.roomByID(c.Room)
+	code := refuseDeletion(r)
+	if code == OK && fold(c.Name) != r.key {
+		code = NotConfirmed
+	}
+	if x.out.Result.Code = code; code != OK {
+		return
+	}
+	if x.out.Result.Conversation = c.Room; !r.isDeleted() {
+		x.out.Name, x.out.Result.Discarded = r.name, r.thread.kept()
+		s.deleteRoom(x.at, r, x.out)
+	}
+}
+
+func (DeleteRoom) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return fmt.Sprintf("deleted the room %s with %s", out.Name, countOf(int64(out.Result.Discarded), "message"))
+}
+
+func refuseDeletion(r *room) Code {
+	switch {
+	case r == nil || r.isGroup():
+		return NoSuchRoom
+	case r.key == General && !r.archived: // new accounts join it
+		return NotAllowed
+	}
+	return OK
+}
+
+func (r *room) isDeleted() bool { return r.thread.erasedPart().deleted }
+
+// kept is how many messages of a conversation are not erased with its beginning.
+func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
+
+func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {
+	if !r.archived {
+		s.archive(r)
+	}
+	for len(r.members) > 0 {
+		m := r.members[len(r.members)-1]
+		s.tellLeft(at, m, true, out)
+		s.leave(at, m, out)
+	}
+	r.topic = ""
+	s.touchRoom(r)
+	s.putRetention(r, 0)
+	s.eraseThrough(at, &r.thread, r.thread.last, out)
+	r.thread.erased.deleted = true
+}

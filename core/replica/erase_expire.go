@@ -1,0 +1,183 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/row"
+)
+
+// expirer is the leader's part of retention. Now and then it finds the messages that are too old, and has them erased.
+type expirer struct {
+	survey survey
+	read   ownFetch
+	entry  raft.Index    // the last one that it has proposed
+	lookAt time.Duration // when the next survey begins
+}
+
+// A survey begins so many times within the shortest retention, within these bounds.
+const (
+	surveysPerRetention = 20
+	surveyEveryAtLeast  = time.Second
+	surveyEveryAtMost   = time.Hour
+)
+
+func (m *Machine) expire(out *Output) {
+	e := &m.expirer
+	if !m.decides() {
+		*e = expirer{}
+		return
+	}
+	if e.read.id != 0 || m.applied < e.entry {
+		return
+	}
+	if e.survey.over() {
+		if m.now < e.lookAt {
+			return
+		}
+		m.beginSurvey(out)
+	}
+	if len(e.survey.found) < maxProbes {
+		if ranges := e.survey.next(m.chat); len(ranges) > 0 {
+			m.fetchOwn(&e.read, ranges, out)
+			return
+		}
+	}
+	if items := m.chat.FirstExpiries(e.survey.found); len(items) > 0 {
+		e.survey.found = e.survey.found[len(items):]
+		if e.entry = m.proposeStep(chat.ExpireMessages{Items: items}, out); e.entry == 0 {
+			*e = expirer{lookAt: m.now + refusedPause}
+		}
+	}
+}
+
+func (m *Machine) beginSurvey(out *Output) {
+	e, shortest := &m.expirer, time.Duration(m.chat.ShortestRetentionSec())*time.Second
+	if e.lookAt = never; shortest == 0 {
+		return
+	}
+	e.survey = survey{left: m.chat.Aging(m.clusterNow(m.now))}
+	e.lookAt = m.now + min(max(shortest/surveysPerRetention, surveyEveryAtLeast), surveyEveryAtMost)
+	if m.now-m.clockedAt >= surveyEveryAtMost { // the next leader goes on from the last entry's time, so an idle cluster would lose all since
+		m.proposeOwn(m.now, chat.ExpireMessages{}, out)
+	}
+}
+
+func (m *Machine) expireDeadline() time.Duration {
+	if e := &m.expirer; m.decides() && e.read.id == 0 && m.applied >= e.entry {
+		if !e.survey.over() {
+			return m.now
+		}
+		return e.lookAt
+	}
+	return never
+}
+
+// survey finds out how many messages of some conversations are too old. Times never fall within a conversation, so it is a binary
+// search in each. Its lists are never changed in place.
+type survey struct {
+	left   []chat.Aging // not begun
+	probes []probe
+	found  []chat.Expiry
+}
+
+// maxProbes is how many conversations are searched at once.
+const maxProbes = loadingEach
+
+// probe is the search in one conversation.
+type probe struct {
+	chat.Aging
+	old   chat.Expiry // the last message that is known to be too old; zero: none is yet
+	young uint64      // the first that is known not to be, or Last+1
+	seq   uint64      // the one that is read next …
+	index uint64      // … and its position; 0: its place is read first
+}
+
+func (v *survey) over() bool { return len(v.left)+len(v.probes)+len(v.found) == 0 }
+
+// next gives a range for each probe that goes on. None: all conversations are searched.
+func (v *survey) next(s *chat.State) (ranges []row.Range) {
+	probes := v.probes
+	v.probes, v.found = nil, slices.Clip(v.found)
+	for len(probes) > 0 || len(v.left) > 0 && len(v.probes) < maxProbes {
+		var p probe
+		if len(probes) > 0 {
+			p, probes = probes[0], probes[1:]
+		} else {
+			p, v.left = probe{Aging: v.left[0]}, v.left[1:]
+		}
+		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased { // most often not even the first message is too old
+			p = probe{Aging: p.Aging, young: p.Last + 1, seq: erased + 1}
+		}
+		if p.seq < p.young {
+			if places := s.Places(p.Conversation, p.seq, p.seq); len(places) > 0 {
+				p.index = places[0]
+			}
+			v.probes, ranges = append(v.probes, p), append(ranges, p.asks())
+		} else if p.old.Through != 0 {
+			v.found = append(v.found, p.old)
+		}
+	}
+	return ranges
+}
+
+func (p probe) asks() row.Range {
+	if p.index == 0 {
+		return chat.ThreadRange(p.Conversation, p.seq, p.seq)
+	}
+	return chat.MessageAt(p.index)
+}
+
+// surveyed gives a survey as it is after the store's answer to its ranges.
+func (m *Machine) surveyed(v survey, answer Rows) survey {
+	v.probes = slices.Clone(v.probes)
+	for i := range v.probes {
+		p, rows := &v.probes[i], answer.Sets[i]
+		if len(rows) == 0 {
+			rows = m.overlay.merge(p.asks(), answer.Index, nil)
+		}
+		if p.seq <= m.chat.ErasedThrough(p.Conversation) { // next begins it anew
+			continue
+		}
+		if err := p.take(rows); err != nil {
+			m.stop("read message %d of conversation %d: %v; verify the store", p.seq, p.Conversation, err)
+		}
+	}
+	return v
+}
+
+func (p *probe) take(rows []row.Row) error {
+	if p.index == 0 {
+		places, err := chat.PlacesOf(rows, p.Conversation, p.seq, p.seq)
+		if err == nil {
+			p.index = places[0]
+		}
+		return err
+	}
+	msg, err := messageIn(rows, p.Conversation, p.seq)
+	if err != nil {
+		return err
+	}
+	if msg.Time <= p.Cutoff {
+		p.old = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: msg.Time}
+	} else if p.young = p.seq; p.old.Through == 0 {
+		return nil
+	}
+	p.seq, p.index = (p.old.Through+p.young+1)/2, 0
+	return nil
+}
+
+// messageIn reads the answer to a chat.MessageAt, which must be a certain message.
+func messageIn(rows []row.Row, id chat.ConversationID, seq uint64) (chat.Message, error) {
+	if len(rows) != 1 {
+		return chat.Message{}, errRowMissing
+	}
+	msg, err := chat.MessageOf(rows[0])
+	if err == nil && (msg.Conversation != id || msg.Seq != seq) {
+		err = fmt.Errorf("message %d of conversation %d is in its place", msg.Seq, msg.Conversation)
+	}
+	return msg, err
+}

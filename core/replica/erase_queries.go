@@ -1,0 +1,117 @@
+package replica
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/session"
+)
+
+// ListErased asks what was erased in bulk after a position, so that a device can drop its copies. The reply's position is the next
+// After. It is no event, so a device that was away for months gets one short answer.
+type ListErased struct{ After raft.Index }
+
+// ErasedList answers ListErased.
+type ErasedList struct {
+	chat.Erasures
+	RetentionSec int64 // the cluster's; 0: none
+	UnsendAlways bool  // as in chat.Settings
+}
+
+func (ListErased) level() uint8                         { return chat.FirstLevel }
+func (ListErased) price(*Machine) (messages, bytes int) { return 0, longestListing }
+
+func (q ListErased) answer(m *Machine, a asking) {
+	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(), m.chat.Settings().UnsendAlways}})
+}
+
+// pushErased tells devices that the entry just applied may have changed their answer to ListErased, or a retention.
+func (m *Machine) pushErased(out *Output) {
+	for i := 0; m.outcome.ErasedChanged && i < len(m.feeds.subs); i++ {
+		if s := &m.feeds.subs[i]; s.live {
+			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), Erased: true})
+		}
+	}
+}
+
+// PreviewErasure asks what a command of an administrator would erase now. It is refused as that command would be.
+type PreviewErasure struct {
+	Kind    PreviewKind
+	Name    string // a room as chat.ParseWhere reads it, or an account. With PreviewRetention, empty means the cluster
+	Seconds int64  // PreviewRetention: as in chat.SetRetention
+	Deleted bool   // PreviewAccount: see chat.State.PreviewAccount
+}
+
+// PreviewKind names the command of a PreviewErasure.
+type PreviewKind uint8
+
+// The kinds of previews.
+const (
+	PreviewRetention PreviewKind = iota + 1 // chat.SetRetention
+	PreviewRoom                             // chat.DeleteRoom
+	PreviewAccount                          // chat.EraseUser
+)
+
+// Known says whether k is one of these.
+func (k PreviewKind) Known() bool { return PreviewRetention <= k && k <= PreviewAccount }
+
+func (PreviewErasure) level() uint8                         { return chat.Teams }
+func (PreviewErasure) price(*Machine) (messages, bytes int) { return maxProbes, 0 }
+
+func (q PreviewErasure) answer(m *Machine, a asking) {
+	if m.admitsAdmin(a) {
+		q.preview(m, a)
+	}
+}
+
+// PreviewForOperator is PreviewErasure for an operator. Only the shell asks it.
+type PreviewForOperator struct{ PreviewErasure }
+
+func (PreviewForOperator) fromShell()   {}
+func (PreviewForOperator) level() uint8 { return chat.FirstLevel } // a question must not raise the level
+
+func (q PreviewForOperator) answer(m *Machine, a asking) {
+	if m.chat.Level() < chat.Teams {
+		m.refuseBelow(chat.Teams, a.call, a.out)
+		return
+	}
+	q.preview(m, a)
+}
+
+func (q PreviewErasure) preview(m *Machine, a asking) {
+	var (
+		p     chat.Preview
+		aging []chat.Aging
+		code  = chat.Code(session.Misuse)
+	)
+	switch q.Kind {
+	case PreviewRetention:
+		p, aging, code = m.chat.PreviewRetention(chat.ParseWhere(q.Name), q.Seconds, m.clusterNow(m.now))
+	case PreviewRoom:
+		p, code = m.chat.PreviewRoom(chat.ParseWhere(q.Name))
+	case PreviewAccount:
+		p, code = m.chat.PreviewAccount(a.uid, q.Name, q.Deleted)
+	}
+	if code != chat.OK {
+		m.rejectQuery(a.call, code, a.out)
+		return
+	}
+	f := a.fetch
+	f.call, f.reply = new(*a.call), &Reply{Preview: &p}
+	m.surveyFor(f, survey{left: aging}, a.out)
+}
+
+// surveyFor goes on with the survey of a preview, and answers at its end.
+func (m *Machine) surveyFor(f fetch, v survey, out *Output) {
+	if ranges := v.next(m.chat); len(ranges) > 0 {
+		f.step, f.survey = readsAges, &v
+		m.charge(&m.turns.people[f.place], reading, time.Duration(len(ranges))*costOfMessage)
+		m.fetch(f, ranges, out)
+		return
+	}
+	p := *f.reply.Preview
+	m.chat.CountExpiries(&p, v.found)
+	m.done(&f)
+	m.answerNow(asking{call: f.call, out: out}, Reply{Preview: &p})
+}

@@ -1,0 +1,207 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/row"
+)
+
+// sweeper is the leader's part of the sweeps (core/chat/erase.go). It reads a piece of a conversation, proposes the step for it, waits
+// until that is in its store, and rests for as long as all that took. So a sweep takes half of the time at most, on any disk.
+type sweeper struct {
+	piece  chat.Piece
+	places []uint64 // of the piece's messages, as far as they are known: the last ones
+	read   ownFetch
+	entry  raft.Index    // the step that is under way; 0: none is
+	since  time.Duration // when its piece was begun
+	nextAt time.Duration
+	size   uint64 // messages in the next piece; 0: firstPiece
+
+	walked chat.Piece // the last one of a walk that needed no step …
+	skips  int        // … and how many such there were in a row
+}
+
+const (
+	firstPiece   = 64
+	largestPiece = 256
+	// maxSkips bounds what a new leader reads again.
+	maxSkips    = 64
+	longestRest = 250 * time.Millisecond
+	// refusedPause is how long the leader waits after raft has not taken a step.
+	refusedPause = time.Second
+)
+
+// ownFetch is a question to the store that the leader asks for itself.
+type ownFetch struct {
+	id     uint64     // 0: none is out
+	at     raft.Index // the overlay keeps what came after this until then
+	ranges []row.Range
+}
+
+func (m *Machine) fetchOwn(f *ownFetch, ranges []row.Range, out *Output) {
+	m.fetches.nextID++
+	*f = ownFetch{m.fetches.nextID, m.store.durable, ranges}
+	out.Fetches = append(out.Fetches, Fetch{ID: f.id, At: f.at, Ranges: ranges})
+}
+
+// proposeStep gives the position of the leader's own entry, or 0 if raft has not taken it.
+func (m *Machine) proposeStep(cmd chat.Command, out *Output) raft.Index {
+	if m.proposeOwn(m.now, cmd, out); m.rout.Proposed.Refused != raft.NotRefused {
+		return 0
+	}
+	return m.rout.Proposed.First
+}
+
+// sweeps says that this replica has rows to sweep, and is doing nothing about that at the moment.
+func (m *Machine) sweeps() bool {
+	toDelete, walking := m.chat.Sweeps()
+	return (toDelete > 0 || walking) && m.decides() && m.sweeper.read.id == 0 && m.sweeper.entry == 0
+}
+
+func (m *Machine) sweep(out *Output) {
+	w := &m.sweeper
+	if !m.decides() {
+		*w = sweeper{}
+	} else if w.entry != 0 && m.store.durable >= w.entry {
+		w.rest(m.now)
+	}
+	if !m.sweeps() || m.now < w.nextAt {
+		return
+	}
+	p := m.chat.NextPiece(w.walked, cmp.Or(w.size, firstPiece))
+	if w.piece, w.since = p, m.now; p.Conversation == 0 {
+		m.takeStep(chat.BlankErased{Walk: p.Walk}, out)
+		return
+	}
+	if w.places = m.chat.Places(p.Conversation, p.From, p.To); w.unplaced() >= p.From {
+		m.fetchOwn(&w.read, []row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
+		return
+	}
+	m.readPiece(out)
+}
+
+// unplaced is the last message of the piece whose place is not known.
+func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) }
+
+func (w *sweeper) rest(now time.Duration) { w.entry, w.nextAt = 0, now+min(now-w.since, longestRest) }
+
+func (m *Machine) sweepDeadline() time.Duration {
+	if m.sweeps() {
+		return m.sweeper.nextAt
+	}
+	return never
+}
+
+func (m *Machine) readPiece(out *Output) {
+	w := &m.sweeper
+	ranges := make([]row.Range, len(w.places))
+	for i, index := range w.places {
+		ranges[i] = chat.MessageAt(index)
+	}
+	m.fetchOwn(&w.read, append(ranges, m.chat.SweepRanges(w.piece)...), out)
+}
+
+// pieceFetched goes on with the places of a piece, or with its rows. Only this sweeper deletes rows, so none may be missing.
+func (m *Machine) pieceFetched(ranges []row.Range, answer Rows, out *Output) {
+	w, p := &m.sweeper, m.sweeper.piece
+	var err error
+	if w.unplaced() < p.From {
+		err = m.stepFor(ranges, answer, out)
+	} else if stored, bad := chat.PlacesOf(m.overlay.merge(ranges[0], answer.Index, answer.Sets[0]), p.Conversation, p.From, w.unplaced()); bad != nil {
+		err = bad
+	} else {
+		w.places = slices.Concat(stored, w.places)
+		m.readPiece(out)
+	}
+	if err != nil {
+		m.stop("sweep messages %d to %d of conversation %d: %v; verify the store", p.From, p.To, p.Conversation, err)
+	}
+}
+
+func (m *Machine) stepFor(ranges []row.Range, answer Rows, out *Output) (err error) {
+	w, p := &m.sweeper, m.sweeper.piece
+	messages, bytes := make([]chat.Message, len(w.places)), 0
+	for i, index := range w.places {
+		rows := answer.Sets[i]
+		if said, ok := m.overlay.find(ranges[i], raft.Index(index)); ok && len(rows) == 0 {
+			rows = []row.Row{said}
+		}
+		if messages[i], err = messageIn(rows, p.Conversation, p.From+uint64(i)); err != nil {
+			return err
+		}
+		bytes += perMessage + len(messages[i].Body)
+	}
+	w.size = uint64(min(max(pieceBytes*len(messages)/bytes, rangesAtLeast), largestPiece))
+	var others []row.Row
+	for i := len(messages); i < len(ranges); i++ {
+		others = append(others, m.overlay.merge(ranges[i], answer.Index, answer.Sets[i])...)
+	}
+	if p.Walk != 0 {
+		return m.blankingFor(messages, others, out)
+	}
+	step, err := chat.Deletion(p, messages, others)
+	if err == nil {
+		m.takeStep(step, out)
+	}
+	return err
+}
+
+// blankingFor proposes a step of a walk. An activity in it must not be outdated when it is applied: see evidence.go. So the piece is
+// read again if an entry that may change one is under way.
+func (m *Machine) blankingFor(messages []chat.Message, others []row.Row, out *Output) error {
+	w := &m.sweeper
+	step, err := m.chat.Blanking(w.piece, messages, others)
+	changing := m.door.changing()
+	switch {
+	case err != nil:
+	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool { return b.Activity != "" && changing[b.Message.Index] }):
+		w.rest(m.now)
+	case len(step.Messages) == 0 && w.skips < maxSkips:
+		w.walked, w.skips = w.piece, w.skips+1
+		w.rest(m.now)
+	default:
+		w.skips = 0
+		m.takeStep(step, out)
+	}
+	return err
+}
+
+func (m *Machine) takeStep(cmd chat.Command, out *Output) {
+	if m.sweeper.entry = m.proposeStep(cmd, out); m.sweeper.entry == 0 {
+		m.sweeper.nextAt = m.now + refusedPause
+	}
+}
+
+// ownFetched takes the store's answer if it is for the sweeper or the expirer.
+func (m *Machine) ownFetched(in Fetched, out *Output) bool {
+	switch in.ID {
+	case m.sweeper.read.id:
+		ranges := m.sweeper.read.ranges
+		m.sweeper.read = ownFetch{}
+		m.pieceFetched(ranges, in.Rows, out)
+	case m.expirer.read.id:
+		m.expirer.read, m.expirer.survey = ownFetch{}, m.surveyed(m.expirer.survey, in.Rows)
+	default:
+		return false
+	}
+	m.dropOverlay()
+	return true
+}
+
+// erasureApplied follows the entry just applied.
+func (m *Machine) erasureApplied(out *Output) {
+	if m.outcome.Swept { // in one batch with all others of half a second, steps would hold up the log for too long
+		m.storeNow()
+	}
+	if m.outcome.RetentionChanged {
+		m.expirer.lookAt = 0
+	}
+	if m.outcome.ErasedChanged {
+		m.notifier.texts.list = nil
+	}
+	m.pushErased(out)
+}

@@ -1,0 +1,130 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// An erased text is still in the log entry that brought it, and in what the store and the search index have freed. So each replica
+// purges its own files, in rounds. A round covers all erasures up to its beginning, and has three steps:
+//
+//  1. It waits for Config.PurgeAfter, so that a server that is briefly away can still catch up from the log.
+//  2. It compacts the log up to the last of these erasures.
+//  3. It has the shell remove the leftovers from the files.
+//
+// Nothing says how far an earlier life has come, so a round follows each start, and each snapshot.
+type purging struct {
+	done    raft.Index    // the files are clean up to this erasure
+	through raft.Index    // the last erasure of the round; 0: none is under way
+	out     bool          // the shell is at work
+	dueAt   time.Duration // the round does nothing before
+	waitTo  time.Duration // it waits until then for a peer that catches up
+	since   time.Duration // when its first erasure was applied …
+	later   time.Duration // … and the first one of the next round; 0: there is none
+	why     string        // what holds it up
+}
+
+// Purge asks the shell to remove from the files of the store and the search index all bytes that entries up to Through have deleted or
+// overwritten, and a staged snapshot from before. The rows and the compaction up to there are saved. One is out at a time.
+type Purge struct{ Through raft.Index }
+
+// Purged answers a Purge.
+type Purged struct {
+	Through raft.Index
+	Why     string // what has failed, for people; empty: it is done
+}
+
+func (Purged) isInput() {}
+
+// purgeAgain is how often a round that is held up looks again.
+const purgeAgain = time.Second
+
+func (m *Machine) purge(out *Output) {
+	p, last := &m.purging, raft.Index(m.chat.LastErasure())
+	if last <= p.done || m.unfit() {
+		return
+	}
+	if p.later == 0 && last > p.through {
+		p.later = max(m.now, 1)
+	}
+	if p.through == 0 && !p.out {
+		*p = purging{done: p.done, through: last, since: p.later, dueAt: m.now}
+		if last > m.log.compact {
+			p.dueAt += m.cfg.PurgeAfter
+		}
+		p.waitTo = p.dueAt + m.cfg.PurgeAfter/2
+	}
+	if p.out || m.now < p.dueAt {
+		return
+	}
+	if p.why = m.holdsUpPurge(); p.why != "" {
+		p.dueAt = m.now + min(purgeAgain, m.cfg.PurgeAfter)
+	} else if m.store.compacted >= p.through {
+		if a := m.courier.arriving; a != nil && a.snap.Mark.Index < p.through {
+			m.courier.arriving = nil
+		}
+		p.out, out.Purge = true, &Purge{Through: p.through}
+	} else if to := min(p.through, m.store.durable, m.log.compact+cutAtOnce); to > m.log.compact && m.log.save != m.store.seq {
+		m.cutLog(to, out)
+	}
+}
+
+// holdsUpPurge says why the round must wait. A snapshot is never cut off from the log behind it: with erasures all the time, a large one
+// would never be of use.
+func (m *Machine) holdsUpPurge() string {
+	p, c := &m.purging, &m.courier
+	switch {
+	case m.carried(m.now) < p.through, slices.ContainsFunc(c.spools, func(s spool) bool { return s.snap.Mark.Index < p.through }):
+		p.waitTo = m.now + m.cfg.PurgeAfter/2
+		return "a snapshot from before the erasure is on its way to another server"
+	case c.staging || c.complete != nil:
+		return "a snapshot is arriving"
+	case m.log.compact < p.through && m.raft.Behind() < p.through && m.now < p.waitTo:
+		return "another server is catching up"
+	}
+	return ""
+}
+
+func (m *Machine) purged(in Purged) {
+	switch p := &m.purging; {
+	case !p.out:
+	case in.Through != p.through: // a snapshot was installed meanwhile
+		p.out = false
+	case in.Why != "":
+		p.out, p.why, p.dueAt = false, in.Why, m.now+m.cfg.PurgeAfter/8
+	default:
+		*p = purging{done: p.through, later: p.later}
+	}
+}
+
+func (m *Machine) purgeDeadline() time.Duration {
+	if p := &m.purging; p.through != 0 && !p.out && p.dueAt > m.now && !m.unfit() {
+		return p.dueAt
+	}
+	return never // what else it waits for is a save
+}
+
+// ErasureStatus says how far a replica is with what was erased.
+type ErasureStatus struct {
+	Last    raft.Index    // position of the last erasure, or step of a sweep; 0: there never was one
+	Purged  raft.Index    // the files here are clean up to this one
+	Waiting time.Duration // how long ago the first one behind it was applied, in this life
+	Why     string        // what holds the purge up, for people
+
+	ToDelete uint64 // erased messages whose rows wait for the sweep
+	Blanking bool   // the sweep for erased accounts is under way
+
+	RetentionSec int64 // the cluster's; 0: none
+	Reports      int   // that are open
+}
+
+func (m *Machine) erasureStatus() ErasureStatus {
+	p := &m.purging
+	s := ErasureStatus{Last: raft.Index(m.chat.LastErasure()), Purged: p.done, Why: p.why, RetentionSec: m.chat.RetentionSec(), Reports: m.chat.OpenReports()}
+	if s.ToDelete, s.Blanking = m.chat.Sweeps(); p.through != 0 {
+		s.Waiting = max(m.now-p.since, 0)
+	}
+	return s
+}
