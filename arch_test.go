@@ -154,7 +154,7 @@ var rooms = []room{
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/place cmd/internal/textio", modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/invites", ours: "core/chat realnet/trust realnet/wire"},
-	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth"},
+	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/localfile", modules: "golang.org/x/sys"},

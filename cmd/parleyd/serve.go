@@ -32,6 +32,7 @@ type serveFlags struct {
 	progress                        *progress.Line
 	password                        int
 	staleFor, warnAfter, fileGrace  time.Duration
+	purgeAfter                      time.Duration
 	web                             webFlags
 	monitoring                      monitoring
 	backups                         schedule
@@ -78,6 +79,7 @@ func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
 	fl.Var(&f.ballast, "ballast", "room kept in the directory, so that the server can start when the disk is full")
 	fl.Var(&f.fileCache, "file-cache", "disk space for copies of files that are in the bucket")
 	fl.DurationVar(&f.fileGrace, "file-grace", 5*time.Minute, "delete the bytes of a file so long after its message")
+	fl.DurationVar(&f.purgeAfter, "purge-after", 2*time.Minute, "keep an erased text in the log so long, for servers that are briefly away")
 	fl.Var(&f.answers, "answers", "memory for answers that clients have not taken yet; one account gets at most an eighth")
 	fl.IntVar(&f.requests, "requests", 1024, "requests that one account may have open; all together 16 times as many")
 	fl.Var(&f.buffers, "buffers", "memory for requests and answers that are on their way, of all clients")
@@ -97,6 +99,10 @@ func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
 	_ = fl.MarkHidden("attached") // for dev, whose children end with it, whatever becomes of it
 	return cmd, f
 }
+
+// An erasure may wait for two rounds of the purge, and each for one and a half times --purge-after: nine minutes at most.
+// --file-grace does not follow it, because a backup needs that time to copy the files that its rows name.
+const minPurgeAfter, maxPurgeAfter = 100 * time.Millisecond, 3 * time.Minute
 
 // check refuses bad flags, and gives those that were left out their remembered values. The directory need not be made yet.
 func (f *serveFlags) check() error {
@@ -118,6 +124,9 @@ func (f *serveFlags) check() error {
 	}
 	if f.fileGrace < time.Second || f.fileGrace > time.Hour {
 		return usage("--file-grace is %v: want 1s to 1h", f.fileGrace)
+	}
+	if f.purgeAfter < minPurgeAfter || f.purgeAfter > maxPurgeAfter {
+		return usage("--purge-after is %v: want %v to %v, so that what is erased is gone within ten minutes", f.purgeAfter, minPurgeAfter, maxPurgeAfter)
 	}
 	if f.staleFor < 0 {
 		return usage("--stale-for is %v: want a time above 0", f.staleFor)
@@ -227,7 +236,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web = f.memory.warning(f.web.serve)
 	cfg.NoSearch = f.noSearch
-	cfg.Tuning.StaleFor = f.staleFor
+	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
 	cfg.Tuning.FileGrace, cfg.OpenBucket = f.fileGrace, bucketOpener(f.data)
 	if f.diary != "" {

@@ -1,4 +1,4 @@
-// Package overview describes devices, accounts and rooms, for parley and parleyd. Lines are safe for terminals, and their columns line up.
+// Package overview describes devices, accounts, rooms and erasures, for parley and parleyd. Lines are safe for terminals, and their columns line up.
 package overview
 
 import (
@@ -145,7 +145,11 @@ func roomLine(r chat.RoomOverview, width int) string {
 	if r.Archived {
 		state = "archived"
 	}
-	return fmt.Sprintf("%s  %-7s  %-8s  members %-4d  owners: %s", Pad(RoomName(r), width), kind, state, r.Members, cmp.Or(strings.Join(r.Owners, ", "), "none"))
+	line := fmt.Sprintf("%s  %-7s  %-8s  members %-4d  owners: %s", Pad(RoomName(r), width), kind, state, r.Members, cmp.Or(strings.Join(r.Owners, ", "), "none"))
+	if r.RetentionSec != 0 {
+		line += "  retention: " + Retention(r.RetentionSec)
+	}
+	return line
 }
 
 // ResetLife is how long a reset link lasts by default.

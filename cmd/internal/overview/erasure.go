@@ -1,0 +1,133 @@
+package overview
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"parley/core/chat"
+)
+
+const daySec = 24 * 60 * 60
+
+// Count is a number with its noun: "1 message", "1,204 messages".
+func Count[N int | int64 | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return humanize.Comma(int64(n)) + " " + noun
+}
+
+// ParseRetention reads a retention as people write it, and gives the Seconds of a chat.SetRetention. It is whole days ("90", "90d",
+// "90 days") or "off", which keeps everything. A room can also have "cluster", which follows the cluster's.
+func ParseRetention(text string, room bool) (seconds int64, err error) {
+	const most = chat.MaxRetentionSec / daySec
+	want := fmt.Sprintf("want 1 to %d days, such as 90, or off to keep everything", most)
+	if room {
+		want += ", or cluster to follow the cluster's retention"
+	}
+	word := strings.ToLower(strings.TrimSpace(text))
+	number := strings.TrimRight(word, " days")
+	days, err := strconv.ParseInt(number, 10, 64)
+	switch unit := strings.TrimSpace(word[len(number):]); {
+	case word == "off" && room:
+		return chat.KeepForever, nil
+	case word == "off", word == "cluster" && room:
+		return 0, nil
+	case err != nil, days < 0, days > most, unit != "" && unit != "d" && unit != "day" && unit != "days":
+		return 0, fmt.Errorf("%.40q is no retention: %s", text, want)
+	case days == 0:
+		return 0, errors.New("a retention of 0 days would erase every message at once: " + want)
+	}
+	return days * daySec, nil
+}
+
+// Retention writes a retention that is in force, or the cluster's: "90 days", "off". Other programs can set seconds.
+func Retention(seconds int64) string {
+	switch {
+	case seconds <= 0:
+		return "off"
+	case seconds%daySec == 0:
+		return Count(seconds/daySec, "day")
+	}
+	return Count(seconds, "second")
+}
+
+// RetentionIs says what a retention means, for a room or with "" for the cluster. Seconds are those of a chat.SetRetention.
+func RetentionIs(room string, seconds int64) string {
+	switch who := cmp.Or(room, "the cluster"); {
+	case seconds > 0:
+		return who + " erases messages and files after " + Retention(seconds)
+	case seconds == 0 && room != "":
+		return who + " follows the cluster's retention"
+	default:
+		return who + " keeps everything"
+	}
+}
+
+// RetentionWarning says what a new retention erases, before a program asks. It is empty if that needs no question: nothing goes now,
+// and nothing sooner than before. Seconds are those of the chat.SetRetention, and clusterSec is the cluster's retention now.
+func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
+	before, after, where := p.Seconds, seconds, "in direct conversations, groups, and rooms without a retention of their own"
+	if p.Room != 0 {
+		before, after, where = cmp.Or(before, clusterSec), cmp.Or(after, clusterSec), "in "+p.Name
+	}
+	if after <= 0 || p.Messages == 0 && 0 < before && before <= after {
+		return ""
+	}
+	now := "Nothing is that old yet."
+	if p.Messages > 0 {
+		now = "This erases " + Erased(p) + " now."
+	}
+	return fmt.Sprintf("Messages and files %s will be erased after %s.\n%s Erasing cannot be undone.", where, Retention(after), now)
+}
+
+// RoomWarning says what the deletion of a room erases, before a program asks.
+func RoomWarning(p chat.Preview) string {
+	return fmt.Sprintf("This deletes %s for all its members, and erases %s. It cannot be undone.", p.Name, Erased(p))
+}
+
+// AccountWarning says what the erasure of an account erases, before a program asks.
+func AccountWarning(p chat.Preview) string {
+	what := "all its messages and reactions"
+	if p.Files.Files > 0 {
+		what += ", and " + files(p.Files)
+	}
+	if p.Deleted {
+		return fmt.Sprintf("The account %s is deleted already. This erases %s. It cannot be undone.", p.Name, what)
+	}
+	return fmt.Sprintf("This deletes the account %s, and erases its profile, %s. It cannot be undone.", p.Name, what)
+}
+
+// Erased is what a preview has counted: "1,204 messages and 3 files (2.0 MiB) in 12 conversations". That of a room names no conversations.
+func Erased(p chat.Preview) string {
+	text := Count(p.Messages, "message")
+	if p.Files.Files > 0 {
+		text += " and " + files(p.Files)
+	}
+	if p.Room == 0 {
+		text += " in " + Count(p.Conversations, "conversation")
+	}
+	return text
+}
+
+func files(c chat.FileCount) string {
+	return fmt.Sprintf("%s (%s)", Count(c.Files, "file"), humanize.IBytes(uint64(c.Bytes)))
+}
+
+// Preview is a chat.Preview as parley and parleyd print it in JSON.
+type Preview struct {
+	Messages      uint64 `json:"messages"` // not counted for an account
+	Conversations uint64 `json:"conversations"`
+	Files         int64  `json:"files"`
+	FileBytes     int64  `json:"file_bytes"`
+}
+
+// PreviewOf gives the numbers of a preview.
+func PreviewOf(p chat.Preview) Preview {
+	return Preview{p.Messages, p.Conversations, p.Files.Files, p.Files.Bytes}
+}
