@@ -80,6 +80,7 @@ type loop struct {
 	readers   *storeWorkers
 	searchers *storeWorkers
 	porter    *porter
+	purger    *purger
 	passwords *passwordPool
 	notifier  *notifier
 	conns     map[replica.Conn]*chatSession
@@ -102,6 +103,7 @@ func newLoop(s *Server) *loop {
 	l.readers = newStoreWorkers(s, readWorkers)
 	l.searchers = newStoreWorkers(s, search.Searchers)
 	l.porter = newPorter(s)
+	l.purger = newPurger(s)
 	l.notifier = newNotifier(s)
 	l.passwords = newPasswordPool(s.cfg.Argon, func(job passwordJob, ok bool, hash string) {
 		s.post(happening{input: passwordAnswer(job, ok, hash)})
@@ -124,6 +126,7 @@ func (l *loop) close() {
 	l.readers.close()
 	l.searchers.close()
 	l.porter.close()
+	l.purger.close()
 	l.keeper.close()
 }
 
@@ -386,6 +389,7 @@ func (l *loop) handOut() {
 		l.readers.put(func() (replica.Input, *replica.Stop) { return l.fetch(&f) })
 	}
 	l.porter.handOut(o)
+	l.purger.handOut(o)
 	for _, job := range o.FileJobs {
 		l.files.start(job)
 	}

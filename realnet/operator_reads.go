@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -150,6 +152,35 @@ func ReadInvites(ctx context.Context, dir string) ([]chat.OpenInvite, error) {
 func (a *admin) Invites(ctx context.Context, _ *wire.ListInvites) (*wire.InviteList, error) {
 	list, err := readChat(ctx, a.server, func(*chat.State) []chat.OpenInvite { return a.server.machine.Invites() })
 	return wire.EncodeInvites(list), err
+}
+
+// PreviewErasure asks the server that runs in dir what a command would erase now. It fails with a *RefusedError if that command would.
+func PreviewErasure(ctx context.Context, dir string, q replica.PreviewErasure) (*chat.Preview, error) {
+	if err := wire.Check(nil, q, &wire.Secrets{}); err != nil {
+		return nil, err
+	}
+	answer, err := askPage(ctx, dir, wire.AdminClient.Preview, wire.EncodePreviewErasure(q))
+	if err != nil {
+		return nil, err
+	}
+	r, _, err := wire.DecodeReply(answer)
+	if err == nil && r.Preview == nil {
+		err = &RefusedError{chat.Code(r.Code)}
+	}
+	return r.Preview, err
+}
+
+// Preview implements the wire's Admin.
+func (a *admin) Preview(ctx context.Context, w *wire.PreviewErasure) (*wire.Reply, error) {
+	q := wire.DecodePreviewErasure(w)
+	if !q.Kind.Known() { // it comes from a later version
+		return nil, status.Errorf(codes.Unimplemented, "a preview of kind %d", q.Kind)
+	}
+	r, err := a.server.askUntilDecided(ctx, replica.PreviewForOperator{PreviewErasure: q})
+	if err != nil {
+		return nil, err
+	}
+	return wire.EncodeReply(&r, ""), nil
 }
 
 // readChat has the loop call read, after a barrier.

@@ -212,6 +212,14 @@ func replySize(w *wire.Reply) int {
 	for _, p := range w.GetPeople().GetList() {
 		n += partOverhead + len(p.GetDisplayName()) + len(p.GetTitle()) + len(p.GetStatus())
 	}
+	for _, r := range w.GetReports().GetReports() {
+		n += partOverhead + len(r.GetHit().GetMessage().GetBody()) + len(r.GetReason())
+	}
+	for _, a := range w.GetActions().GetActions() {
+		n += partOverhead + len(a.GetText())
+	}
+	erased := w.GetErased()
+	n += 64*len(erased.GetConversations()) + 8*(len(erased.GetRooms())+len(erased.GetAccounts()))
 	return n
 }
 

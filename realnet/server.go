@@ -49,7 +49,7 @@ type ServerConfig struct {
 	Logger   *slog.Logger   // nil: slog.Default
 	Argon    Argon          // zero: DefaultArgon
 	WallDate func() int64   // Unix milliseconds, for people to read; nil: the wall clock
-	Tuning   replica.Config // delays, log sizes and the cache of files; identity and voters come from the directory
+	Tuning   replica.Config // delays (also of a purge), log sizes and the cache of files; identity and voters come from the directory
 	Password int            // characters that a new password has at least; 0: as the cluster says; below 0: any will do
 	Ballast  int64          // bytes of the disk kept for the day it is full; less on a small one. 0: none
 	Limits   Limits         // of what people who connect may take

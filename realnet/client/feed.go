@@ -39,8 +39,9 @@ type WatchFrom struct {
 	// Anchor is what Feed.Anchor gave when event After was stored. Without it, that of this client's last feed is taken.
 	Anchor session.Anchor
 
-	// Live asks for pushes with Activity, Typist or NotifyChanged, which are no events. They are not repeated: after a change of server,
-	// the history has the present activities. One with NotifyChanged follows each change of server, since one may have been missed.
+	// Live asks for pushes with Activity, Typist, NotifyChanged or Erased, which are no events. They are not repeated: after a change of
+	// server, the history has the present activities. One with both NotifyChanged and Erased follows each change of server, since
+	// either may have been missed.
 	Live bool
 }
 
@@ -375,7 +376,7 @@ func (f *Feed) attached(a replica.Attached) {
 		f.hand(replica.Push{Pos: a.Pos, Read: &chat.Summary{}})
 	}
 	if f.everAt && f.from.Live {
-		f.hand(replica.Push{Pos: a.Pos, NotifyChanged: true})
+		f.hand(replica.Push{Pos: a.Pos, NotifyChanged: true, Erased: true})
 	}
 	if !f.everAt {
 		f.everAt = true

@@ -94,6 +94,17 @@ declare namespace Sent {
     unsubscribe: Unsubscribe;
     showNotify: ShowNotify;
     tryNotify: TryNotify;
+    removeMessage: RemoveMessage;
+    reportMessage: ReportMessage;
+    dismissReport: DismissReport;
+    deleteRoom: DeleteRoom;
+    eraseUser: EraseUser;
+    setRetention: SetRetention;
+    listErased: ListErased;
+    previewErasure: PreviewErasure;
+    listReports: ListReports;
+    listActions: ListActions;
+    eraseAccount: EraseAccount;
   };
 
   type Signup = {
@@ -429,6 +440,66 @@ declare namespace Sent {
 
   type TryNotify = Record<string, never>;
 
+  type RemoveMessage = {
+    in?: Where;
+    seq?: number | `${bigint}`;
+  };
+
+  type ReportMessage = {
+    in?: Where;
+    seq?: number | `${bigint}`;
+    reason?: string;
+  };
+
+  type DismissReport = {
+    in?: Where;
+    seq?: number | `${bigint}`;
+  };
+
+  type DeleteRoom = {
+    room?: number | `${bigint}`;
+    name?: string;
+  };
+
+  type EraseUser = {
+    name?: string;
+    uid?: number | `${bigint}`;
+  };
+
+  type SetRetention = {
+    cluster?: boolean;
+    room?: number | `${bigint}`;
+    seconds?: number | `${bigint}`;
+  };
+
+  type ListErased = {
+    after?: number | `${bigint}`;
+  };
+
+  type PreviewErasure = {
+    kind?: PreviewKind;
+    name?: string;
+    seconds?: number | `${bigint}`;
+    deleted?: boolean;
+  };
+
+  type PreviewKind =
+    | 'PREVIEW_KIND_UNSPECIFIED'
+    | 'PREVIEW_KIND_RETENTION'
+    | 'PREVIEW_KIND_ROOM'
+    | 'PREVIEW_KIND_ACCOUNT';
+
+  type ListReports = {
+    after?: number | `${bigint}`;
+  };
+
+  type ListActions = {
+    before?: number | `${bigint}`;
+    limit?: number;
+  };
+
+  type EraseAccount = Record<string, never>;
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -538,6 +609,7 @@ declare namespace Received {
     activity?: ActivityChange;
     typist?: Typist;
     notifyChanged: boolean;
+    erased: boolean;
   };
 
   type Event = {
@@ -561,7 +633,8 @@ declare namespace Received {
     | 'EVENT_KIND_LEFT'
     | 'EVENT_KIND_REMOVED'
     | 'EVENT_KIND_OWNER'
-    | 'EVENT_KIND_MEMBER' | number;
+    | 'EVENT_KIND_MEMBER'
+    | 'EVENT_KIND_ERASED' | number;
 
   type Message = {
     index: number;
@@ -579,6 +652,8 @@ declare namespace Received {
     placement: Placement;
     activity?: Activity;
     files: Array<File>;
+    removedBy: string;
+    authorErased: boolean;
   };
 
   type Placement =
@@ -635,6 +710,8 @@ declare namespace Received {
     unreadReplies: number;
     group: boolean;
     sharedHistory: boolean;
+    erased: number;
+    retentionSec: number;
   };
 
   type ActivityChange = {
@@ -677,6 +754,10 @@ declare namespace Received {
     settings?: SettingsReply;
     people?: People;
     notify?: NotifyState;
+    erased?: ErasedList;
+    preview?: ErasurePreview;
+    reports?: ReportList;
+    actions?: ActionList;
   };
 
   type Class =
@@ -816,6 +897,7 @@ declare namespace Received {
     members: number;
     private: boolean;
     archived: boolean;
+    retentionSec: number;
   };
 
   type SettingsReply = {
@@ -875,6 +957,62 @@ declare namespace Received {
     | 'NOTIFY_LEVEL_EVERYTHING'
     | 'NOTIFY_LEVEL_MENTIONS'
     | 'NOTIFY_LEVEL_NOTHING' | number;
+
+  type ErasedList = {
+    conversations: Array<ErasedSpan>;
+    rooms: Array<number>;
+    accounts: Array<number>;
+    retentionSec: number;
+    unsendAlways: boolean;
+  };
+
+  type ErasedSpan = {
+    conversation: number;
+    through: number;
+  };
+
+  type ErasurePreview = {
+    room: number;
+    uid: number;
+    name: string;
+    deleted: boolean;
+    messages: number;
+    conversations: number;
+    files?: FileCount;
+    seconds: number;
+  };
+
+  type FileCount = {
+    files: number;
+    bytes: number;
+  };
+
+  type ReportList = {
+    reports: Array<Report>;
+    next: number;
+    open: number;
+  };
+
+  type Report = {
+    hit?: Hit;
+    id: number;
+    by: string;
+    date: number;
+    reason: string;
+  };
+
+  type ActionList = {
+    actions: Array<Action>;
+    next: number;
+  };
+
+  type Action = {
+    index: number;
+    date: number;
+    by: string;
+    kind: string;
+    text: string;
+  };
 
   type Closing = {
     sub: number;

@@ -21,6 +21,14 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.People, err = decodePeople(w.People)
 	case w.Settings != nil:
 		r.Settings, err = DecodeSettings(w.Settings)
+	case w.Erased != nil:
+		r.Erased = decodeErased(w.Erased)
+	case w.Preview != nil:
+		r.Preview, err = decodePreview(w.Preview)
+	case w.Reports != nil:
+		r.Reports, err = decodeReports(w.Reports)
+	case w.Actions != nil:
+		r.Actions, err = decodeActions(w.Actions)
 	}
 	return err
 }
@@ -90,7 +98,7 @@ func EncodeRooms(l *replica.RoomList) *RoomList {
 	w := &RoomList{More: l.More}
 	for _, r := range l.Rooms {
 		w.Rooms = append(w.Rooms, &RoomOverview{Id: uint64(r.ID), Name: r.Name, Owners: clone(r.Owners), Members: uint32(r.Members),
-			Private: r.Private, Archived: r.Archived})
+			Private: r.Private, Archived: r.Archived, RetentionSec: r.RetentionSec})
 	}
 	return w
 }
@@ -100,7 +108,7 @@ func DecodeRooms(w *RoomList) (*replica.RoomList, error) {
 	list, err := decodeEach("rooms", w.GetRooms(), func(r *RoomOverview) (chat.RoomOverview, error) {
 		owners, err := decodeEach("owners", r.GetOwners(), func(name string) (string, error) { return name, text("owner", name) })
 		return chat.RoomOverview{ID: chat.ConversationID(r.GetId()), Name: r.GetName(), Owners: owners, Members: limit(r.GetMembers()),
-			Private: r.GetPrivate(), Archived: r.GetArchived()}, errors.Join(err, text("room", r.GetName()))
+			Private: r.GetPrivate(), Archived: r.GetArchived(), RetentionSec: r.GetRetentionSec()}, errors.Join(err, text("room", r.GetName()))
 	})
 	return &replica.RoomList{Rooms: list, More: w.GetMore()}, err
 }

@@ -12,21 +12,28 @@ import (
 
 // A callRow says how one type of command or query travels in a Call.
 type callRow struct {
-	core, wire reflect.Type // chat.Send and *Call_Send, for example
-	encode     func(any) isCall_What
-	decode     func(*Call) (any, error)
-	check      func(any) error
-	level      func(any) uint8 // see since; may be nil
+	core   reflect.Type   // chat.Send, for example …
+	wire   []reflect.Type // … and *Call_Send
+	encode func(any) isCall_What
+	decode func(*Call) (any, error)
+	check  func(any) error
+	level  func(any) uint8 // see since; may be nil
 }
 
 // call makes the row of the command or query C. check refuses texts that no honest client sends: see Check.
 func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callRow {
 	return &callRow{
-		core: reflect.TypeFor[C](), wire: reflect.TypeFor[W](),
+		core: reflect.TypeFor[C](), wire: []reflect.Type{reflect.TypeFor[W]()},
 		encode: func(c any) isCall_What { return encode(c.(C)) },
 		decode: func(w *Call) (any, error) { return decode(w) },
 		check:  func(c any) error { return check(c.(C)) },
 	}
+}
+
+// as names the fields of a command that travels in one of several.
+func (r *callRow) as(fields ...reflect.Type) *callRow {
+	r.wire = fields
+	return r
 }
 
 // since names the level that brought a query which is answered whatever level is in force.
@@ -74,10 +81,18 @@ var callRows = slices.Concat([]*callRow{
 		noTexts[chat.Passwd],
 	),
 	call(
-		func(chat.DeleteAccount) *Call_DeleteAccount { return &Call_DeleteAccount{&DeleteAccount{}} },
-		func(*Call) (chat.DeleteAccount, error) { return chat.DeleteAccount{}, nil },
+		func(c chat.DeleteAccount) isCall_What {
+			if c.Erase {
+				return &Call_EraseAccount{&EraseAccount{}}
+			}
+			return &Call_DeleteAccount{&DeleteAccount{}}
+		},
+		func(w *Call) (chat.DeleteAccount, error) {
+			_, erase := w.GetWhat().(*Call_EraseAccount)
+			return chat.DeleteAccount{Erase: erase}, nil
+		},
 		noTexts[chat.DeleteAccount],
-	),
+	).as(reflect.TypeFor[*Call_DeleteAccount](), reflect.TypeFor[*Call_EraseAccount]()),
 	call(
 		func(replica.Whoami) *Call_Whoami { return &Call_Whoami{&Whoami{}} },
 		func(*Call) (replica.Whoami, error) { return replica.Whoami{}, nil },
@@ -405,13 +420,16 @@ var callRows = slices.Concat([]*callRow{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationRows, fileRows, notifyRows)
+}, conversationRows, fileRows, notifyRows, erasureRows)
 
-// rowsByType finds a row by either of its types.
+// rowsByType finds a row by any of its types.
 var rowsByType = func() map[reflect.Type]*callRow {
 	rows := map[reflect.Type]*callRow{}
 	for _, row := range callRows {
-		rows[row.core], rows[row.wire] = row, row
+		rows[row.core] = row
+		for _, field := range row.wire {
+			rows[field] = row
+		}
 	}
 	return rows
 }()

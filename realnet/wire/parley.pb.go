@@ -395,21 +395,23 @@ const (
 	EventKind_EVENT_KIND_REMOVED       EventKind = 7
 	EventKind_EVENT_KIND_OWNER         EventKind = 8
 	EventKind_EVENT_KIND_MEMBER        EventKind = 9
+	EventKind_EVENT_KIND_ERASED        EventKind = 10 // in the place of an event whose message is gone, with all before it
 )
 
 // Enum value maps for EventKind.
 var (
 	EventKind_name = map[int32]string{
-		0: "EVENT_KIND_UNSPECIFIED",
-		1: "EVENT_KIND_MESSAGE",
-		2: "EVENT_KIND_UNDELIVERABLE",
-		3: "EVENT_KIND_CATCH_UP",
-		4: "EVENT_KIND_EDIT",
-		5: "EVENT_KIND_JOINED",
-		6: "EVENT_KIND_LEFT",
-		7: "EVENT_KIND_REMOVED",
-		8: "EVENT_KIND_OWNER",
-		9: "EVENT_KIND_MEMBER",
+		0:  "EVENT_KIND_UNSPECIFIED",
+		1:  "EVENT_KIND_MESSAGE",
+		2:  "EVENT_KIND_UNDELIVERABLE",
+		3:  "EVENT_KIND_CATCH_UP",
+		4:  "EVENT_KIND_EDIT",
+		5:  "EVENT_KIND_JOINED",
+		6:  "EVENT_KIND_LEFT",
+		7:  "EVENT_KIND_REMOVED",
+		8:  "EVENT_KIND_OWNER",
+		9:  "EVENT_KIND_MEMBER",
+		10: "EVENT_KIND_ERASED",
 	}
 	EventKind_value = map[string]int32{
 		"EVENT_KIND_UNSPECIFIED":   0,
@@ -422,6 +424,7 @@ var (
 		"EVENT_KIND_REMOVED":       7,
 		"EVENT_KIND_OWNER":         8,
 		"EVENT_KIND_MEMBER":        9,
+		"EVENT_KIND_ERASED":        10,
 	}
 )
 
@@ -621,6 +624,58 @@ func (x NotifyLevel) Number() protoreflect.EnumNumber {
 // Deprecated: Use NotifyLevel.Descriptor instead.
 func (NotifyLevel) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{9}
+}
+
+type PreviewKind int32
+
+const (
+	PreviewKind_PREVIEW_KIND_UNSPECIFIED PreviewKind = 0
+	PreviewKind_PREVIEW_KIND_RETENTION   PreviewKind = 1
+	PreviewKind_PREVIEW_KIND_ROOM        PreviewKind = 2
+	PreviewKind_PREVIEW_KIND_ACCOUNT     PreviewKind = 3
+)
+
+// Enum value maps for PreviewKind.
+var (
+	PreviewKind_name = map[int32]string{
+		0: "PREVIEW_KIND_UNSPECIFIED",
+		1: "PREVIEW_KIND_RETENTION",
+		2: "PREVIEW_KIND_ROOM",
+		3: "PREVIEW_KIND_ACCOUNT",
+	}
+	PreviewKind_value = map[string]int32{
+		"PREVIEW_KIND_UNSPECIFIED": 0,
+		"PREVIEW_KIND_RETENTION":   1,
+		"PREVIEW_KIND_ROOM":        2,
+		"PREVIEW_KIND_ACCOUNT":     3,
+	}
+)
+
+func (x PreviewKind) Enum() *PreviewKind {
+	p := new(PreviewKind)
+	*p = x
+	return p
+}
+
+func (x PreviewKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PreviewKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[10].Descriptor()
+}
+
+func (PreviewKind) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[10]
+}
+
+func (x PreviewKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PreviewKind.Descriptor instead.
+func (PreviewKind) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{10}
 }
 
 type MeetRequest struct {
@@ -3419,7 +3474,7 @@ type Call struct {
 	Epoch       uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`     // epoch and index: the highest position the client has seen
 	Index       uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
 	Stale       bool                   `protobuf:"varint,8,opt,name=stale,proto3" json:"stale,omitempty"`                                // queries: answer from what is here, however old
-	Password    string                 `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`                           // signup, login, use reset, delete account; passwd: the present one
+	Password    string                 `protobuf:"bytes,9,opt,name=password,proto3" json:"password,omitempty"`                           // signup, login, use reset, delete or erase account; passwd: the present one
 	NewPassword string                 `protobuf:"bytes,10,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // passwd, reset password
 	Anchor      uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"`                             // the highest index for which the client got a check, and …
 	Check       uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`                               // … that check. A cluster that went back in time answers E_OTHER_HISTORY
@@ -3481,6 +3536,17 @@ type Call struct {
 	//	*Call_Unsubscribe
 	//	*Call_ShowNotify
 	//	*Call_TryNotify
+	//	*Call_RemoveMessage
+	//	*Call_ReportMessage
+	//	*Call_DismissReport
+	//	*Call_DeleteRoom
+	//	*Call_EraseUser
+	//	*Call_SetRetention
+	//	*Call_ListErased
+	//	*Call_PreviewErasure
+	//	*Call_ListReports
+	//	*Call_ListActions
+	//	*Call_EraseAccount
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4111,6 +4177,105 @@ func (x *Call) GetTryNotify() *TryNotify {
 	return nil
 }
 
+func (x *Call) GetRemoveMessage() *RemoveMessage {
+	if x != nil {
+		if x, ok := x.What.(*Call_RemoveMessage); ok {
+			return x.RemoveMessage
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetReportMessage() *ReportMessage {
+	if x != nil {
+		if x, ok := x.What.(*Call_ReportMessage); ok {
+			return x.ReportMessage
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetDismissReport() *DismissReport {
+	if x != nil {
+		if x, ok := x.What.(*Call_DismissReport); ok {
+			return x.DismissReport
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetDeleteRoom() *DeleteRoom {
+	if x != nil {
+		if x, ok := x.What.(*Call_DeleteRoom); ok {
+			return x.DeleteRoom
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetEraseUser() *EraseUser {
+	if x != nil {
+		if x, ok := x.What.(*Call_EraseUser); ok {
+			return x.EraseUser
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSetRetention() *SetRetention {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetRetention); ok {
+			return x.SetRetention
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListErased() *ListErased {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListErased); ok {
+			return x.ListErased
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetPreviewErasure() *PreviewErasure {
+	if x != nil {
+		if x, ok := x.What.(*Call_PreviewErasure); ok {
+			return x.PreviewErasure
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListReports() *ListReports {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListReports); ok {
+			return x.ListReports
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListActions() *ListActions {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListActions); ok {
+			return x.ListActions
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetEraseAccount() *EraseAccount {
+	if x != nil {
+		if x, ok := x.What.(*Call_EraseAccount); ok {
+			return x.EraseAccount
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -4339,6 +4504,50 @@ type Call_TryNotify struct {
 	TryNotify *TryNotify `protobuf:"bytes,256,opt,name=try_notify,json=tryNotify,proto3,oneof"`
 }
 
+type Call_RemoveMessage struct {
+	RemoveMessage *RemoveMessage `protobuf:"bytes,270,opt,name=remove_message,json=removeMessage,proto3,oneof"`
+}
+
+type Call_ReportMessage struct {
+	ReportMessage *ReportMessage `protobuf:"bytes,271,opt,name=report_message,json=reportMessage,proto3,oneof"`
+}
+
+type Call_DismissReport struct {
+	DismissReport *DismissReport `protobuf:"bytes,272,opt,name=dismiss_report,json=dismissReport,proto3,oneof"`
+}
+
+type Call_DeleteRoom struct {
+	DeleteRoom *DeleteRoom `protobuf:"bytes,273,opt,name=delete_room,json=deleteRoom,proto3,oneof"`
+}
+
+type Call_EraseUser struct {
+	EraseUser *EraseUser `protobuf:"bytes,274,opt,name=erase_user,json=eraseUser,proto3,oneof"`
+}
+
+type Call_SetRetention struct {
+	SetRetention *SetRetention `protobuf:"bytes,275,opt,name=set_retention,json=setRetention,proto3,oneof"`
+}
+
+type Call_ListErased struct {
+	ListErased *ListErased `protobuf:"bytes,276,opt,name=list_erased,json=listErased,proto3,oneof"`
+}
+
+type Call_PreviewErasure struct {
+	PreviewErasure *PreviewErasure `protobuf:"bytes,277,opt,name=preview_erasure,json=previewErasure,proto3,oneof"`
+}
+
+type Call_ListReports struct {
+	ListReports *ListReports `protobuf:"bytes,278,opt,name=list_reports,json=listReports,proto3,oneof"`
+}
+
+type Call_ListActions struct {
+	ListActions *ListActions `protobuf:"bytes,279,opt,name=list_actions,json=listActions,proto3,oneof"`
+}
+
+type Call_EraseAccount struct {
+	EraseAccount *EraseAccount `protobuf:"bytes,280,opt,name=erase_account,json=eraseAccount,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -4450,6 +4659,28 @@ func (*Call_Unsubscribe) isCall_What() {}
 func (*Call_ShowNotify) isCall_What() {}
 
 func (*Call_TryNotify) isCall_What() {}
+
+func (*Call_RemoveMessage) isCall_What() {}
+
+func (*Call_ReportMessage) isCall_What() {}
+
+func (*Call_DismissReport) isCall_What() {}
+
+func (*Call_DeleteRoom) isCall_What() {}
+
+func (*Call_EraseUser) isCall_What() {}
+
+func (*Call_SetRetention) isCall_What() {}
+
+func (*Call_ListErased) isCall_What() {}
+
+func (*Call_PreviewErasure) isCall_What() {}
+
+func (*Call_ListReports) isCall_What() {}
+
+func (*Call_ListActions) isCall_What() {}
+
+func (*Call_EraseAccount) isCall_What() {}
 
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6453,6 +6684,7 @@ type RoomOverview struct {
 	Members       uint32                 `protobuf:"varint,4,opt,name=members,proto3" json:"members,omitempty"`
 	Private       bool                   `protobuf:"varint,5,opt,name=private,proto3" json:"private,omitempty"`
 	Archived      bool                   `protobuf:"varint,6,opt,name=archived,proto3" json:"archived,omitempty"`
+	RetentionSec  int64                  `protobuf:"varint,270,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // its own, as SetRetention.seconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6527,6 +6759,13 @@ func (x *RoomOverview) GetArchived() bool {
 		return x.Archived
 	}
 	return false
+}
+
+func (x *RoomOverview) GetRetentionSec() int64 {
+	if x != nil {
+		return x.RetentionSec
+	}
+	return 0
 }
 
 // Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
@@ -7023,6 +7262,8 @@ type Summary struct {
 	UnreadReplies uint64                 `protobuf:"varint,210,opt,name=unread_replies,json=unreadReplies,proto3" json:"unread_replies,omitempty"` // of unread, so many are shown only in threads
 	Group         bool                   `protobuf:"varint,211,opt,name=group,proto3" json:"group,omitempty"`
 	SharedHistory bool                   `protobuf:"varint,212,opt,name=shared_history,json=sharedHistory,proto3" json:"shared_history,omitempty"`
+	Erased        uint64                 `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                 // the messages up to here are erased for everybody
+	RetentionSec  int64                  `protobuf:"varint,271,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // the one in force; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7181,6 +7422,20 @@ func (x *Summary) GetSharedHistory() bool {
 		return x.SharedHistory
 	}
 	return false
+}
+
+func (x *Summary) GetErased() uint64 {
+	if x != nil {
+		return x.Erased
+	}
+	return 0
+}
+
+func (x *Summary) GetRetentionSec() int64 {
+	if x != nil {
+		return x.RetentionSec
+	}
+	return 0
 }
 
 type RoomMember struct {
@@ -8358,7 +8613,7 @@ type Attach struct {
 	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"`   // the newest feature level whose events the client knows; later ones come as messages
 	Anchor        uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"` // anchor and check: as in Call, of the history in which after counts
 	Check         uint64                 `protobuf:"varint,12,opt,name=check,proto3" json:"check,omitempty"`
-	Live          bool                   `protobuf:"varint,210,opt,name=live,proto3" json:"live,omitempty"` // it wants pushes with activity, typist or notify_changed
+	Live          bool                   `protobuf:"varint,210,opt,name=live,proto3" json:"live,omitempty"` // it wants pushes with activity, typist, notify_changed or erased
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9060,6 +9315,10 @@ type Reply struct {
 	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`             // list_settings
 	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                 // ListPeople
 	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                 // ShowNotify
+	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                 // ListErased
+	Preview       *ErasurePreview        `protobuf:"bytes,271,opt,name=preview,proto3" json:"preview,omitempty"`               // PreviewErasure
+	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`               // ListReports
+	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`               // ListActions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9272,6 +9531,34 @@ func (x *Reply) GetPeople() *People {
 func (x *Reply) GetNotify() *NotifyState {
 	if x != nil {
 		return x.Notify
+	}
+	return nil
+}
+
+func (x *Reply) GetErased() *ErasedList {
+	if x != nil {
+		return x.Erased
+	}
+	return nil
+}
+
+func (x *Reply) GetPreview() *ErasurePreview {
+	if x != nil {
+		return x.Preview
+	}
+	return nil
+}
+
+func (x *Reply) GetReports() *ReportList {
+	if x != nil {
+		return x.Reports
+	}
+	return nil
+}
+
+func (x *Reply) GetActions() *ActionList {
+	if x != nil {
+		return x.Actions
 	}
 	return nil
 }
@@ -9741,10 +10028,12 @@ type Message struct {
 	Chain         []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
 	Notice        bool                   `protobuf:"varint,10,opt,name=notice,proto3" json:"notice,omitempty"` // the room's own words about what the author did
 	Edited        uint64                 `protobuf:"varint,11,opt,name=edited,proto3" json:"edited,omitempty"` // position of the last edit
-	Unsent        bool                   `protobuf:"varint,12,opt,name=unsent,proto3" json:"unsent,omitempty"` // it was taken back; body says so for clients that do not know this field
+	Unsent        bool                   `protobuf:"varint,12,opt,name=unsent,proto3" json:"unsent,omitempty"` // it has lost its text; body says why for clients that do not know this field
 	Placement     Placement              `protobuf:"varint,13,opt,name=placement,proto3,enum=parley.v1.Placement" json:"placement,omitempty"`
 	Activity      *Activity              `protobuf:"bytes,14,opt,name=activity,proto3" json:"activity,omitempty"` // not in feeds
 	Files         []*File                `protobuf:"bytes,15,rep,name=files,proto3" json:"files,omitempty"`
+	RemovedBy     string                 `protobuf:"bytes,270,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`           // with unsent: not its author took it back, but this owner or administrator removed it
+	AuthorErased  bool                   `protobuf:"varint,271,opt,name=author_erased,json=authorErased,proto3" json:"author_erased,omitempty"` // with unsent: it went with its author's account
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9882,6 +10171,20 @@ func (x *Message) GetFiles() []*File {
 		return x.Files
 	}
 	return nil
+}
+
+func (x *Message) GetRemovedBy() string {
+	if x != nil {
+		return x.RemovedBy
+	}
+	return ""
+}
+
+func (x *Message) GetAuthorErased() bool {
+	if x != nil {
+		return x.AuthorErased
+	}
+	return false
 }
 
 // Event is one place in an account's feed.
@@ -10098,6 +10401,7 @@ type Push struct {
 	Activity      *ActivityChange        `protobuf:"bytes,210,opt,name=activity,proto3" json:"activity,omitempty"`                                 // instead of an event
 	Typist        *Typist                `protobuf:"bytes,211,opt,name=typist,proto3" json:"typist,omitempty"`                                     // instead of an event
 	NotifyChanged bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"` // instead of an event: the answer to ShowNotify has changed
+	Erased        bool                   `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                    // instead of an event: the answer to ListErased may have changed, or a retention has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10247,6 +10551,13 @@ func (x *Push) GetTypist() *Typist {
 func (x *Push) GetNotifyChanged() bool {
 	if x != nil {
 		return x.NotifyChanged
+	}
+	return false
+}
+
+func (x *Push) GetErased() bool {
+	if x != nil {
+		return x.Erased
 	}
 	return false
 }
@@ -10434,6 +10745,7 @@ type StatusReply struct {
 	ToldWarnings    []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`         // the topics of the problems that administrators know of
 	Files           *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
 	WebPush         *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
+	Erasure         *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -10821,6 +11133,13 @@ func (x *StatusReply) GetFiles() *FileStatus {
 func (x *StatusReply) GetWebPush() *WebPushStatus {
 	if x != nil {
 		return x.WebPush
+	}
+	return nil
+}
+
+func (x *StatusReply) GetErasure() *ErasureStatus {
+	if x != nil {
+		return x.Erasure
 	}
 	return nil
 }
@@ -13661,6 +13980,1173 @@ func (x *PushServiceStatus) GetFailure() string {
 	return ""
 }
 
+type RemoveMessage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveMessage) Reset() {
+	*x = RemoveMessage{}
+	mi := &file_parley_proto_msgTypes[165]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveMessage) ProtoMessage() {}
+
+func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[165]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
+func (*RemoveMessage) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{165}
+}
+
+func (x *RemoveMessage) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *RemoveMessage) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+type ReportMessage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportMessage) Reset() {
+	*x = ReportMessage{}
+	mi := &file_parley_proto_msgTypes[166]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportMessage) ProtoMessage() {}
+
+func (x *ReportMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[166]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
+func (*ReportMessage) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{166}
+}
+
+func (x *ReportMessage) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *ReportMessage) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ReportMessage) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type DismissReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DismissReport) Reset() {
+	*x = DismissReport{}
+	mi := &file_parley_proto_msgTypes[167]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DismissReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DismissReport) ProtoMessage() {}
+
+func (x *DismissReport) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[167]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
+func (*DismissReport) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{167}
+}
+
+func (x *DismissReport) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *DismissReport) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+type DeleteRoom struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // the room's, typed again, with '#'
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRoom) Reset() {
+	*x = DeleteRoom{}
+	mi := &file_parley_proto_msgTypes[168]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRoom) ProtoMessage() {}
+
+func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[168]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
+func (*DeleteRoom) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{168}
+}
+
+func (x *DeleteRoom) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *DeleteRoom) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// EraseAccount is chat.DeleteAccount with Erase. It is no field of DeleteAccount, because an older server would ignore that, and
+// delete the account without erasing it.
+type EraseAccount struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EraseAccount) Reset() {
+	*x = EraseAccount{}
+	mi := &file_parley_proto_msgTypes[169]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EraseAccount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EraseAccount) ProtoMessage() {}
+
+func (x *EraseAccount) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[169]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
+func (*EraseAccount) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{169}
+}
+
+type EraseUser struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"` // as ErasurePreview gave it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EraseUser) Reset() {
+	*x = EraseUser{}
+	mi := &file_parley_proto_msgTypes[170]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EraseUser) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EraseUser) ProtoMessage() {}
+
+func (x *EraseUser) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[170]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
+func (*EraseUser) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{170}
+}
+
+func (x *EraseUser) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *EraseUser) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+type SetRetention struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cluster       bool                   `protobuf:"varint,1,opt,name=cluster,proto3" json:"cluster,omitempty"` // instead of room
+	Room          uint64                 `protobuf:"varint,2,opt,name=room,proto3" json:"room,omitempty"`
+	Seconds       int64                  `protobuf:"varint,3,opt,name=seconds,proto3" json:"seconds,omitempty"` // 0: the cluster keeps everything, or the room follows the cluster; -1: the room keeps everything
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRetention) Reset() {
+	*x = SetRetention{}
+	mi := &file_parley_proto_msgTypes[171]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRetention) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRetention) ProtoMessage() {}
+
+func (x *SetRetention) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[171]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
+func (*SetRetention) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{171}
+}
+
+func (x *SetRetention) GetCluster() bool {
+	if x != nil {
+		return x.Cluster
+	}
+	return false
+}
+
+func (x *SetRetention) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *SetRetention) GetSeconds() int64 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+type ListErased struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListErased) Reset() {
+	*x = ListErased{}
+	mi := &file_parley_proto_msgTypes[172]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListErased) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListErased) ProtoMessage() {}
+
+func (x *ListErased) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[172]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
+func (*ListErased) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{172}
+}
+
+func (x *ListErased) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+type ErasedList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversations []*ErasedSpan          `protobuf:"bytes,1,rep,name=conversations,proto3" json:"conversations,omitempty"`
+	Rooms         []uint64               `protobuf:"varint,2,rep,packed,name=rooms,proto3" json:"rooms,omitempty"`                            // that are deleted
+	Accounts      []uint64               `protobuf:"varint,3,rep,packed,name=accounts,proto3" json:"accounts,omitempty"`                      // whose messages and reactions are erased
+	RetentionSec  int64                  `protobuf:"varint,4,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // the cluster's; 0: none
+	UnsendAlways  bool                   `protobuf:"varint,5,opt,name=unsend_always,json=unsendAlways,proto3" json:"unsend_always,omitempty"` // authors may take back at any age
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasedList) Reset() {
+	*x = ErasedList{}
+	mi := &file_parley_proto_msgTypes[173]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasedList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasedList) ProtoMessage() {}
+
+func (x *ErasedList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[173]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
+func (*ErasedList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{173}
+}
+
+func (x *ErasedList) GetConversations() []*ErasedSpan {
+	if x != nil {
+		return x.Conversations
+	}
+	return nil
+}
+
+func (x *ErasedList) GetRooms() []uint64 {
+	if x != nil {
+		return x.Rooms
+	}
+	return nil
+}
+
+func (x *ErasedList) GetAccounts() []uint64 {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *ErasedList) GetRetentionSec() int64 {
+	if x != nil {
+		return x.RetentionSec
+	}
+	return 0
+}
+
+func (x *ErasedList) GetUnsendAlways() bool {
+	if x != nil {
+		return x.UnsendAlways
+	}
+	return false
+}
+
+type ErasedSpan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  uint64                 `protobuf:"varint,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Through       uint64                 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasedSpan) Reset() {
+	*x = ErasedSpan{}
+	mi := &file_parley_proto_msgTypes[174]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasedSpan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasedSpan) ProtoMessage() {}
+
+func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[174]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
+func (*ErasedSpan) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{174}
+}
+
+func (x *ErasedSpan) GetConversation() uint64 {
+	if x != nil {
+		return x.Conversation
+	}
+	return 0
+}
+
+func (x *ErasedSpan) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+type PreviewErasure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          PreviewKind            `protobuf:"varint,1,opt,name=kind,proto3,enum=parley.v1.PreviewKind" json:"kind,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`        // "#room", "#room:ID" or an account. For a retention, empty means the cluster
+	Seconds       int64                  `protobuf:"varint,3,opt,name=seconds,proto3" json:"seconds,omitempty"` // as in SetRetention
+	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"` // the last deleted account of that name which is not erased, even if a living one has the name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewErasure) Reset() {
+	*x = PreviewErasure{}
+	mi := &file_parley_proto_msgTypes[175]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewErasure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewErasure) ProtoMessage() {}
+
+func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[175]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
+func (*PreviewErasure) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{175}
+}
+
+func (x *PreviewErasure) GetKind() PreviewKind {
+	if x != nil {
+		return x.Kind
+	}
+	return PreviewKind_PREVIEW_KIND_UNSPECIFIED
+}
+
+func (x *PreviewErasure) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PreviewErasure) GetSeconds() int64 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+func (x *PreviewErasure) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+type ErasurePreview struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	Uid           uint64                 `protobuf:"varint,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`   // the account is deleted already
+	Messages      uint64                 `protobuf:"varint,5,opt,name=messages,proto3" json:"messages,omitempty"` // not counted for an account
+	Conversations uint64                 `protobuf:"varint,6,opt,name=conversations,proto3" json:"conversations,omitempty"`
+	Files         *FileCount             `protobuf:"bytes,7,opt,name=files,proto3" json:"files,omitempty"`
+	Seconds       int64                  `protobuf:"varint,8,opt,name=seconds,proto3" json:"seconds,omitempty"` // the retention that the room or the cluster has now
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasurePreview) Reset() {
+	*x = ErasurePreview{}
+	mi := &file_parley_proto_msgTypes[176]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasurePreview) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasurePreview) ProtoMessage() {}
+
+func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[176]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
+func (*ErasurePreview) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{176}
+}
+
+func (x *ErasurePreview) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *ErasurePreview) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *ErasurePreview) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ErasurePreview) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *ErasurePreview) GetMessages() uint64 {
+	if x != nil {
+		return x.Messages
+	}
+	return 0
+}
+
+func (x *ErasurePreview) GetConversations() uint64 {
+	if x != nil {
+		return x.Conversations
+	}
+	return 0
+}
+
+func (x *ErasurePreview) GetFiles() *FileCount {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *ErasurePreview) GetSeconds() int64 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+type ListReports struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListReports) Reset() {
+	*x = ListReports{}
+	mi := &file_parley_proto_msgTypes[177]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListReports) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListReports) ProtoMessage() {}
+
+func (x *ListReports) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[177]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
+func (*ListReports) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{177}
+}
+
+func (x *ListReports) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+type ReportList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reports       []*Report              `protobuf:"bytes,1,rep,name=reports,proto3" json:"reports,omitempty"` // the oldest first
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`      // 0: no more
+	Open          uint32                 `protobuf:"varint,3,opt,name=open,proto3" json:"open,omitempty"`      // in all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportList) Reset() {
+	*x = ReportList{}
+	mi := &file_parley_proto_msgTypes[178]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportList) ProtoMessage() {}
+
+func (x *ReportList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[178]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
+func (*ReportList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{178}
+}
+
+func (x *ReportList) GetReports() []*Report {
+	if x != nil {
+		return x.Reports
+	}
+	return nil
+}
+
+func (x *ReportList) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *ReportList) GetOpen() uint32 {
+	if x != nil {
+		return x.Open
+	}
+	return 0
+}
+
+type Report struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hit           *Hit                   `protobuf:"bytes,1,opt,name=hit,proto3" json:"hit,omitempty"` // the message as it is now
+	Id            uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	Date          int64                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
+	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Report) Reset() {
+	*x = Report{}
+	mi := &file_parley_proto_msgTypes[179]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Report) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Report) ProtoMessage() {}
+
+func (x *Report) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[179]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Report.ProtoReflect.Descriptor instead.
+func (*Report) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{179}
+}
+
+func (x *Report) GetHit() *Hit {
+	if x != nil {
+		return x.Hit
+	}
+	return nil
+}
+
+func (x *Report) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Report) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Report) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Report) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type ListActions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Before        uint64                 `protobuf:"varint,1,opt,name=before,proto3" json:"before,omitempty"` // next of the page before
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListActions) Reset() {
+	*x = ListActions{}
+	mi := &file_parley_proto_msgTypes[180]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListActions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListActions) ProtoMessage() {}
+
+func (x *ListActions) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[180]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
+func (*ListActions) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{180}
+}
+
+func (x *ListActions) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *ListActions) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ActionList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Actions       []*Action              `protobuf:"bytes,1,rep,name=actions,proto3" json:"actions,omitempty"` // the newest first
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"`      // 0: no more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActionList) Reset() {
+	*x = ActionList{}
+	mi := &file_parley_proto_msgTypes[181]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActionList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActionList) ProtoMessage() {}
+
+func (x *ActionList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[181]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
+func (*ActionList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{181}
+}
+
+func (x *ActionList) GetActions() []*Action {
+	if x != nil {
+		return x.Actions
+	}
+	return nil
+}
+
+func (x *ActionList) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+type Action struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Date          int64                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // empty: an operator
+	Kind          string                 `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"`
+	Text          string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Action) Reset() {
+	*x = Action{}
+	mi := &file_parley_proto_msgTypes[182]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Action) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Action) ProtoMessage() {}
+
+func (x *Action) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[182]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Action.ProtoReflect.Descriptor instead.
+func (*Action) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{182}
+}
+
+func (x *Action) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Action) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Action) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Action) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Action) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// ErasureStatus is replica.ErasureStatus.
+type ErasureStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Last          uint64                 `protobuf:"varint,1,opt,name=last,proto3" json:"last,omitempty"`                                     // position of the last erasure, or step of a sweep; 0: there never was one
+	Purged        uint64                 `protobuf:"varint,2,opt,name=purged,proto3" json:"purged,omitempty"`                                 // this server's files are clean up to this one
+	WaitingMs     int64                  `protobuf:"varint,3,opt,name=waiting_ms,json=waitingMs,proto3" json:"waiting_ms,omitempty"`          // since the first one behind it was applied here
+	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`                                        // what holds the purge up
+	ToDelete      uint64                 `protobuf:"varint,5,opt,name=to_delete,json=toDelete,proto3" json:"to_delete,omitempty"`             // erased messages whose rows wait for the sweep
+	Blanking      bool                   `protobuf:"varint,6,opt,name=blanking,proto3" json:"blanking,omitempty"`                             // the sweep for erased accounts is under way
+	RetentionSec  int64                  `protobuf:"varint,7,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // the cluster's; 0: none
+	Reports       uint32                 `protobuf:"varint,8,opt,name=reports,proto3" json:"reports,omitempty"`                               // that are open
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasureStatus) Reset() {
+	*x = ErasureStatus{}
+	mi := &file_parley_proto_msgTypes[183]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasureStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasureStatus) ProtoMessage() {}
+
+func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[183]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
+func (*ErasureStatus) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{183}
+}
+
+func (x *ErasureStatus) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetPurged() uint64 {
+	if x != nil {
+		return x.Purged
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetWaitingMs() int64 {
+	if x != nil {
+		return x.WaitingMs
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *ErasureStatus) GetToDelete() uint64 {
+	if x != nil {
+		return x.ToDelete
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetBlanking() bool {
+	if x != nil {
+		return x.Blanking
+	}
+	return false
+}
+
+func (x *ErasureStatus) GetRetentionSec() int64 {
+	if x != nil {
+		return x.RetentionSec
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetReports() uint32 {
+	if x != nil {
+		return x.Reports
+	}
+	return 0
+}
+
 var File_parley_proto protoreflect.FileDescriptor
 
 const file_parley_proto_rawDesc = "" +
@@ -13875,7 +15361,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\x85\x1a\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xc4\x1f\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -13957,7 +15443,21 @@ const file_parley_proto_rawDesc = "" +
 	"\vshow_notify\x18\xff\x01 \x01(\v2\x15.parley.v1.ShowNotifyH\x00R\n" +
 	"showNotify\x126\n" +
 	"\n" +
-	"try_notify\x18\x80\x02 \x01(\v2\x14.parley.v1.TryNotifyH\x00R\ttryNotifyB\x06\n" +
+	"try_notify\x18\x80\x02 \x01(\v2\x14.parley.v1.TryNotifyH\x00R\ttryNotify\x12B\n" +
+	"\x0eremove_message\x18\x8e\x02 \x01(\v2\x18.parley.v1.RemoveMessageH\x00R\rremoveMessage\x12B\n" +
+	"\x0ereport_message\x18\x8f\x02 \x01(\v2\x18.parley.v1.ReportMessageH\x00R\rreportMessage\x12B\n" +
+	"\x0edismiss_report\x18\x90\x02 \x01(\v2\x18.parley.v1.DismissReportH\x00R\rdismissReport\x129\n" +
+	"\vdelete_room\x18\x91\x02 \x01(\v2\x15.parley.v1.DeleteRoomH\x00R\n" +
+	"deleteRoom\x126\n" +
+	"\n" +
+	"erase_user\x18\x92\x02 \x01(\v2\x14.parley.v1.EraseUserH\x00R\teraseUser\x12?\n" +
+	"\rset_retention\x18\x93\x02 \x01(\v2\x17.parley.v1.SetRetentionH\x00R\fsetRetention\x129\n" +
+	"\vlist_erased\x18\x94\x02 \x01(\v2\x15.parley.v1.ListErasedH\x00R\n" +
+	"listErased\x12E\n" +
+	"\x0fpreview_erasure\x18\x95\x02 \x01(\v2\x19.parley.v1.PreviewErasureH\x00R\x0epreviewErasure\x12<\n" +
+	"\flist_reports\x18\x96\x02 \x01(\v2\x16.parley.v1.ListReportsH\x00R\vlistReports\x12<\n" +
+	"\flist_actions\x18\x97\x02 \x01(\v2\x16.parley.v1.ListActionsH\x00R\vlistActions\x12?\n" +
+	"\rerase_account\x18\x98\x02 \x01(\v2\x17.parley.v1.EraseAccountH\x00R\feraseAccountB\x06\n" +
 	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -14087,14 +15587,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"M\n" +
 	"\bRoomList\x12-\n" +
 	"\x05rooms\x18\x01 \x03(\v2\x17.parley.v1.RoomOverviewR\x05rooms\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x9a\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xc0\x01\n" +
 	"\fRoomOverview\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06owners\x18\x03 \x03(\tR\x06owners\x12\x18\n" +
 	"\amembers\x18\x04 \x01(\rR\amembers\x12\x18\n" +
 	"\aprivate\x18\x05 \x01(\bR\aprivate\x12\x1a\n" +
-	"\barchived\x18\x06 \x01(\bR\barchived\"+\n" +
+	"\barchived\x18\x06 \x01(\bR\barchived\x12$\n" +
+	"\rretention_sec\x18\x8e\x02 \x01(\x03R\fretentionSec\"+\n" +
 	"\x05Where\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"\xaf\x01\n" +
@@ -14126,7 +15627,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"3\n" +
 	"\vListMembers\x12$\n" +
-	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\xd3\x03\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"\x92\x04\n" +
 	"\aSummary\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -14147,7 +15648,9 @@ const file_parley_proto_rawDesc = "" +
 	"\barchived\x18\x0f \x01(\bR\barchived\x12&\n" +
 	"\x0eunread_replies\x18\xd2\x01 \x01(\x04R\runreadReplies\x12\x15\n" +
 	"\x05group\x18\xd3\x01 \x01(\bR\x05group\x12&\n" +
-	"\x0eshared_history\x18\xd4\x01 \x01(\bR\rsharedHistory\"H\n" +
+	"\x0eshared_history\x18\xd4\x01 \x01(\bR\rsharedHistory\x12\x17\n" +
+	"\x06erased\x18\x8e\x02 \x01(\x04R\x06erased\x12$\n" +
+	"\rretention_sec\x18\x8f\x02 \x01(\x03R\fretentionSec\"H\n" +
 	"\n" +
 	"RoomMember\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -14299,7 +15802,7 @@ const file_parley_proto_rawDesc = "" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
 	"inviteOnly\x12\x19\n" +
-	"\acontact\x18\x8c\x01 \x01(\tR\acontact\"\xa9\a\n" +
+	"\acontact\x18\x8c\x01 \x01(\tR\acontact\"\xf3\b\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -14327,7 +15830,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x05rooms\x18\x8e\x01 \x01(\v2\x13.parley.v1.RoomListR\x05rooms\x125\n" +
 	"\bsettings\x18\x8f\x01 \x01(\v2\x18.parley.v1.SettingsReplyR\bsettings\x12*\n" +
 	"\x06people\x18\xd2\x01 \x01(\v2\x11.parley.v1.PeopleR\x06people\x12/\n" +
-	"\x06notify\x18\xfa\x01 \x01(\v2\x16.parley.v1.NotifyStateR\x06notify\"\x86\x03\n" +
+	"\x06notify\x18\xfa\x01 \x01(\v2\x16.parley.v1.NotifyStateR\x06notify\x12.\n" +
+	"\x06erased\x18\x8e\x02 \x01(\v2\x15.parley.v1.ErasedListR\x06erased\x124\n" +
+	"\apreview\x18\x8f\x02 \x01(\v2\x19.parley.v1.ErasurePreviewR\apreview\x120\n" +
+	"\areports\x18\x90\x02 \x01(\v2\x15.parley.v1.ReportListR\areports\x120\n" +
+	"\aactions\x18\x91\x02 \x01(\v2\x15.parley.v1.ActionListR\aactions\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -14371,7 +15878,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06cursor\x18\x05 \x01(\x04R\x06cursor\x12\x16\n" +
 	"\x06queued\x18\x06 \x01(\x04R\x06queued\x12\x14\n" +
 	"\x05admin\x18\a \x01(\bR\x05admin\x12\x15\n" +
-	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"\xae\x03\n" +
+	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"\xf4\x03\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -14388,7 +15895,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x06unsent\x18\f \x01(\bR\x06unsent\x122\n" +
 	"\tplacement\x18\r \x01(\x0e2\x14.parley.v1.PlacementR\tplacement\x12/\n" +
 	"\bactivity\x18\x0e \x01(\v2\x13.parley.v1.ActivityR\bactivity\x12%\n" +
-	"\x05files\x18\x0f \x03(\v2\x0f.parley.v1.FileR\x05files\"\xcb\x01\n" +
+	"\x05files\x18\x0f \x03(\v2\x0f.parley.v1.FileR\x05files\x12\x1e\n" +
+	"\n" +
+	"removed_by\x18\x8e\x02 \x01(\tR\tremovedBy\x12$\n" +
+	"\rauthor_erased\x18\x8f\x02 \x01(\bR\fauthorErased\"\xcb\x01\n" +
 	"\x05Event\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12(\n" +
@@ -14405,7 +15915,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05check\x18\a \x01(\x04R\x05check\"\x92\x04\n" +
+	"\x05check\x18\a \x01(\x04R\x05check\"\xab\x04\n" +
 	"\x04Push\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12&\n" +
 	"\x05event\x18\x02 \x01(\v2\x10.parley.v1.EventR\x05event\x12\x14\n" +
@@ -14424,7 +15934,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05check\x18\x0e \x01(\x04R\x05check\x126\n" +
 	"\bactivity\x18\xd2\x01 \x01(\v2\x19.parley.v1.ActivityChangeR\bactivity\x12*\n" +
 	"\x06typist\x18\xd3\x01 \x01(\v2\x11.parley.v1.TypistR\x06typist\x12&\n" +
-	"\x0enotify_changed\x18\xfa\x01 \x01(\bR\rnotifyChanged\"\x96\x01\n" +
+	"\x0enotify_changed\x18\xfa\x01 \x01(\bR\rnotifyChanged\x12\x17\n" +
+	"\x06erased\x18\x8e\x02 \x01(\bR\x06erased\"\x96\x01\n" +
 	"\aClosing\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12 \n" +
 	"\x03why\x18\x02 \x01(\x0e2\x0e.parley.v1.WhyR\x03why\x12\x0e\n" +
@@ -14433,7 +15944,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xe0\f\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x95\r\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -14490,7 +16001,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x0ewarning_topics\x18\xbe\x01 \x03(\tR\rwarningTopics\x12$\n" +
 	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\x12,\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
-	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\"p\n" +
+	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x123\n" +
+	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\"p\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
@@ -14703,7 +16215,93 @@ const file_parley_proto_rawDesc = "" +
 	"\x04gone\x18\x04 \x01(\x04R\x04gone\x12\x16\n" +
 	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12$\n" +
 	"\x0efailing_for_ms\x18\x06 \x01(\x03R\ffailingForMs\x12\x18\n" +
-	"\afailure\x18\a \x01(\tR\afailure*\xaa\x02\n" +
+	"\afailure\x18\a \x01(\tR\afailure\"C\n" +
+	"\rRemoveMessage\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"[\n" +
+	"\rReportMessage\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"C\n" +
+	"\rDismissReport\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"4\n" +
+	"\n" +
+	"DeleteRoom\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x0e\n" +
+	"\fEraseAccount\"1\n" +
+	"\tEraseUser\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\"V\n" +
+	"\fSetRetention\x12\x18\n" +
+	"\acluster\x18\x01 \x01(\bR\acluster\x12\x12\n" +
+	"\x04room\x18\x02 \x01(\x04R\x04room\x12\x18\n" +
+	"\aseconds\x18\x03 \x01(\x03R\aseconds\"\"\n" +
+	"\n" +
+	"ListErased\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\"\xc5\x01\n" +
+	"\n" +
+	"ErasedList\x12;\n" +
+	"\rconversations\x18\x01 \x03(\v2\x15.parley.v1.ErasedSpanR\rconversations\x12\x14\n" +
+	"\x05rooms\x18\x02 \x03(\x04R\x05rooms\x12\x1a\n" +
+	"\baccounts\x18\x03 \x03(\x04R\baccounts\x12#\n" +
+	"\rretention_sec\x18\x04 \x01(\x03R\fretentionSec\x12#\n" +
+	"\runsend_always\x18\x05 \x01(\bR\funsendAlways\"J\n" +
+	"\n" +
+	"ErasedSpan\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\x04R\fconversation\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough\"\x84\x01\n" +
+	"\x0ePreviewErasure\x12*\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x16.parley.v1.PreviewKindR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\aseconds\x18\x03 \x01(\x03R\aseconds\x12\x18\n" +
+	"\adeleted\x18\x04 \x01(\bR\adeleted\"\xec\x01\n" +
+	"\x0eErasurePreview\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
+	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x18\n" +
+	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x1a\n" +
+	"\bmessages\x18\x05 \x01(\x04R\bmessages\x12$\n" +
+	"\rconversations\x18\x06 \x01(\x04R\rconversations\x12*\n" +
+	"\x05files\x18\a \x01(\v2\x14.parley.v1.FileCountR\x05files\x12\x18\n" +
+	"\aseconds\x18\b \x01(\x03R\aseconds\"#\n" +
+	"\vListReports\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\"a\n" +
+	"\n" +
+	"ReportList\x12+\n" +
+	"\areports\x18\x01 \x03(\v2\x11.parley.v1.ReportR\areports\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x12\n" +
+	"\x04open\x18\x03 \x01(\rR\x04open\"v\n" +
+	"\x06Report\x12 \n" +
+	"\x03hit\x18\x01 \x01(\v2\x0e.parley.v1.HitR\x03hit\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x12\n" +
+	"\x04date\x18\x04 \x01(\x03R\x04date\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\";\n" +
+	"\vListActions\x12\x16\n" +
+	"\x06before\x18\x01 \x01(\x04R\x06before\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"M\n" +
+	"\n" +
+	"ActionList\x12+\n" +
+	"\aactions\x18\x01 \x03(\v2\x11.parley.v1.ActionR\aactions\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\"j\n" +
+	"\x06Action\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x12\n" +
+	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\"\xe4\x01\n" +
+	"\rErasureStatus\x12\x12\n" +
+	"\x04last\x18\x01 \x01(\x04R\x04last\x12\x16\n" +
+	"\x06purged\x18\x02 \x01(\x04R\x06purged\x12\x1d\n" +
+	"\n" +
+	"waiting_ms\x18\x03 \x01(\x03R\twaitingMs\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\x12\x1b\n" +
+	"\tto_delete\x18\x05 \x01(\x04R\btoDelete\x12\x1a\n" +
+	"\bblanking\x18\x06 \x01(\bR\bblanking\x12#\n" +
+	"\rretention_sec\x18\a \x01(\x03R\fretentionSec\x12\x18\n" +
+	"\areports\x18\b \x01(\rR\areports*\xaa\x02\n" +
 	"\bRaftKind\x12\x19\n" +
 	"\x15RAFT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RAFT_KIND_PRE_VOTE\x10\x01\x12\x1c\n" +
@@ -14748,7 +16346,7 @@ const file_parley_proto_rawDesc = "" +
 	"\rCLASS_UNKNOWN\x10\x00\x12\x11\n" +
 	"\rCLASS_APPLIED\x10\x01\x12\x12\n" +
 	"\x0eCLASS_REJECTED\x10\x02\x12\x15\n" +
-	"\x11CLASS_NOT_APPLIED\x10\x03*\xfc\x01\n" +
+	"\x11CLASS_NOT_APPLIED\x10\x03*\x93\x02\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EVENT_KIND_MESSAGE\x10\x01\x12\x1c\n" +
@@ -14759,7 +16357,9 @@ const file_parley_proto_rawDesc = "" +
 	"\x0fEVENT_KIND_LEFT\x10\x06\x12\x16\n" +
 	"\x12EVENT_KIND_REMOVED\x10\a\x12\x14\n" +
 	"\x10EVENT_KIND_OWNER\x10\b\x12\x15\n" +
-	"\x11EVENT_KIND_MEMBER\x10\t*\xbd\x01\n" +
+	"\x11EVENT_KIND_MEMBER\x10\t\x12\x15\n" +
+	"\x11EVENT_KIND_ERASED\x10\n" +
+	"*\xbd\x01\n" +
 	"\x03Why\x12\x13\n" +
 	"\x0fWHY_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -14781,7 +16381,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x18NOTIFY_LEVEL_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17NOTIFY_LEVEL_EVERYTHING\x10\x01\x12\x19\n" +
 	"\x15NOTIFY_LEVEL_MENTIONS\x10\x02\x12\x18\n" +
-	"\x14NOTIFY_LEVEL_NOTHING\x10\x032\xb6\x01\n" +
+	"\x14NOTIFY_LEVEL_NOTHING\x10\x03*x\n" +
+	"\vPreviewKind\x12\x1c\n" +
+	"\x18PREVIEW_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16PREVIEW_KIND_RETENTION\x10\x01\x12\x15\n" +
+	"\x11PREVIEW_KIND_ROOM\x10\x02\x12\x18\n" +
+	"\x14PREVIEW_KIND_ACCOUNT\x10\x032\xb6\x01\n" +
 	"\x05Peers\x126\n" +
 	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x01\x124\n" +
 	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply\x12?\n" +
@@ -14794,7 +16399,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xac\x06\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xe4\x06\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
@@ -14809,7 +16414,8 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"CheckFiles\x12\x1c.parley.v1.CheckFilesRequest\x1a\x16.parley.v1.CheckedFile0\x01\x12C\n" +
 	"\tTryBucket\x12\x1b.parley.v1.TryBucketRequest\x1a\x19.parley.v1.TryBucketReply\x12=\n" +
-	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReplyb\x06proto3"
+	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReply\x126\n" +
+	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Replyb\x06proto3"
 
 var (
 	file_parley_proto_rawDescOnce sync.Once
@@ -14823,8 +16429,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 184)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),              // 0: parley.v1.RaftKind
 	(Placement)(0),             // 1: parley.v1.Placement
@@ -14836,409 +16442,456 @@ var file_parley_proto_goTypes = []any{
 	(Why)(0),                   // 7: parley.v1.Why
 	(Role)(0),                  // 8: parley.v1.Role
 	(NotifyLevel)(0),           // 9: parley.v1.NotifyLevel
-	(*MeetRequest)(nil),        // 10: parley.v1.MeetRequest
-	(*MeetReply)(nil),          // 11: parley.v1.MeetReply
-	(*PeerFrame)(nil),          // 12: parley.v1.PeerFrame
-	(*PageNote)(nil),           // 13: parley.v1.PageNote
-	(*PeerChallenge)(nil),      // 14: parley.v1.PeerChallenge
-	(*PeerHello)(nil),          // 15: parley.v1.PeerHello
-	(*Roster)(nil),             // 16: parley.v1.Roster
-	(*JoinRequest)(nil),        // 17: parley.v1.JoinRequest
-	(*JoinReply)(nil),          // 18: parley.v1.JoinReply
-	(*ChangeRequest)(nil),      // 19: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),       // 20: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),            // 21: parley.v1.PeerKey
-	(*PeerSeen)(nil),           // 22: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),        // 23: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),        // 24: parley.v1.PeerMessage
-	(*OperatorCommand)(nil),    // 25: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),    // 26: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),      // 27: parley.v1.SettingsReply
-	(*Setting)(nil),            // 28: parley.v1.Setting
-	(*AccountsRequest)(nil),    // 29: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),      // 30: parley.v1.AccountsReply
-	(*Account)(nil),            // 31: parley.v1.Account
-	(*Missing)(nil),            // 32: parley.v1.Missing
-	(*Entries)(nil),            // 33: parley.v1.Entries
-	(*Digests)(nil),            // 34: parley.v1.Digests
-	(*VoterDigest)(nil),        // 35: parley.v1.VoterDigest
-	(*Refill)(nil),             // 36: parley.v1.Refill
-	(*RaftMessage)(nil),        // 37: parley.v1.RaftMessage
-	(*RaftMark)(nil),           // 38: parley.v1.RaftMark
-	(*Presence)(nil),           // 39: parley.v1.Presence
-	(*HeardItem)(nil),          // 40: parley.v1.HeardItem
-	(*Mark)(nil),               // 41: parley.v1.Mark
-	(*Chunk)(nil),              // 42: parley.v1.Chunk
-	(*ChunkAck)(nil),           // 43: parley.v1.ChunkAck
-	(*ClientFrame)(nil),        // 44: parley.v1.ClientFrame
-	(*ClientHello)(nil),        // 45: parley.v1.ClientHello
-	(*Call)(nil),               // 46: parley.v1.Call
-	(*Signup)(nil),             // 47: parley.v1.Signup
-	(*Login)(nil),              // 48: parley.v1.Login
-	(*Logout)(nil),             // 49: parley.v1.Logout
-	(*Passwd)(nil),             // 50: parley.v1.Passwd
-	(*DeleteAccount)(nil),      // 51: parley.v1.DeleteAccount
-	(*Send)(nil),               // 52: parley.v1.Send
-	(*Void)(nil),               // 53: parley.v1.Void
-	(*List)(nil),               // 54: parley.v1.List
-	(*History)(nil),            // 55: parley.v1.History
-	(*Whoami)(nil),             // 56: parley.v1.Whoami
-	(*Set)(nil),                // 57: parley.v1.Set
-	(*Search)(nil),             // 58: parley.v1.Search
-	(*Found)(nil),              // 59: parley.v1.Found
-	(*Hit)(nil),                // 60: parley.v1.Hit
-	(*Block)(nil),              // 61: parley.v1.Block
-	(*Unblock)(nil),            // 62: parley.v1.Unblock
-	(*ListBlocked)(nil),        // 63: parley.v1.ListBlocked
-	(*CreateInvite)(nil),       // 64: parley.v1.CreateInvite
-	(*SetRole)(nil),            // 65: parley.v1.SetRole
-	(*Suspend)(nil),            // 66: parley.v1.Suspend
-	(*Resume)(nil),             // 67: parley.v1.Resume
-	(*ResetPassword)(nil),      // 68: parley.v1.ResetPassword
-	(*CleanRooms)(nil),         // 69: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),         // 70: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),       // 71: parley.v1.RevokeInvite
-	(*ListInvites)(nil),        // 72: parley.v1.ListInvites
-	(*InviteList)(nil),         // 73: parley.v1.InviteList
-	(*OpenInvite)(nil),         // 74: parley.v1.OpenInvite
-	(*ListDevices)(nil),        // 75: parley.v1.ListDevices
-	(*DeviceList)(nil),         // 76: parley.v1.DeviceList
-	(*Device)(nil),             // 77: parley.v1.Device
-	(*EndDevices)(nil),         // 78: parley.v1.EndDevices
-	(*CreateReset)(nil),        // 79: parley.v1.CreateReset
-	(*UseReset)(nil),           // 80: parley.v1.UseReset
-	(*ListAllRooms)(nil),       // 81: parley.v1.ListAllRooms
-	(*RoomList)(nil),           // 82: parley.v1.RoomList
-	(*RoomOverview)(nil),       // 83: parley.v1.RoomOverview
-	(*Where)(nil),              // 84: parley.v1.Where
-	(*ChangeRoom)(nil),         // 85: parley.v1.ChangeRoom
-	(*Edit)(nil),               // 86: parley.v1.Edit
-	(*Unsend)(nil),             // 87: parley.v1.Unsend
-	(*MarkRead)(nil),           // 88: parley.v1.MarkRead
-	(*ListConversations)(nil),  // 89: parley.v1.ListConversations
-	(*ListRooms)(nil),          // 90: parley.v1.ListRooms
-	(*ListMembers)(nil),        // 91: parley.v1.ListMembers
-	(*Summary)(nil),            // 92: parley.v1.Summary
-	(*RoomMember)(nil),         // 93: parley.v1.RoomMember
-	(*Listing)(nil),            // 94: parley.v1.Listing
-	(*React)(nil),              // 95: parley.v1.React
-	(*Pin)(nil),                // 96: parley.v1.Pin
-	(*Follow)(nil),             // 97: parley.v1.Follow
-	(*MarkThread)(nil),         // 98: parley.v1.MarkThread
-	(*SetProfile)(nil),         // 99: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),      // 100: parley.v1.ConfigureRoom
-	(*ListMessages)(nil),       // 101: parley.v1.ListMessages
-	(*ListPeople)(nil),         // 102: parley.v1.ListPeople
-	(*People)(nil),             // 103: parley.v1.People
-	(*Person)(nil),             // 104: parley.v1.Person
-	(*Typing)(nil),             // 105: parley.v1.Typing
-	(*Typist)(nil),             // 106: parley.v1.Typist
-	(*Activity)(nil),           // 107: parley.v1.Activity
-	(*Reaction)(nil),           // 108: parley.v1.Reaction
-	(*ActivityChange)(nil),     // 109: parley.v1.ActivityChange
-	(*Attach)(nil),             // 110: parley.v1.Attach
-	(*Ack)(nil),                // 111: parley.v1.Ack
-	(*Detach)(nil),             // 112: parley.v1.Detach
-	(*ServerFrame)(nil),        // 113: parley.v1.ServerFrame
-	(*ServerHello)(nil),        // 114: parley.v1.ServerHello
-	(*Ancestor)(nil),           // 115: parley.v1.Ancestor
-	(*Member)(nil),             // 116: parley.v1.Member
-	(*Policy)(nil),             // 117: parley.v1.Policy
-	(*Reply)(nil),              // 118: parley.v1.Reply
-	(*Result)(nil),             // 119: parley.v1.Result
-	(*Page)(nil),               // 120: parley.v1.Page
-	(*Thread)(nil),             // 121: parley.v1.Thread
-	(*Identity)(nil),           // 122: parley.v1.Identity
-	(*Message)(nil),            // 123: parley.v1.Message
-	(*Event)(nil),              // 124: parley.v1.Event
-	(*Attached)(nil),           // 125: parley.v1.Attached
-	(*Push)(nil),               // 126: parley.v1.Push
-	(*Closing)(nil),            // 127: parley.v1.Closing
-	(*StatusRequest)(nil),      // 128: parley.v1.StatusRequest
-	(*StatusReply)(nil),        // 129: parley.v1.StatusReply
-	(*DomainStatus)(nil),       // 130: parley.v1.DomainStatus
-	(*DNSRecord)(nil),          // 131: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),  // 132: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),     // 133: parley.v1.RollbackReport
-	(*MemberStatus)(nil),       // 134: parley.v1.MemberStatus
-	(*BackupStatus)(nil),       // 135: parley.v1.BackupStatus
-	(*BackupRequest)(nil),      // 136: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),     // 137: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),       // 138: parley.v1.UpgradeReply
-	(*BackupPart)(nil),         // 139: parley.v1.BackupPart
-	(*BackupHead)(nil),         // 140: parley.v1.BackupHead
-	(*File)(nil),               // 141: parley.v1.File
-	(*DropFile)(nil),           // 142: parley.v1.DropFile
-	(*SetPhoto)(nil),           // 143: parley.v1.SetPhoto
-	(*UploadHead)(nil),         // 144: parley.v1.UploadHead
-	(*UploadPart)(nil),         // 145: parley.v1.UploadPart
-	(*UploadReply)(nil),        // 146: parley.v1.UploadReply
-	(*DownloadRequest)(nil),    // 147: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),       // 148: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),   // 149: parley.v1.FetchFileRequest
-	(*FilePart)(nil),           // 150: parley.v1.FilePart
-	(*FileReport)(nil),         // 151: parley.v1.FileReport
-	(*FileCount)(nil),          // 152: parley.v1.FileCount
-	(*FileStatus)(nil),         // 153: parley.v1.FileStatus
-	(*FileSurvey)(nil),         // 154: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),       // 155: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil), // 156: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),  // 157: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),        // 158: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),   // 159: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),     // 160: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),     // 161: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),       // 162: parley.v1.OutsideReply
-	(*NotifySettings)(nil),     // 163: parley.v1.NotifySettings
-	(*SetNotify)(nil),          // 164: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),     // 165: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),         // 166: parley.v1.AskPushKey
-	(*Subscribe)(nil),          // 167: parley.v1.Subscribe
-	(*Unsubscribe)(nil),        // 168: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),         // 169: parley.v1.ShowNotify
-	(*TryNotify)(nil),          // 170: parley.v1.TryNotify
-	(*NotifyState)(nil),        // 171: parley.v1.NotifyState
-	(*ConversationLevel)(nil),  // 172: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),      // 173: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),  // 174: parley.v1.PushServiceStatus
+	(PreviewKind)(0),           // 10: parley.v1.PreviewKind
+	(*MeetRequest)(nil),        // 11: parley.v1.MeetRequest
+	(*MeetReply)(nil),          // 12: parley.v1.MeetReply
+	(*PeerFrame)(nil),          // 13: parley.v1.PeerFrame
+	(*PageNote)(nil),           // 14: parley.v1.PageNote
+	(*PeerChallenge)(nil),      // 15: parley.v1.PeerChallenge
+	(*PeerHello)(nil),          // 16: parley.v1.PeerHello
+	(*Roster)(nil),             // 17: parley.v1.Roster
+	(*JoinRequest)(nil),        // 18: parley.v1.JoinRequest
+	(*JoinReply)(nil),          // 19: parley.v1.JoinReply
+	(*ChangeRequest)(nil),      // 20: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),       // 21: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),            // 22: parley.v1.PeerKey
+	(*PeerSeen)(nil),           // 23: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),        // 24: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),        // 25: parley.v1.PeerMessage
+	(*OperatorCommand)(nil),    // 26: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),    // 27: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),      // 28: parley.v1.SettingsReply
+	(*Setting)(nil),            // 29: parley.v1.Setting
+	(*AccountsRequest)(nil),    // 30: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),      // 31: parley.v1.AccountsReply
+	(*Account)(nil),            // 32: parley.v1.Account
+	(*Missing)(nil),            // 33: parley.v1.Missing
+	(*Entries)(nil),            // 34: parley.v1.Entries
+	(*Digests)(nil),            // 35: parley.v1.Digests
+	(*VoterDigest)(nil),        // 36: parley.v1.VoterDigest
+	(*Refill)(nil),             // 37: parley.v1.Refill
+	(*RaftMessage)(nil),        // 38: parley.v1.RaftMessage
+	(*RaftMark)(nil),           // 39: parley.v1.RaftMark
+	(*Presence)(nil),           // 40: parley.v1.Presence
+	(*HeardItem)(nil),          // 41: parley.v1.HeardItem
+	(*Mark)(nil),               // 42: parley.v1.Mark
+	(*Chunk)(nil),              // 43: parley.v1.Chunk
+	(*ChunkAck)(nil),           // 44: parley.v1.ChunkAck
+	(*ClientFrame)(nil),        // 45: parley.v1.ClientFrame
+	(*ClientHello)(nil),        // 46: parley.v1.ClientHello
+	(*Call)(nil),               // 47: parley.v1.Call
+	(*Signup)(nil),             // 48: parley.v1.Signup
+	(*Login)(nil),              // 49: parley.v1.Login
+	(*Logout)(nil),             // 50: parley.v1.Logout
+	(*Passwd)(nil),             // 51: parley.v1.Passwd
+	(*DeleteAccount)(nil),      // 52: parley.v1.DeleteAccount
+	(*Send)(nil),               // 53: parley.v1.Send
+	(*Void)(nil),               // 54: parley.v1.Void
+	(*List)(nil),               // 55: parley.v1.List
+	(*History)(nil),            // 56: parley.v1.History
+	(*Whoami)(nil),             // 57: parley.v1.Whoami
+	(*Set)(nil),                // 58: parley.v1.Set
+	(*Search)(nil),             // 59: parley.v1.Search
+	(*Found)(nil),              // 60: parley.v1.Found
+	(*Hit)(nil),                // 61: parley.v1.Hit
+	(*Block)(nil),              // 62: parley.v1.Block
+	(*Unblock)(nil),            // 63: parley.v1.Unblock
+	(*ListBlocked)(nil),        // 64: parley.v1.ListBlocked
+	(*CreateInvite)(nil),       // 65: parley.v1.CreateInvite
+	(*SetRole)(nil),            // 66: parley.v1.SetRole
+	(*Suspend)(nil),            // 67: parley.v1.Suspend
+	(*Resume)(nil),             // 68: parley.v1.Resume
+	(*ResetPassword)(nil),      // 69: parley.v1.ResetPassword
+	(*CleanRooms)(nil),         // 70: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),         // 71: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),       // 72: parley.v1.RevokeInvite
+	(*ListInvites)(nil),        // 73: parley.v1.ListInvites
+	(*InviteList)(nil),         // 74: parley.v1.InviteList
+	(*OpenInvite)(nil),         // 75: parley.v1.OpenInvite
+	(*ListDevices)(nil),        // 76: parley.v1.ListDevices
+	(*DeviceList)(nil),         // 77: parley.v1.DeviceList
+	(*Device)(nil),             // 78: parley.v1.Device
+	(*EndDevices)(nil),         // 79: parley.v1.EndDevices
+	(*CreateReset)(nil),        // 80: parley.v1.CreateReset
+	(*UseReset)(nil),           // 81: parley.v1.UseReset
+	(*ListAllRooms)(nil),       // 82: parley.v1.ListAllRooms
+	(*RoomList)(nil),           // 83: parley.v1.RoomList
+	(*RoomOverview)(nil),       // 84: parley.v1.RoomOverview
+	(*Where)(nil),              // 85: parley.v1.Where
+	(*ChangeRoom)(nil),         // 86: parley.v1.ChangeRoom
+	(*Edit)(nil),               // 87: parley.v1.Edit
+	(*Unsend)(nil),             // 88: parley.v1.Unsend
+	(*MarkRead)(nil),           // 89: parley.v1.MarkRead
+	(*ListConversations)(nil),  // 90: parley.v1.ListConversations
+	(*ListRooms)(nil),          // 91: parley.v1.ListRooms
+	(*ListMembers)(nil),        // 92: parley.v1.ListMembers
+	(*Summary)(nil),            // 93: parley.v1.Summary
+	(*RoomMember)(nil),         // 94: parley.v1.RoomMember
+	(*Listing)(nil),            // 95: parley.v1.Listing
+	(*React)(nil),              // 96: parley.v1.React
+	(*Pin)(nil),                // 97: parley.v1.Pin
+	(*Follow)(nil),             // 98: parley.v1.Follow
+	(*MarkThread)(nil),         // 99: parley.v1.MarkThread
+	(*SetProfile)(nil),         // 100: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),      // 101: parley.v1.ConfigureRoom
+	(*ListMessages)(nil),       // 102: parley.v1.ListMessages
+	(*ListPeople)(nil),         // 103: parley.v1.ListPeople
+	(*People)(nil),             // 104: parley.v1.People
+	(*Person)(nil),             // 105: parley.v1.Person
+	(*Typing)(nil),             // 106: parley.v1.Typing
+	(*Typist)(nil),             // 107: parley.v1.Typist
+	(*Activity)(nil),           // 108: parley.v1.Activity
+	(*Reaction)(nil),           // 109: parley.v1.Reaction
+	(*ActivityChange)(nil),     // 110: parley.v1.ActivityChange
+	(*Attach)(nil),             // 111: parley.v1.Attach
+	(*Ack)(nil),                // 112: parley.v1.Ack
+	(*Detach)(nil),             // 113: parley.v1.Detach
+	(*ServerFrame)(nil),        // 114: parley.v1.ServerFrame
+	(*ServerHello)(nil),        // 115: parley.v1.ServerHello
+	(*Ancestor)(nil),           // 116: parley.v1.Ancestor
+	(*Member)(nil),             // 117: parley.v1.Member
+	(*Policy)(nil),             // 118: parley.v1.Policy
+	(*Reply)(nil),              // 119: parley.v1.Reply
+	(*Result)(nil),             // 120: parley.v1.Result
+	(*Page)(nil),               // 121: parley.v1.Page
+	(*Thread)(nil),             // 122: parley.v1.Thread
+	(*Identity)(nil),           // 123: parley.v1.Identity
+	(*Message)(nil),            // 124: parley.v1.Message
+	(*Event)(nil),              // 125: parley.v1.Event
+	(*Attached)(nil),           // 126: parley.v1.Attached
+	(*Push)(nil),               // 127: parley.v1.Push
+	(*Closing)(nil),            // 128: parley.v1.Closing
+	(*StatusRequest)(nil),      // 129: parley.v1.StatusRequest
+	(*StatusReply)(nil),        // 130: parley.v1.StatusReply
+	(*DomainStatus)(nil),       // 131: parley.v1.DomainStatus
+	(*DNSRecord)(nil),          // 132: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),  // 133: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),     // 134: parley.v1.RollbackReport
+	(*MemberStatus)(nil),       // 135: parley.v1.MemberStatus
+	(*BackupStatus)(nil),       // 136: parley.v1.BackupStatus
+	(*BackupRequest)(nil),      // 137: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),     // 138: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),       // 139: parley.v1.UpgradeReply
+	(*BackupPart)(nil),         // 140: parley.v1.BackupPart
+	(*BackupHead)(nil),         // 141: parley.v1.BackupHead
+	(*File)(nil),               // 142: parley.v1.File
+	(*DropFile)(nil),           // 143: parley.v1.DropFile
+	(*SetPhoto)(nil),           // 144: parley.v1.SetPhoto
+	(*UploadHead)(nil),         // 145: parley.v1.UploadHead
+	(*UploadPart)(nil),         // 146: parley.v1.UploadPart
+	(*UploadReply)(nil),        // 147: parley.v1.UploadReply
+	(*DownloadRequest)(nil),    // 148: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),       // 149: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),   // 150: parley.v1.FetchFileRequest
+	(*FilePart)(nil),           // 151: parley.v1.FilePart
+	(*FileReport)(nil),         // 152: parley.v1.FileReport
+	(*FileCount)(nil),          // 153: parley.v1.FileCount
+	(*FileStatus)(nil),         // 154: parley.v1.FileStatus
+	(*FileSurvey)(nil),         // 155: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),       // 156: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil), // 157: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),  // 158: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),        // 159: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),   // 160: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),     // 161: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),     // 162: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),       // 163: parley.v1.OutsideReply
+	(*NotifySettings)(nil),     // 164: parley.v1.NotifySettings
+	(*SetNotify)(nil),          // 165: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),     // 166: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),         // 167: parley.v1.AskPushKey
+	(*Subscribe)(nil),          // 168: parley.v1.Subscribe
+	(*Unsubscribe)(nil),        // 169: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),         // 170: parley.v1.ShowNotify
+	(*TryNotify)(nil),          // 171: parley.v1.TryNotify
+	(*NotifyState)(nil),        // 172: parley.v1.NotifyState
+	(*ConversationLevel)(nil),  // 173: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),      // 174: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),  // 175: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),      // 176: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),      // 177: parley.v1.ReportMessage
+	(*DismissReport)(nil),      // 178: parley.v1.DismissReport
+	(*DeleteRoom)(nil),         // 179: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),       // 180: parley.v1.EraseAccount
+	(*EraseUser)(nil),          // 181: parley.v1.EraseUser
+	(*SetRetention)(nil),       // 182: parley.v1.SetRetention
+	(*ListErased)(nil),         // 183: parley.v1.ListErased
+	(*ErasedList)(nil),         // 184: parley.v1.ErasedList
+	(*ErasedSpan)(nil),         // 185: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),     // 186: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),     // 187: parley.v1.ErasurePreview
+	(*ListReports)(nil),        // 188: parley.v1.ListReports
+	(*ReportList)(nil),         // 189: parley.v1.ReportList
+	(*Report)(nil),             // 190: parley.v1.Report
+	(*ListActions)(nil),        // 191: parley.v1.ListActions
+	(*ActionList)(nil),         // 192: parley.v1.ActionList
+	(*Action)(nil),             // 193: parley.v1.Action
+	(*ErasureStatus)(nil),      // 194: parley.v1.ErasureStatus
 }
 var file_parley_proto_depIdxs = []int32{
-	14,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	15,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	23,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	24,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	13,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	22,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	21,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	16,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	16,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	15,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	16,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	24,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	25,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	14,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	23,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	22,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	17,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	17,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
 	5,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	22,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	21,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	16,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	37,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	39,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	42,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	43,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	34,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	36,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	32,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	33,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	25,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	19,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	20,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	106, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	151, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	28,  // 26: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	31,  // 27: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	35,  // 28: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	23,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	22,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	17,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	38,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	40,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	43,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	44,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	35,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	37,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	33,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	34,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	26,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	20,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	21,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	107, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	152, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	29,  // 26: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	32,  // 27: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	36,  // 28: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 29: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	40,  // 30: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	41,  // 31: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	38,  // 32: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	38,  // 33: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	45,  // 34: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	46,  // 35: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	110, // 36: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	111, // 37: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	112, // 38: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	47,  // 39: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	48,  // 40: parley.v1.Call.login:type_name -> parley.v1.Login
-	49,  // 41: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	50,  // 42: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	51,  // 43: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	52,  // 44: parley.v1.Call.send:type_name -> parley.v1.Send
-	53,  // 45: parley.v1.Call.void:type_name -> parley.v1.Void
-	61,  // 46: parley.v1.Call.block:type_name -> parley.v1.Block
-	62,  // 47: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	64,  // 48: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	65,  // 49: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	66,  // 50: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	67,  // 51: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	68,  // 52: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	85,  // 53: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	86,  // 54: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	87,  // 55: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	88,  // 56: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	89,  // 57: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	90,  // 58: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	91,  // 59: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	69,  // 60: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	70,  // 61: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	54,  // 62: parley.v1.Call.list:type_name -> parley.v1.List
-	55,  // 63: parley.v1.Call.history:type_name -> parley.v1.History
-	56,  // 64: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	63,  // 65: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	57,  // 66: parley.v1.Call.set:type_name -> parley.v1.Set
-	58,  // 67: parley.v1.Call.search:type_name -> parley.v1.Search
-	71,  // 68: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	72,  // 69: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	75,  // 70: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	78,  // 71: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	79,  // 72: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	80,  // 73: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	29,  // 74: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	81,  // 75: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	26,  // 76: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	95,  // 77: parley.v1.Call.react:type_name -> parley.v1.React
-	96,  // 78: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	97,  // 79: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	98,  // 80: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	99,  // 81: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	100, // 82: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	101, // 83: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	102, // 84: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	105, // 85: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	142, // 86: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	143, // 87: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	164, // 88: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	165, // 89: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	166, // 90: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	167, // 91: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	168, // 92: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	169, // 93: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	170, // 94: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	1,   // 95: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	60,  // 96: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	123, // 97: parley.v1.Hit.message:type_name -> parley.v1.Message
-	74,  // 98: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	77,  // 99: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	83,  // 100: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	2,   // 101: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	84,  // 102: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	84,  // 103: parley.v1.Edit.in:type_name -> parley.v1.Where
-	84,  // 104: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	84,  // 105: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	84,  // 106: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	84,  // 107: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	92,  // 108: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	93,  // 109: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	84,  // 110: parley.v1.React.in:type_name -> parley.v1.Where
-	84,  // 111: parley.v1.Pin.in:type_name -> parley.v1.Where
-	84,  // 112: parley.v1.Follow.in:type_name -> parley.v1.Where
-	84,  // 113: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	3,   // 114: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	84,  // 115: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	4,   // 116: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	84,  // 117: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	104, // 118: parley.v1.People.list:type_name -> parley.v1.Person
-	84,  // 119: parley.v1.Typing.in:type_name -> parley.v1.Where
-	108, // 120: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	107, // 121: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	41,  // 122: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	114, // 123: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	125, // 124: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	126, // 125: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	118, // 126: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	127, // 127: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	116, // 128: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	117, // 129: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	115, // 130: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	5,   // 131: parley.v1.Reply.class:type_name -> parley.v1.Class
-	119, // 132: parley.v1.Reply.result:type_name -> parley.v1.Result
-	120, // 133: parley.v1.Reply.page:type_name -> parley.v1.Page
-	121, // 134: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	122, // 135: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	59,  // 136: parley.v1.Reply.found:type_name -> parley.v1.Found
-	94,  // 137: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	73,  // 138: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	76,  // 139: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	30,  // 140: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	82,  // 141: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	27,  // 142: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	103, // 143: parley.v1.Reply.people:type_name -> parley.v1.People
-	171, // 144: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	123, // 145: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	1,   // 146: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	107, // 147: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	141, // 148: parley.v1.Message.files:type_name -> parley.v1.File
-	6,   // 149: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	124, // 150: parley.v1.Push.event:type_name -> parley.v1.Event
-	123, // 151: parley.v1.Push.message:type_name -> parley.v1.Message
-	92,  // 152: parley.v1.Push.read:type_name -> parley.v1.Summary
-	109, // 153: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	106, // 154: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	7,   // 155: parley.v1.Closing.why:type_name -> parley.v1.Why
-	8,   // 156: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	134, // 157: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	117, // 158: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	135, // 159: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	133, // 160: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	130, // 161: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	132, // 162: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	153, // 163: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	173, // 164: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	131, // 165: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	140, // 166: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	38,  // 167: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	144, // 168: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	118, // 169: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	141, // 170: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	118, // 171: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	141, // 172: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	152, // 173: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	152, // 174: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	152, // 175: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	152, // 176: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	152, // 177: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	152, // 178: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	152, // 179: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	155, // 180: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	141, // 181: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	163, // 182: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	84,  // 183: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	9,   // 184: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	163, // 185: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	172, // 186: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	9,   // 187: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	174, // 188: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	12,  // 189: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	17,  // 190: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	149, // 191: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	10,  // 192: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	44,  // 193: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	128, // 194: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	145, // 195: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	147, // 196: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	136, // 197: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	26,  // 198: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	29,  // 199: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	72,  // 200: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	75,  // 201: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	81,  // 202: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	137, // 203: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	25,  // 204: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	19,  // 205: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	156, // 206: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	157, // 207: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	159, // 208: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	161, // 209: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	12,  // 210: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	18,  // 211: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	150, // 212: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	11,  // 213: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	113, // 214: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	129, // 215: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	146, // 216: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	148, // 217: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	139, // 218: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	27,  // 219: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	30,  // 220: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	73,  // 221: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	118, // 222: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	82,  // 223: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	138, // 224: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	118, // 225: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	16,  // 226: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	154, // 227: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	158, // 228: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	160, // 229: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	162, // 230: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	210, // [210:231] is the sub-list for method output_type
-	189, // [189:210] is the sub-list for method input_type
-	189, // [189:189] is the sub-list for extension type_name
-	189, // [189:189] is the sub-list for extension extendee
-	0,   // [0:189] is the sub-list for field type_name
+	41,  // 30: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	42,  // 31: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	39,  // 32: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	39,  // 33: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	46,  // 34: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	47,  // 35: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	111, // 36: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	112, // 37: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	113, // 38: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	48,  // 39: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	49,  // 40: parley.v1.Call.login:type_name -> parley.v1.Login
+	50,  // 41: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	51,  // 42: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	52,  // 43: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	53,  // 44: parley.v1.Call.send:type_name -> parley.v1.Send
+	54,  // 45: parley.v1.Call.void:type_name -> parley.v1.Void
+	62,  // 46: parley.v1.Call.block:type_name -> parley.v1.Block
+	63,  // 47: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	65,  // 48: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	66,  // 49: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	67,  // 50: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	68,  // 51: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	69,  // 52: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	86,  // 53: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	87,  // 54: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	88,  // 55: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	89,  // 56: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	90,  // 57: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	91,  // 58: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	92,  // 59: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	70,  // 60: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	71,  // 61: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	55,  // 62: parley.v1.Call.list:type_name -> parley.v1.List
+	56,  // 63: parley.v1.Call.history:type_name -> parley.v1.History
+	57,  // 64: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	64,  // 65: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	58,  // 66: parley.v1.Call.set:type_name -> parley.v1.Set
+	59,  // 67: parley.v1.Call.search:type_name -> parley.v1.Search
+	72,  // 68: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	73,  // 69: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	76,  // 70: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	79,  // 71: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	80,  // 72: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	81,  // 73: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	30,  // 74: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	82,  // 75: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	27,  // 76: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	96,  // 77: parley.v1.Call.react:type_name -> parley.v1.React
+	97,  // 78: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	98,  // 79: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	99,  // 80: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	100, // 81: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	101, // 82: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	102, // 83: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	103, // 84: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	106, // 85: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	143, // 86: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	144, // 87: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	165, // 88: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	166, // 89: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	167, // 90: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	168, // 91: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	169, // 92: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	170, // 93: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	171, // 94: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	176, // 95: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	177, // 96: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	178, // 97: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	179, // 98: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	181, // 99: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	182, // 100: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	183, // 101: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	186, // 102: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	188, // 103: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	191, // 104: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	180, // 105: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	1,   // 106: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	61,  // 107: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	124, // 108: parley.v1.Hit.message:type_name -> parley.v1.Message
+	75,  // 109: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	78,  // 110: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	84,  // 111: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	2,   // 112: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	85,  // 113: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	85,  // 114: parley.v1.Edit.in:type_name -> parley.v1.Where
+	85,  // 115: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	85,  // 116: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	85,  // 117: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	85,  // 118: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	93,  // 119: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	94,  // 120: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	85,  // 121: parley.v1.React.in:type_name -> parley.v1.Where
+	85,  // 122: parley.v1.Pin.in:type_name -> parley.v1.Where
+	85,  // 123: parley.v1.Follow.in:type_name -> parley.v1.Where
+	85,  // 124: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	3,   // 125: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	85,  // 126: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	4,   // 127: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	85,  // 128: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	105, // 129: parley.v1.People.list:type_name -> parley.v1.Person
+	85,  // 130: parley.v1.Typing.in:type_name -> parley.v1.Where
+	109, // 131: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	108, // 132: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	42,  // 133: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	115, // 134: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	126, // 135: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	127, // 136: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	119, // 137: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	128, // 138: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	117, // 139: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	118, // 140: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	116, // 141: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	5,   // 142: parley.v1.Reply.class:type_name -> parley.v1.Class
+	120, // 143: parley.v1.Reply.result:type_name -> parley.v1.Result
+	121, // 144: parley.v1.Reply.page:type_name -> parley.v1.Page
+	122, // 145: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	123, // 146: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	60,  // 147: parley.v1.Reply.found:type_name -> parley.v1.Found
+	95,  // 148: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	74,  // 149: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	77,  // 150: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	31,  // 151: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	83,  // 152: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	28,  // 153: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	104, // 154: parley.v1.Reply.people:type_name -> parley.v1.People
+	172, // 155: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	184, // 156: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	187, // 157: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	189, // 158: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	192, // 159: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	124, // 160: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	1,   // 161: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	108, // 162: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	142, // 163: parley.v1.Message.files:type_name -> parley.v1.File
+	6,   // 164: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	125, // 165: parley.v1.Push.event:type_name -> parley.v1.Event
+	124, // 166: parley.v1.Push.message:type_name -> parley.v1.Message
+	93,  // 167: parley.v1.Push.read:type_name -> parley.v1.Summary
+	110, // 168: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	107, // 169: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	7,   // 170: parley.v1.Closing.why:type_name -> parley.v1.Why
+	8,   // 171: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	135, // 172: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	118, // 173: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	136, // 174: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	134, // 175: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	131, // 176: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	133, // 177: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	154, // 178: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	174, // 179: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	194, // 180: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	132, // 181: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	141, // 182: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	39,  // 183: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	145, // 184: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	119, // 185: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	142, // 186: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	119, // 187: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	142, // 188: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	153, // 189: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	153, // 190: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	153, // 191: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	153, // 192: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	153, // 193: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	153, // 194: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	153, // 195: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	156, // 196: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	142, // 197: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	164, // 198: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	85,  // 199: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	9,   // 200: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	164, // 201: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	173, // 202: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	9,   // 203: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	175, // 204: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	85,  // 205: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	85,  // 206: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	85,  // 207: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	185, // 208: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	10,  // 209: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	153, // 210: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	190, // 211: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	61,  // 212: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	193, // 213: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	13,  // 214: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	18,  // 215: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	150, // 216: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	11,  // 217: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	45,  // 218: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	129, // 219: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	146, // 220: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	148, // 221: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	137, // 222: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	27,  // 223: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	30,  // 224: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	73,  // 225: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	76,  // 226: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	82,  // 227: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	138, // 228: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	26,  // 229: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	20,  // 230: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	157, // 231: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	158, // 232: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	160, // 233: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	162, // 234: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	186, // 235: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	13,  // 236: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	19,  // 237: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	151, // 238: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	12,  // 239: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	114, // 240: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	130, // 241: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	147, // 242: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	149, // 243: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	140, // 244: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	28,  // 245: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	31,  // 246: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	74,  // 247: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	119, // 248: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	83,  // 249: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	139, // 250: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	119, // 251: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	17,  // 252: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	155, // 253: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	159, // 254: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	161, // 255: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	163, // 256: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	119, // 257: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	236, // [236:258] is the sub-list for method output_type
+	214, // [214:236] is the sub-list for method input_type
+	214, // [214:214] is the sub-list for extension type_name
+	214, // [214:214] is the sub-list for extension extendee
+	0,   // [0:214] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -15319,14 +16972,25 @@ func file_parley_proto_init() {
 		(*Call_Unsubscribe)(nil),
 		(*Call_ShowNotify)(nil),
 		(*Call_TryNotify)(nil),
+		(*Call_RemoveMessage)(nil),
+		(*Call_ReportMessage)(nil),
+		(*Call_DismissReport)(nil),
+		(*Call_DeleteRoom)(nil),
+		(*Call_EraseUser)(nil),
+		(*Call_SetRetention)(nil),
+		(*Call_ListErased)(nil),
+		(*Call_PreviewErasure)(nil),
+		(*Call_ListReports)(nil),
+		(*Call_ListActions)(nil),
+		(*Call_EraseAccount)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   165,
+			NumEnums:      11,
+			NumMessages:   184,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -640,6 +640,7 @@ const (
 	Admin_CheckFiles_FullMethodName  = "/parley.v1.Admin/CheckFiles"
 	Admin_TryBucket_FullMethodName   = "/parley.v1.Admin/TryBucket"
 	Admin_Outside_FullMethodName     = "/parley.v1.Admin/Outside"
+	Admin_Preview_FullMethodName     = "/parley.v1.Admin/Preview"
 )
 
 // AdminClient is the client API for Admin service.
@@ -671,6 +672,8 @@ type AdminClient interface {
 	TryBucket(ctx context.Context, in *TryBucketRequest, opts ...grpc.CallOption) (*TryBucketReply, error)
 	// Outside says what the cluster uses outside its servers, with all that was acknowledged before the call.
 	Outside(ctx context.Context, in *OutsideRequest, opts ...grpc.CallOption) (*OutsideReply, error)
+	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
+	Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error)
 }
 
 type adminClient struct {
@@ -829,6 +832,16 @@ func (c *adminClient) Outside(ctx context.Context, in *OutsideRequest, opts ...g
 	return out, nil
 }
 
+func (c *adminClient) Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Reply)
+	err := c.cc.Invoke(ctx, Admin_Preview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServer is the server API for Admin service.
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
@@ -858,6 +871,8 @@ type AdminServer interface {
 	TryBucket(context.Context, *TryBucketRequest) (*TryBucketReply, error)
 	// Outside says what the cluster uses outside its servers, with all that was acknowledged before the call.
 	Outside(context.Context, *OutsideRequest) (*OutsideReply, error)
+	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
+	Preview(context.Context, *PreviewErasure) (*Reply, error)
 	mustEmbedUnimplementedAdminServer()
 }
 
@@ -906,6 +921,9 @@ func (UnimplementedAdminServer) TryBucket(context.Context, *TryBucketRequest) (*
 }
 func (UnimplementedAdminServer) Outside(context.Context, *OutsideRequest) (*OutsideReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Outside not implemented")
+}
+func (UnimplementedAdminServer) Preview(context.Context, *PreviewErasure) (*Reply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
 }
 func (UnimplementedAdminServer) mustEmbedUnimplementedAdminServer() {}
 func (UnimplementedAdminServer) testEmbeddedByValue()               {}
@@ -1148,6 +1166,24 @@ func _Admin_Outside_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_Preview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewErasure)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).Preview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_Preview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).Preview(ctx, req.(*PreviewErasure))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Admin_ServiceDesc is the grpc.ServiceDesc for Admin service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1198,6 +1234,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Outside",
 			Handler:    _Admin_Outside_Handler,
+		},
+		{
+			MethodName: "Preview",
+			Handler:    _Admin_Preview_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -130,6 +130,14 @@ func (r *reader) reply() *Reply {
 			m.People = once(&in, m.People, &People{})
 		case 250<<3 | block:
 			m.Notify = once(&in, m.Notify, &NotifyState{})
+		case 270<<3 | block:
+			m.Erased = once(&in, m.Erased, &ErasedList{})
+		case 271<<3 | block:
+			m.Preview = once(&in, m.Preview, &ErasurePreview{})
+		case 272<<3 | block:
+			m.Reports = once(&in, m.Reports, &ReportList{})
+		case 273<<3 | block:
+			m.Actions = once(&in, m.Actions, &ActionList{})
 		default:
 			in.odd = true
 		}
@@ -228,6 +236,8 @@ func (r *reader) push() *Push {
 			m.Typist = once(&in, m.Typist, &Typist{})
 		case 250<<3 | number:
 			m.NotifyChanged = in.bool()
+		case 270<<3 | number:
+			m.Erased = in.bool()
 		default:
 			in.odd = true
 		}
@@ -297,6 +307,10 @@ func (r *reader) message(m *Message) {
 			m.Activity = once(&in, m.Activity, &Activity{})
 		case 15<<3 | block:
 			m.Files = append(m.Files, once(&in, nil, &File{}))
+		case 270<<3 | block:
+			m.RemovedBy = in.text()
+		case 271<<3 | number:
+			m.AuthorErased = in.bool()
 		default:
 			in.odd = true
 		}

@@ -25,7 +25,7 @@ func encodeSummary(s *chat.Summary) *Summary {
 		Id: uint64(s.ID), Name: s.Name, Partner: uint64(s.Partner), First: s.First, Last: s.Last, LastIndex: s.LastIndex,
 		Member: s.Member, Owner: s.Owner, Read: s.Read, Unread: s.Unread, Mentions: s.Mentions,
 		Topic: s.Topic, Members: uint32(s.Members), Private: s.Private, Archived: s.Archived,
-		UnreadReplies: s.UnreadReplies, Group: s.Group, SharedHistory: s.SharedHistory,
+		UnreadReplies: s.UnreadReplies, Group: s.Group, SharedHistory: s.SharedHistory, Erased: s.Erased, RetentionSec: s.RetentionSec,
 	}
 }
 
@@ -36,6 +36,7 @@ func decodeSummary(w *Summary) (chat.Summary, error) {
 		Member: w.GetMember(), Owner: w.GetOwner(), Read: w.GetRead(), Unread: w.GetUnread(), Mentions: w.GetMentions(),
 		Topic: w.GetTopic(), Members: limit(w.GetMembers()), Private: w.GetPrivate(), Archived: w.GetArchived(),
 		UnreadReplies: w.GetUnreadReplies(), Group: w.GetGroup(), SharedHistory: w.GetSharedHistory(),
+		Erased: w.GetErased(), RetentionSec: w.GetRetentionSec(),
 	}, errors.Join(text("conversation", w.GetName()), text("topic", w.GetTopic()))
 }
 

@@ -19,23 +19,21 @@ func searchLevel(query any) uint8 {
 func encodeFound(f *replica.Found) *Found {
 	w := &Found{Next: f.Next, Indexed: uint64(f.Indexed)}
 	for i := range f.Hits {
-		h := &f.Hits[i]
-		w.Hits = append(w.Hits, &Hit{Message: encodeMessage(&h.Message), In: h.In, Author: h.Author})
+		w.Hits = append(w.Hits, encodeHit(&f.Hits[i]))
 	}
 	return w
 }
 
 func decodeFound(w *Found) (*replica.Found, error) {
-	if err := atMost("hits", len(w.GetHits()), MaxPage); err != nil {
-		return nil, err
-	}
-	f := &replica.Found{Next: w.GetNext(), Indexed: raft.Index(w.GetIndexed())}
-	for _, h := range w.GetHits() {
-		m, err := decodeMessage(h.GetMessage())
-		if err := errors.Join(err, text("conversation", h.GetIn()), text("author", h.GetAuthor())); err != nil {
-			return nil, err
-		}
-		f.Hits = append(f.Hits, replica.Hit{Message: m, In: h.GetIn(), Author: h.GetAuthor()})
-	}
-	return f, nil
+	hits, err := decodeEach("hits", w.GetHits(), decodeHit)
+	return &replica.Found{Hits: hits, Next: w.GetNext(), Indexed: raft.Index(w.GetIndexed())}, err
+}
+
+func encodeHit(h *replica.Hit) *Hit {
+	return &Hit{Message: encodeMessage(&h.Message), In: h.In, Author: h.Author}
+}
+
+func decodeHit(w *Hit) (replica.Hit, error) {
+	m, err := decodeMessage(w.GetMessage())
+	return replica.Hit{Message: m, In: w.GetIn(), Author: w.GetAuthor()}, errors.Join(err, text("conversation", w.GetIn()), text("author", w.GetAuthor()))
 }

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -36,6 +35,8 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Devices, w.Accounts = encodeDevices(r.Devices), EncodeAccounts(r.Accounts)
 	w.Rooms, w.Settings = EncodeRooms(r.Rooms), EncodeSettings(r.Settings)
 	w.People, w.Notify = encodePeople(r.People), encodeNotifyState(r.Notify)
+	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
+	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}
@@ -216,10 +217,23 @@ func decodeIdentity(w *Identity) (*chat.Identity, error) {
 func encodeMessage(m *chat.Message) *Message {
 	return &Message{
 		Index: m.Index, Conversation: uint64(m.Conversation), Seq: m.Seq, Author: uint64(m.Author),
-		Time: m.Time, Date: m.Date, Body: []byte(cmp.Or(m.Body, "[taken back]")), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
+		Time: m.Time, Date: m.Date, Body: []byte(shownBody(m)), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
 		Notice: m.Notice, Edited: m.Edited, Unsent: m.Unsent(), Placement: Placement(m.Placement), Activity: encodeActivity(m.Activity),
-		Files: encodeAttachments(m.Files),
+		Files: encodeAttachments(m.Files), RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased,
 	}
+}
+
+// shownBody is what a client shows that does not know Message.unsent.
+func shownBody(m *chat.Message) string {
+	switch {
+	case m.Body != "":
+		return m.Body
+	case m.RemovedBy != "":
+		return "[removed by " + m.RemovedBy + "]"
+	case m.AuthorErased:
+		return "[erased]"
+	}
+	return "[taken back]"
 }
 
 func decodeMessage(w *Message) (chat.Message, error) {
@@ -227,6 +241,7 @@ func decodeMessage(w *Message) (chat.Message, error) {
 		Index: w.GetIndex(), Conversation: chat.ConversationID(w.GetConversation()), Seq: w.GetSeq(),
 		Author: chat.UID(w.GetAuthor()), Time: w.GetTime(), Date: w.GetDate(), Body: string(w.GetBody()),
 		ReplyTo: w.GetReplyTo(), Notice: w.GetNotice(), Edited: w.GetEdited(), Placement: chat.Placement(enumByte(w.GetPlacement())),
+		RemovedBy: w.GetRemovedBy(), AuthorErased: w.GetAuthorErased(),
 	}
 	if w.GetUnsent() {
 		m.Body = ""
@@ -234,7 +249,7 @@ func decodeMessage(w *Message) (chat.Message, error) {
 	var err, bad error
 	m.Activity, err = decodeActivity(w.GetActivity())
 	m.Files, bad = decodeAttachments(w.GetFiles())
-	return m, errors.Join(err, bad, fill("message chain", m.Chain[:], w.GetChain()))
+	return m, errors.Join(err, bad, text("who removed it", m.RemovedBy), fill("message chain", m.Chain[:], w.GetChain()))
 }
 
 // EncodeAttached makes the grant of a feed ready to be sent.
@@ -289,7 +304,7 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 // DecodePush reads an event of a feed. With ErrUnknown it gives only its place: an event of kind 0, whose number is 0 too if the
 // push is no event.
 func DecodePush(w *Push) (replica.Push, error) {
-	if w.GetRead() != nil || w.GetActivity() != nil || w.GetTypist() != nil || w.GetNotifyChanged() {
+	if w.GetRead() != nil || w.GetActivity() != nil || w.GetTypist() != nil || w.GetNotifyChanged() || w.GetErased() {
 		return decodeLivePush(w)
 	}
 	e := w.GetEvent()

@@ -119,6 +119,18 @@ func (w *writer) reply(m *Reply) {
 	if m.Notify != nil {
 		w.rare(250, m.Notify)
 	}
+	if m.Erased != nil {
+		w.rare(270, m.Erased)
+	}
+	if m.Preview != nil {
+		w.rare(271, m.Preview)
+	}
+	if m.Reports != nil {
+		w.rare(272, m.Reports)
+	}
+	if m.Actions != nil {
+		w.rare(273, m.Actions)
+	}
 	w.close(at)
 }
 
@@ -176,6 +188,7 @@ func (w *writer) push(m *Push) {
 		w.rare(211, m.Typist)
 	}
 	w.bool(250, m.NotifyChanged)
+	w.bool(270, m.Erased)
 	w.close(at)
 }
 
@@ -213,6 +226,8 @@ func (w *writer) message(m *Message) {
 	for _, f := range m.Files {
 		w.rare(15, f)
 	}
+	w.text(270, m.RemovedBy)
+	w.bool(271, m.AuthorErased)
 	w.close(at)
 }
 
