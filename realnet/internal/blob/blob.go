@@ -53,7 +53,7 @@ type Store struct {
 	sums   sumCache
 
 	mu       sync.Mutex                // held while the name of a copy changes, and for what follows
-	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds
+	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds, or have failed
 }
 
 // Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to another disk.
@@ -108,8 +108,9 @@ type Copy struct {
 // List finds all copies, without reading them. It skips what has another name. After an error it gives those that it could find.
 func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), false) }
 
-// Recover is List for the process that changes the directory, once after its start. It removes the drafts of earlier processes.
-// It also makes the names durable that it finds: a process may have been killed between a rename and its sync.
+// Recover is List for the process that changes the directory, once after its start. It removes the drafts of earlier processes,
+// and previews without a copy. It also makes the names durable that it finds: a process may have been killed between a rename and
+// its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 	drafts, _ := os.ReadDir(filepath.Join(s.dir, tempName)) // what cannot be removed only takes room
 	for _, e := range drafts {
@@ -117,6 +118,7 @@ func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 			_ = os.Remove(filepath.Join(s.dir, tempName, e.Name()))
 		}
 	}
+	s.removeAllStrayPreviews(ctx)
 	return s.list(ctx, true)
 }
 

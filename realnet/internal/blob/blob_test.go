@@ -223,3 +223,44 @@ func TestChecksumCacheIsBounded(t *testing.T) {
 		t.Fatalf("%d bytes for %d files", c.bytes, len(c.byKey))
 	}
 }
+
+// Previews go with a copy that has vanished, whether a check or the next start finds that. Nobody would remove them later.
+func TestPreviewsGoWithVanishedCopy(t *testing.T) {
+	for name, notice := range map[string]func(*Store, chat.FileKey){
+		"check": func(s *Store, key chat.FileKey) { _ = s.Check(t.Context(), key, 10) },
+		"start": func(s *Store, _ chat.FileKey) { _, _ = openStore(t, s.dir).Recover(t.Context()) },
+	} {
+		s := openStore(t, t.TempDir())
+		gone, _ := put(t, s, 1, 10)
+		stays, _ := put(t, s, 1+shards, 10)
+		if err := errors.Join(s.KeepPreview(gone, "small", nil), s.KeepPreview(stays, "small", nil), os.Remove(s.Path(gone))); err != nil {
+			t.Fatal(err)
+		}
+		notice(s, gone)
+		if left := filesIn(s.dir); !slices.Equal(left, []string{stays.String(), stays.String() + ".small"}) {
+			t.Errorf("%s: left are %v", name, left)
+		}
+	}
+}
+
+// A removal that fails, at the copy, the damaged copy or a preview, says so and is tried again, also after a hold.
+func TestFailedRemovalIsTriedAgain(t *testing.T) {
+	for i := range 3 {
+		s := openStore(t, t.TempDir())
+		key, _ := someFile(1, 10)
+		stuck := []string{s.Path(key), s.Path(key) + damagedSuffix, s.previewPath(key, "small")}[i]
+		inside := filepath.Join(stuck, "inside") // a directory that is not empty cannot be removed
+		if err := os.MkdirAll(inside, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if s.Remove(key) == nil || s.RemoveHeldBack() {
+			t.Errorf("%s counts as removed", stuck)
+		}
+		if err := os.Remove(inside); err != nil {
+			t.Fatal(err)
+		}
+		if !s.RemoveHeldBack() || exists(stuck) {
+			t.Errorf("%s is not tried again", stuck)
+		}
+	}
+}

@@ -2,7 +2,9 @@ package blob
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -53,12 +55,36 @@ func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
 	return os.Rename(d.path, path)
 }
 
-func (s *Store) removePreviews(key chat.FileKey) {
+func (s *Store) removePreviews(key chat.FileKey) error {
 	dir, prefix := filepath.Split(s.previewPath(key, ""))
-	entries, _ := os.ReadDir(dir) // mostly there are none
+	entries, err := os.ReadDir(dir) // mostly there are none
+	err = ignoreMissing(err)
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), prefix) {
-			_ = os.Remove(filepath.Join(dir, e.Name()))
+			err = errors.Join(err, ignoreMissing(os.Remove(filepath.Join(dir, e.Name()))))
+		}
+	}
+	return err
+}
+
+// removeStrayPreviews removes the previews of a file that has no copy here. The replica asks only for the removal of copies that it
+// knows, so these would outlast their file. If this fails, the next start tries again.
+func (s *Store) removeStrayPreviews(key chat.FileKey) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !exists(s.Path(key)) {
+		_ = s.removePreviews(key)
+	}
+}
+
+// removeAllStrayPreviews does so for all files. A power cut can also bring back a preview that was removed.
+func (s *Store) removeAllStrayPreviews(ctx context.Context) {
+	for shard := uint64(0); shard < shards && ctx.Err() == nil; shard++ {
+		entries, _ := os.ReadDir(filepath.Join(s.dir, previewsName, shardName(shard)))
+		for _, e := range entries {
+			if key, ok := chat.ParseFileKey(strings.TrimSuffix(e.Name(), filepath.Ext(e.Name()))); ok {
+				s.removeStrayPreviews(key)
+			}
 		}
 	}
 }

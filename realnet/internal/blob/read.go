@@ -171,6 +171,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	before, _ := os.Stat(path)
 	err := s.Verify(ctx, key, size)
 	if errors.Is(err, fs.ErrNotExist) {
+		defer s.removeStrayPreviews(key)
 		return s.bringBack(ctx, key, size)
 	}
 	if !errors.Is(err, ErrDamaged) {

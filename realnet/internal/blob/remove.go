@@ -36,7 +36,7 @@ func (s *Store) Remove(key chat.FileKey) error {
 	return ignoreMissing(datadir.Sync(filepath.Dir(s.Path(key))))
 }
 
-// RemoveHeldBack does one removal that a hold has delayed, and reports whether it could.
+// RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could.
 func (s *Store) RemoveHeldBack() bool {
 	var key chat.FileKey
 	s.mu.Lock()
@@ -48,8 +48,8 @@ func (s *Store) RemoveHeldBack() bool {
 	if waiting == 0 {
 		return false
 	}
-	removed, _ := s.removeUnlessHeld(key) // a copy that stays is found at the next start, and removed then
-	return removed
+	tried, err := s.removeUnlessHeld(key)
+	return tried && err == nil
 }
 
 func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
@@ -67,10 +67,12 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 			return false, nil
 		}
 	}
-	delete(s.heldBack, key)
 	s.sums.forget(key)
-	s.removePreviews(key)
-	return true, errors.Join(ignoreMissing(os.Remove(s.Path(key))), ignoreMissing(os.Remove(s.Path(key)+damagedSuffix)))
+	err = errors.Join(s.removePreviews(key), ignoreMissing(os.Remove(s.Path(key))), ignoreMissing(os.Remove(s.Path(key)+damagedSuffix)))
+	if err == nil {
+		delete(s.heldBack, key)
+	}
+	return true, err
 }
 
 func ignoreMissing(err error) error {
