@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -17,7 +16,7 @@ const searchName = "search"
 func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 	return search.New(search.Config{
 		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()), Rows: s.store.Rows, Log: s.log,
-		Opened: s.giveToOwner,
+		Opened: s.giveToOwner, Off: s.cfg.NoSearch,
 		Spare: func() int64 { // the index goes well before messages are refused
 			if free, ok := s.space.free(); ok {
 				return free - 2*s.space.soft
@@ -28,13 +27,7 @@ func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 }
 
 // keepIndex ends with ctx.
-func (s *Server) keepIndex(ctx context.Context) {
-	if !s.cfg.NoSearch {
-		s.index.Run(ctx)
-	} else if err := os.RemoveAll(filepath.Join(s.cfg.Dir, searchName)); err != nil {
-		s.log.Warn("the search index could not be removed", "err", err)
-	}
-}
+func (s *Server) keepIndex(ctx context.Context) { s.index.Run(ctx) }
 
 func (l *loop) handOutMatches() {
 	for _, m := range l.out.Matches {

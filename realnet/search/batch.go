@@ -2,6 +2,7 @@ package search
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"parley/core/chat"
@@ -18,18 +19,29 @@ type document struct {
 	entry        uint64
 	conversation chat.ConversationID
 	seq          uint64
-	body         string   // empty: it was taken back
+	body         string   // its present text; empty: it has none
 	edited       bool     // the index may have an earlier text
 	author       chat.UID // an edit has neither this …
 	date         int64    // … nor this
 }
 
-// batch is what the entries behind some index, up to through, change in the index.
+// position is how far an index has followed the log. Edits have a number of their own, so that an index which lacks many
+// messages can forget a text without catching up first.
+type position struct {
+	messages raft.Index // it has the messages up to here …
+	edits    raft.Index // … and none with a text that was replaced up to here
+}
+
+// through is the last entry up to which nothing is missing.
+func (p position) through() raft.Index { return min(p.messages, p.edits) }
+
+// batch is what the entries behind some position change in the index.
 type batch struct {
-	documents []document // by entry; edits after their message
+	position             // that the index has afterwards
+	documents []document // by entry
 	audiences map[chat.ConversationID]chat.Audience
+	erased    *erasures // as of stored, or later
 	bytes     int
-	through   raft.Index
 	stored    raft.Index // how far the store is
 }
 
@@ -40,21 +52,26 @@ const (
 	perDocument = 128 // bytes beside its body
 )
 
-// readBatch reads what follows an index. Messages and edits are stored in log order for ever, so it makes no difference whether
-// they came in entries, in a snapshot or from a backup.
-func readBatch(rows Rows, after raft.Index) (*batch, error) {
-	b := &batch{through: after, audiences: map[chat.ConversationID]chat.Audience{}}
-	for more := true; more; more = b.through < b.stored && b.bytes < batchBytes {
+// readBatch reads what follows a position. Messages and edits are stored in log order until they are erased, so it makes no
+// difference whether they came in entries, in a snapshot or from a backup.
+func readBatch(rows Rows, after position, known *erasures) (b *batch, err error) {
+	b = &batch{position: after, audiences: map[chat.ConversationID]chat.Audience{}}
+	for more := true; more; more = b.through() < b.stored && b.bytes < batchBytes {
 		if err := b.readMore(rows); err != nil {
 			return nil, err
 		}
 	}
 	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) }) // FTS5 is slow out of order
+	if b.erased, err = known.refresh(rows); err != nil {
+		return nil, err
+	}
 	return b, b.readAudiences(rows)
 }
 
 func (b *batch) readMore(rows Rows) error {
-	view, err := rows(chat.ChangesAfter(uint64(b.through), rowsAtOnce))
+	ranges := []row.Range{chat.ChangesAfter(uint64(b.messages), rowsAtOnce)[0], chat.EditLogRange(uint64(b.edits)+1, math.MaxInt64)}
+	ranges[1].Limit = rowsAtOnce
+	view, err := rows(ranges)
 	if err != nil {
 		return err
 	}
@@ -66,46 +83,70 @@ func (b *batch) readMore(rows Rows) error {
 	if err != nil {
 		return err
 	}
-	through := uint64(view.Index)
-	if len(messages) == rowsAtOnce {
-		through = messages[rowsAtOnce-1].Index
-	}
-	if len(edits) == rowsAtOnce {
-		through = min(through, edits[rowsAtOnce-1].Index)
-	}
-	for _, m := range messages {
-		if m.Index <= through && !m.Notice {
-			b.add(document{entry: m.Index, conversation: m.Conversation, seq: m.Seq, body: m.Body, author: m.Author, date: m.Date})
+	var documents []document
+	for _, e := range edits {
+		if e.Message <= uint64(b.messages) { // a later message is read with its present text
+			documents = append(documents, document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
 		}
 	}
-	b.through, b.stored = raft.Index(through), view.Index
-	return b.readEdits(rows, slices.DeleteFunc(edits, func(e chat.Revision) bool { return e.Index > through }))
+	for _, m := range messages {
+		if !m.Notice {
+			documents = append(documents, document{entry: m.Index, conversation: m.Conversation, seq: m.Seq, body: m.Body, author: m.Author, date: m.Date})
+		}
+	}
+	b.position, b.stored = position{view.Index, view.Index}, view.Index
+	if len(messages) == rowsAtOnce {
+		b.messages = raft.Index(messages[rowsAtOnce-1].Index)
+	}
+	if len(edits) == rowsAtOnce {
+		b.edits = raft.Index(edits[rowsAtOnce-1].Index)
+	}
+	return b.addWithPresentTexts(rows, documents)
 }
 
-// readEdits adds the newest text of each message that was edited.
-func (b *batch) readEdits(rows Rows, edits []chat.Revision) error {
-	if len(edits) == 0 {
+// addWithPresentTexts adds documents, each with the text of its newest edit if it has one. The row of such a message holds
+// chat.ReplacedBody, or a first text that the sweep has yet to blank.
+func (b *batch) addWithPresentTexts(rows Rows, documents []document) error {
+	if len(documents) == 0 {
 		return nil
 	}
-	var ranges []row.Range
-	for _, e := range edits {
-		ranges = append(ranges, chat.EditRange(e.Conversation, e.Seq, e.Seq))
-	}
-	view, err := rows(ranges)
+	view, err := rows(editRanges(documents))
 	if err != nil {
 		return err
 	}
 	newest, err := decodeAll(slices.Concat(view.Sets...), chat.RevisionOf)
+	texts := map[uint64]string{}
 	for _, e := range newest {
-		b.add(document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, body: e.Body, edited: true})
+		texts[e.Message] = e.Body
+	}
+	for _, d := range documents {
+		if text, edited := texts[d.entry]; edited {
+			d.body = text
+		}
+		b.add(d)
 	}
 	return err
 }
 
+// editRanges asks for the edits of documents. Messages that follow each other in a conversation share a range.
+func editRanges(documents []document) (ranges []row.Range) {
+	last := map[chat.ConversationID]int{}
+	for _, d := range documents {
+		if i, ok := last[d.conversation]; ok && ranges[i].To+1 == int64(d.seq) {
+			ranges[i].To++
+		} else {
+			last[d.conversation], ranges = len(ranges), append(ranges, chat.EditRange(d.conversation, d.seq, d.seq))
+		}
+	}
+	return ranges
+}
+
 func (b *batch) add(d document) {
 	b.documents = append(b.documents, d)
-	b.bytes += perDocument + len(d.body)
+	b.bytes += d.bytes()
 }
+
+func (d *document) bytes() int { return perDocument + len(d.body) }
 
 // entryRange is the entries from one on, and below another.
 type entryRange struct{ from, before uint64 }

@@ -19,41 +19,48 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"parley/core/chat"
-	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/words"
 )
 
 const (
 	fileName = "index.db"
-	format   = "2/" + words.Version // of the schema and the terms; 0.2 has "1". A file of another one is built again
+	format   = "3/" + words.Version // of the schema and the terms; 0.2 has "1". A file of another one is built again
 )
 
 var errOtherFormat = errors.New("it is of another version")
 
-// A message's rowid is the index of its entry. No text is stored, only terms. The terms of who wrote a message and of who may
-// read it begin with an underscore, which no word does. A power cut may lose the last transactions; progress goes back with them.
+// The terms are in FTS5 tables, one for each part of the log (part.go). A message's rowid there, and its id in origin, is the index of
+// its entry. No text is stored, only terms. The terms of who wrote a message and of who may read it begin with an underscore, which no
+// word does. A power cut may lose the last transactions; the position, in progress and edits, goes back with them. Every version has
+// the same progress table, and so sees that a file is another's.
 //
 // Dates need not grow with the entries, because a clock may be put back. So day only narrows the entries that a search looks at,
 // and origin decides.
+//
+// Forgetting needs three pragmas. With auto_vacuum the file has no free pages. With secure_delete a page that is used again holds
+// nothing from before. With temp_store no term is written to a temporary file.
 const (
 	schema = `
-CREATE VIRTUAL TABLE IF NOT EXISTS message USING fts5(terms, content='', contentless_delete=1, tokenize="ascii tokenchars '_'");
-CREATE TABLE IF NOT EXISTS private(id INTEGER PRIMARY KEY, room INTEGER, seq INTEGER);
-CREATE TABLE IF NOT EXISTS origin(id INTEGER PRIMARY KEY, author INTEGER, date INTEGER);
+CREATE TABLE IF NOT EXISTS part(id INTEGER PRIMARY KEY, bytes INTEGER, stale INTEGER);
+CREATE TABLE IF NOT EXISTS origin(id INTEGER PRIMARY KEY, author INTEGER, date INTEGER, conversation INTEGER, seq INTEGER, private INTEGER);
 CREATE TABLE IF NOT EXISTS day(id INTEGER PRIMARY KEY, first INTEGER, last INTEGER);
-CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, through INTEGER);`
+CREATE TABLE IF NOT EXISTS edits(id INTEGER PRIMARY KEY, through INTEGER);
+CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, through INTEGER);
+INSERT OR IGNORE INTO edits VALUES (1, 0);`
 
-	pragmas = "_pragma=busy_timeout(1000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)" +
+	filePragmas = "PRAGMA auto_vacuum = full; PRAGMA journal_mode = wal;" // in this order, and before the first table
+
+	pragmas = "_pragma=busy_timeout(1000)&_pragma=synchronous(normal)&_pragma=secure_delete(1)&_pragma=temp_store(memory)" +
 		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)&_pragma=cache_size(-1024)"
 
 	// Materialized, so that all work is done in the first step, which a context can interrupt.
 	matchSQL = `
 WITH hit AS MATERIALIZED (
-	SELECT rowid AS id FROM message WHERE message MATCH ?1 AND rowid >= ?2 AND rowid < ?3
-	AND (?5 OR (SELECT date >= ?6 AND date < ?7 FROM origin WHERE origin.id = message.rowid))
+	SELECT rowid AS id FROM $part WHERE $part MATCH ?1 AND rowid >= ?2 AND rowid < ?3
+	AND (?5 OR (SELECT date >= ?6 AND date < ?7 FROM origin WHERE origin.id = $part.rowid))
 	ORDER BY rowid DESC LIMIT ?4)
-SELECT id, ifnull(room, 0), ifnull(seq, 0) FROM hit LEFT JOIN private USING (id) ORDER BY id DESC`
+SELECT id, iif(private, conversation, 0), seq FROM hit CROSS JOIN origin USING (id) ORDER BY id DESC`
 )
 
 const dayMs = 24 * 60 * 60 * 1000
@@ -71,13 +78,13 @@ func conversationTerm(id chat.ConversationID) string {
 // file is the database.
 type file struct{ *sql.DB }
 
-// openFile opens or makes the database in dir, and says up to which entry it knows the log.
-func openFile(dir, history string) (f file, through raft.Index, err error) {
+// openFile opens or makes the database in dir, and says how far it knows the log.
+func openFile(dir, history string) (f file, at position, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
-		return file{}, 0, err
+		return file{}, at, err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return file{}, 0, err
+		return file{}, at, err
 	}
 	name := url.URL{Scheme: "file", Path: filepath.Join(dir, fileName), RawQuery: pragmas}
 	// SQLite would make it readable for all. Its other files get the mode of this one.
@@ -85,13 +92,13 @@ func openFile(dir, history string) (f file, through raft.Index, err error) {
 		_ = made.Close()
 	}
 	if f.DB, err = sql.Open("sqlite", name.String()); err != nil {
-		return file{}, 0, err
+		return file{}, at, err
 	}
 	f.SetMaxIdleConns(Searchers + 1)
 	history = format + " " + history
 	var stored string
-	if _, err = f.Exec(schema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history); err == nil {
-		err = f.QueryRow("SELECT history, through FROM progress").Scan(&stored, &through)
+	if _, err = f.Exec(filePragmas+schema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history); err == nil {
+		err = f.QueryRow("SELECT history, progress.through, edits.through FROM progress, edits").Scan(&stored, &at.messages, &at.edits)
 	}
 	switch {
 	case err != nil:
@@ -101,63 +108,96 @@ func openFile(dir, history string) (f file, through raft.Index, err error) {
 		err = errors.New("it is of another cluster or epoch")
 	}
 	if err != nil {
-		return file{}, 0, errors.Join(fmt.Errorf("open the index: %w", err), f.Close())
+		return file{}, at, errors.Join(fmt.Errorf("open the index: %w", err), f.Close())
 	}
-	return f, through, nil
+	return f, at, nil
 }
 
-// write stores a batch in one transaction.
-func (f file) write(b *batch) error {
+// update is a transaction that writes. After an error its methods do nothing.
+type update struct {
+	tx       *sql.Tx
+	prepared map[string]*sql.Stmt
+	err      error
+}
+
+// update commits what change does, unless some of it fails.
+func (f file) update(change func(*update)) error {
 	tx, err := f.Begin()
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	prepared := map[string]*sql.Stmt{}
-	exec := func(query string, args ...any) { // does nothing after an error
-		if err == nil && prepared[query] == nil {
-			prepared[query], err = tx.Prepare(query)
-		}
-		if err == nil {
-			_, err = prepared[query].Exec(args...)
-		}
-	}
-	for _, d := range b.documents {
-		if d.edited {
-			exec("DELETE FROM message WHERE rowid = ?", d.entry)
-			if err == nil {
-				d.author, err = authorOf(tx, d.entry)
-			}
-		} else {
-			exec("INSERT OR IGNORE INTO origin VALUES (?, ?, ?)", d.entry, d.author, d.date)
-		}
-		if d.body == "" {
-			continue
-		}
-		readers := conversationTerm(d.conversation)
-		switch a := b.audiences[d.conversation]; {
-		case a.Public:
-			readers += " " + publicTerm
-		case a.Pair[0] != 0:
-			readers += " " + accountTerm(a.Pair[0]) + " " + accountTerm(a.Pair[1])
-		default:
-			exec("INSERT OR IGNORE INTO private VALUES (?, ?, ?)", d.entry, d.conversation, d.seq)
-		}
-		exec("INSERT INTO message(rowid, terms) VALUES (?, ?)", d.entry, authorTerm(d.author)+" "+readers+" "+words.Terms(d.body))
-	}
-	for day, s := range b.days() {
-		exec("INSERT INTO day VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last", day, s.from, s.before-1)
-	}
-	if exec("UPDATE progress SET through = ?", b.through); err != nil {
-		return err
+	u := &update{tx: tx, prepared: map[string]*sql.Stmt{}}
+	if change(u); u.err != nil {
+		return u.err
 	}
 	return tx.Commit()
 }
 
-// authorOf gives 0 for a message whose row the store has lost.
-func authorOf(tx *sql.Tx, entry uint64) (author chat.UID, err error) {
-	err = tx.QueryRow("SELECT ifnull(max(author), 0) FROM origin WHERE id = ?", entry).Scan(&author)
-	return author, err
+func (u *update) exec(query string, args ...any) {
+	if u.err == nil && u.prepared[query] == nil {
+		u.prepared[query], u.err = u.tx.Prepare(query)
+	}
+	if u.err == nil {
+		_, u.err = u.prepared[query].Exec(args...)
+	}
+}
+
+// write stores a batch in one transaction. New messages begin a new part if the last one has partBytes.
+func (f file) write(b *batch, partBytes int) error {
+	return f.update(func(u *update) {
+		var parts []part
+		parts, u.err = readParts(context.Background(), u.tx)
+		added := 0 // to the last part
+		for _, d := range b.documents {
+			if d.edited && !u.withdraw(parts, &d) || d.body == "" || b.erased.cover(&d) {
+				continue
+			}
+			if !d.edited {
+				if added == 0 {
+					parts = u.makeRoom(parts, d.entry, partBytes)
+				}
+				added += d.bytes()
+			}
+			u.insert(partOf(parts, d.entry), &d, b.audiences[d.conversation])
+		}
+		u.exec("UPDATE part SET bytes = bytes + ? WHERE id = (SELECT max(id) FROM part)", added)
+		for day, s := range b.days() {
+			u.exec("INSERT INTO day VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET last = excluded.last", day, s.from, s.before-1)
+		}
+		u.exec("UPDATE progress SET through = ?", b.messages)
+		u.exec("UPDATE edits SET through = ?", b.edits)
+	})
+}
+
+func (u *update) insert(p *part, d *document, a chat.Audience) {
+	readers := conversationTerm(d.conversation)
+	if a.Public {
+		readers += " " + publicTerm
+	} else if a.Pair[0] != 0 {
+		readers += " " + accountTerm(a.Pair[0]) + " " + accountTerm(a.Pair[1])
+	}
+	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)", d.entry, d.author, d.date, d.conversation, d.seq, a == chat.Audience{})
+	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.entry, authorTerm(d.author)+" "+readers+" "+words.Terms(d.body))
+}
+
+// withdraw removes the earlier text of an edited message, and fills in its author and date. It reports whether there was one.
+// There is none if the message is a notice, or erased.
+func (u *update) withdraw(parts []part, d *document) bool {
+	if u.err == nil {
+		u.err = u.tx.QueryRow("SELECT author, date FROM origin WHERE id = ?", d.entry).Scan(&d.author, &d.date)
+	}
+	p := partOf(parts, d.entry)
+	switch {
+	case errors.Is(u.err, sql.ErrNoRows):
+		u.err = nil
+		return false
+	case u.err == nil && p == nil:
+		u.err = fmt.Errorf("no part holds entry %d", d.entry)
+	case u.err == nil:
+		u.remove(p, d.entry)
+	}
+	return u.err == nil
 }
 
 // scope is the entries and the dates that one query looks at.
@@ -218,9 +258,25 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	return entries[:min(len(entries), q.Limit)], nil
 }
 
-// match runs one query. Only hits in private rooms have a conversation and a number.
+// match runs one query in each part, the newest first. Only hits in private rooms have a conversation.
 func (f file) match(ctx context.Context, expression string, s scope, limit int) (hits []document, err error) {
-	rows, err := f.QueryContext(ctx, matchSQL, expression, s.from, s.before, limit, s.anyDate, s.since, s.until)
+	tx, err := f.BeginTx(ctx, nil) // no part goes meanwhile
+	if err != nil {
+		return nil, err
+	}
+	defer tx.Rollback()
+	parts, err := readParts(ctx, tx)
+	for _, p := range slices.Backward(parts) {
+		if err == nil && len(hits) < limit && p.from < s.before && s.from < p.before {
+			hits, err = p.match(ctx, tx, hits, expression, s, limit)
+		}
+	}
+	return hits, err
+}
+
+// match adds hits, up to limit.
+func (p *part) match(ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int) ([]document, error) {
+	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyDate, s.since, s.until)
 	if err != nil {
 		return nil, err
 	}

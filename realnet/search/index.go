@@ -2,6 +2,7 @@
 //
 // The index is made from stored rows, and nothing depends on it: whatever goes wrong, it is deleted and built again. It only
 // names entries. The replica reads the messages from its store, and checks the rights once more (core/replica/search.go).
+// What is erased leaves its answers and its file: see forget.go.
 package search
 
 import (
@@ -29,6 +30,7 @@ type Config struct {
 	Spare   func() int64 // bytes of the disk that the index may still take; below 0 it has to go
 	Log     *slog.Logger
 	Opened  func() // if set, it is called after the index is opened or created
+	Off     bool   // keep no index: Run only deletes one that is there
 }
 
 // Searchers is how many calls of Find are worth making at once.
@@ -51,24 +53,32 @@ type Index struct {
 	wake      chan struct{} // cap 1
 	damaged   chan error    // cap 1: why the file is to be deleted
 	condemned atomic.Bool   // the store's rows are of no use
-	waiting   atomic.Int32  // searches that wait for progress
+	waiting   atomic.Int32  // searches and purges that wait for progress
 	progress  atomic.Pointer[progress]
 
-	mu   sync.RWMutex // searches hold it to read; Run, to open and close the file
+	newErasures chan struct{} // cap 1
+	forgetting  chan struct{} // cap 1: full during a round through the parts
+
+	mu   sync.RWMutex // searches hold it to read; a writer, to open and close the file and to empty its WAL
 	file file
 
-	needs int64 // spare bytes without which Run does not build the index
+	writer    sync.Mutex // held to change the file, progress, and what follows
+	needs     int64      // spare bytes without which Run does not build the index
+	partBytes int
+	erased    *erasures         // as last read; nil: not since the file was opened
+	checked   map[uint64]uint64 // by a part's first entry: the version of the erasures of which it has no message
 }
 
-// progress is how the index stands. Run replaces it, and then closes outdated.
+// progress is how the index stands. A writer replaces it, and then closes outdated.
 type progress struct {
-	through  raft.Index
+	position
 	off      error // why there is no index
 	outdated chan struct{}
 }
 
 var (
 	errStarting  = errors.New("the search index is being opened: try again")
+	errOff       = errors.New("this server runs with --no-search")
 	errCondemned = errors.New("this server is fetching its data again")
 	errNoSpace   = errors.New("the server's disk has no room for the search index")
 	errBroken    = errors.New("the search index has failed, and will be built again: the server's log says why")
@@ -77,8 +87,15 @@ var (
 
 // New touches no file yet. condemned is that of replica.Recovered.
 func New(cfg Config, condemned bool) *Index {
-	x := &Index{cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1)}
-	x.progress.Store(&progress{off: errStarting, outdated: make(chan struct{})})
+	x := &Index{
+		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes,
+		newErasures: make(chan struct{}, 1), forgetting: make(chan struct{}, 1),
+	}
+	first := &progress{off: errStarting, outdated: make(chan struct{})}
+	if cfg.Off {
+		first.off = errOff
+	}
+	x.progress.Store(first)
 	x.Saved(&replica.Save{Condemn: condemned})
 	return x
 }
@@ -105,7 +122,22 @@ func offer[T any](to chan<- T, v T) {
 
 // Run keeps the index up to date until ctx ends.
 func (x *Index) Run(ctx context.Context) {
-	defer x.close()
+	if x.cfg.Off {
+		if err := os.RemoveAll(x.cfg.Dir); err != nil {
+			x.cfg.Log.Warn("the search index could not be removed", "err", err)
+		}
+		return
+	}
+	var dropping sync.WaitGroup
+	dropping.Go(func() { x.followErasures(ctx) })
+	x.follow(ctx)
+	dropping.Wait()
+	x.writer.Lock()
+	defer x.writer.Unlock()
+	x.close()
+}
+
+func (x *Index) follow(ctx context.Context) {
 	var (
 		pause, wake = followEvery, x.wake
 		backoff     time.Duration // after the next failure
@@ -129,7 +161,7 @@ func (x *Index) Run(ctx context.Context) {
 			continue
 		case log.floods(b.stored, begin) && x.waiting.Load() == 0:
 			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
-		case b.through == b.stored:
+		case b.through() == b.stored:
 			backoff = 0
 		default:
 			pause = 0
@@ -153,6 +185,8 @@ func (g *growth) floods(stored raft.Index, now time.Time) bool {
 
 // step indexes one batch; none, if there is to be no index now.
 func (x *Index) step() (*batch, error) {
+	x.writer.Lock()
+	defer x.writer.Unlock()
 	select {
 	case err := <-x.damaged:
 		return nil, errors.Join(err, x.discard(errBroken))
@@ -170,20 +204,25 @@ func (x *Index) step() (*batch, error) {
 	if err := x.open(); err != nil {
 		return nil, errors.Join(err, x.discard(errBroken))
 	}
-	through := x.progress.Load().through
-	b, err := readBatch(x.cfg.Rows, through)
-	switch {
+	at := x.progress.Load().position
+	known := cmp.Or(x.erased, new(erasures))
+	b, err := readBatch(x.cfg.Rows, at, known)
+	switch through := max(at.messages, at.edits); {
 	case err != nil: // what the index has stays good
 		return nil, fmt.Errorf("read the store: %w", err)
 	case b.stored < through:
 		err = fmt.Errorf("the index is at entry %d, the store only at %d", through, b.stored)
 	case len(b.documents) > 0:
-		err = x.file.write(b)
+		err = x.file.write(b, x.partBytes)
 	}
 	if err != nil {
 		return nil, errors.Join(err, x.discard(errBroken))
 	}
-	x.publish(b.through, nil)
+	if b.erased.version != known.version {
+		offer(x.newErasures, struct{}{})
+	}
+	x.erased = b.erased
+	x.publish(b.position, nil)
 	return b, nil
 }
 
@@ -193,11 +232,11 @@ func (x *Index) open() error {
 		_, err := os.Stat(filepath.Join(x.cfg.Dir, fileName))
 		return err
 	}
-	f, through, err := openFile(x.cfg.Dir, x.cfg.History)
+	f, at, err := openFile(x.cfg.Dir, x.cfg.History)
 	if errors.Is(err, errOtherFormat) { // as after an upgrade: no failure
 		x.cfg.Log.Info("building the search index again, because another version made it")
 		if err = os.RemoveAll(x.cfg.Dir); err == nil {
-			f, through, err = openFile(x.cfg.Dir, x.cfg.History)
+			f, at, err = openFile(x.cfg.Dir, x.cfg.History)
 		}
 	}
 	if err != nil {
@@ -208,8 +247,8 @@ func (x *Index) open() error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.file, x.needs = f, 0
-	x.publish(through, nil)
+	x.file, x.needs, x.erased, x.checked = f, 0, nil, map[uint64]uint64{}
+	x.publish(at, nil)
 	return nil
 }
 
@@ -225,14 +264,14 @@ func (x *Index) close() {
 func (x *Index) discard(why error) error {
 	if x.progress.Load().off != why {
 		x.cfg.Log.Warn("search is off on this server for now", "reason", why)
-		x.publish(0, why)
+		x.publish(position{}, why)
 	}
 	x.close()
 	return os.RemoveAll(x.cfg.Dir)
 }
 
-func (x *Index) publish(through raft.Index, off error) {
-	close(x.progress.Swap(&progress{through, off, make(chan struct{})}).outdated)
+func (x *Index) publish(at position, off error) {
+	close(x.progress.Swap(&progress{at, off, make(chan struct{})}).outdated)
 }
 
 // Find answers a Match that was asked for at some moment. Its wait for the index counts from then.
@@ -256,19 +295,27 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) {
 	ctx, stop := context.WithDeadline(ctx, until)
 	defer stop()
+	x.awaitProgress(ctx, func(p *progress) bool {
+		if p.off != nil {
+			return p.off != errStarting && p.off != errBroken
+		}
+		return p.through() >= through || through-p.through() > waitBelow
+	})
+}
+
+// awaitProgress has Run index without pauses until its progress is enough. It reports false if ctx ends before.
+func (x *Index) awaitProgress(ctx context.Context, enough func(*progress) bool) bool {
 	x.waiting.Add(1)
 	defer x.waiting.Add(-1)
 	offer(x.wake, struct{}{})
-	for ctx.Err() == nil {
-		p := x.progress.Load()
-		if p.off == errNoSpace || p.off == errCondemned || p.off == nil && (p.through >= through || through-p.through > waitBelow) {
-			return
-		}
+	for p := x.progress.Load(); !enough(p); p = x.progress.Load() {
 		select {
 		case <-p.outdated:
 		case <-ctx.Done():
+			return false
 		}
 	}
+	return true
 }
 
 func (x *Index) find(ctx context.Context, expression string, q *replica.Match) ([]uint64, raft.Index, error) {
@@ -283,7 +330,7 @@ func (x *Index) find(ctx context.Context, expression string, q *replica.Match) (
 	entries, err := x.file.find(ctx, expression, q)
 	switch {
 	case err == nil:
-		return entries, p.through, nil
+		return entries, p.through(), nil
 	case ctx.Err() != nil:
 		return nil, 0, errSlow
 	case !isDamage(err):

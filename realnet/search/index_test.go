@@ -50,15 +50,30 @@ func (f *fixture) do(who string, cmd chat.Command, about *chat.Message) *chat.Me
 	if f.chat.Apply(f.at, device, cmd, chat.Evidence{Message: about}, &out); out.Result.Code != chat.OK {
 		f.Fatalf("%s: %+v: %s", who, cmd, out.Result.Code)
 	}
-	for _, e := range f.chat.Flush(out.Effects) {
+	f.store(out.Effects)
+	return out.Message
+}
+
+func (f *fixture) store(effects []row.Effect) {
+	for _, e := range f.chat.Flush(effects) {
 		t := e.Row.Table
-		if i, found := slices.BinarySearchFunc(f.tables[t], e.Row, func(a, b row.Row) int { return row.CompareKeys(t, a.Key(), b.Key()) }); found {
+		switch i, found := slices.BinarySearchFunc(f.tables[t], e.Row, func(a, b row.Row) int { return row.CompareKeys(t, a.Key(), b.Key()) }); {
+		case e.Op == row.Delete && found:
+			f.tables[t] = slices.Delete(f.tables[t], i, i+1)
+		case e.Op == row.Delete:
+		case found:
 			f.tables[t][i] = e.Row
-		} else {
+		default:
 			f.tables[t] = slices.Insert(f.tables[t], i, e.Row)
 		}
 	}
-	return out.Message
+}
+
+func (f *fixture) must(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
+	}
 }
 
 func (f *fixture) say(who, to, body string) *chat.Message {
@@ -86,7 +101,7 @@ func (f *fixture) query(who string) *replica.Match {
 // finds demands that the index, once it is level, gives exactly these as its first three hits.
 func (f *fixture) finds(who, query string, want ...*chat.Message) {
 	f.Helper()
-	if b, err := f.step(); err != nil || b == nil || b.through != b.stored {
+	if b, err := f.step(); err != nil || b == nil || b.through() != b.stored {
 		f.Fatalf("the index is not level: %v", err)
 	}
 	parsed, err := words.ParseQuery(query)
@@ -211,7 +226,7 @@ func TestIndexOfAnotherVersion(t *testing.T) {
 	m := f.say("ada", "ada", "Łódź")
 	f.finds("ada", "lodz", m)
 	as02 := "1 " + f.cfg.History
-	changed, err := f.file.Exec("DELETE FROM message; UPDATE progress SET history = ?1 WHERE history != ?1", as02)
+	changed, err := f.file.Exec("DELETE FROM part; UPDATE progress SET history = ?1 WHERE history != ?1", as02)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -235,12 +250,12 @@ func BenchmarkIndex(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				next := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}}}
+				next := &batch{audiences: map[chat.ConversationID]chat.Audience{1: {Public: true}}, erased: new(erasures)}
 				for range 1000 {
 					entry++
-					next.add(document{entry: entry, conversation: 1, body: fmt.Sprint(text, " n", entry%5000)})
+					next.add(document{entry: entry, conversation: 1, seq: entry, body: fmt.Sprint(text, " n", entry%5000)})
 				}
-				if err := f.file.write(next); err != nil {
+				if err := f.file.write(next, partBytes); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -317,13 +332,13 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 		"removed":        func(f *fixture) { _ = os.RemoveAll(f.cfg.Dir) },
 		"no database":    func(f *fixture) { overwrite(f, 0) },
 		"other epoch":    func(f *fixture) { f.close(); f.cfg.History = "other" },
-		"store put back": func(f *fixture) { f.publish(1000, nil) },
+		"store put back": func(f *fixture) { f.publish(position{1000, 1000}, nil) },
 		"wrong rows": func(f *fixture) {
 			f.Saved(&replica.Save{Condemn: true})
 			f.Saved(&replica.Save{Install: new(replica.Snapshot)})
 		},
 		"a search meets damage": func(f *fixture) {
-			overwrite(f, 4096)
+			overwrite(f, 2*4096) // the list of parts
 			_, _ = f.step()
 			for err := errSlow; err == errSlow; {
 				_, _, err = f.find(f.Context(), "word", f.query("ada"))

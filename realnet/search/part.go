@@ -1,0 +1,108 @@
+package search
+
+import (
+	"context"
+	"database/sql"
+	"math"
+	"sort"
+	"strconv"
+	"strings"
+)
+
+// part is the FTS5 table of the messages in one range of entries. To forget a text, the index rewrites the table that held it. So the
+// size of a part bounds that work, however large the index is. Edits fall into the newest parts, and expiry into the oldest.
+type part struct {
+	entryRange // it ends where the next part begins
+	table      string
+	bytes      int  // of the documents that were added
+	stale      bool // a document was removed since the last rewrite. FTS5 only marks it as deleted, and keeps its terms
+}
+
+// partBytes is about 40,000 messages of a dozen words.
+const partBytes = 8 << 20
+
+func newPart(from uint64) part {
+	return part{entryRange: entryRange{from, math.MaxInt64}, table: "message_" + strconv.FormatUint(from, 10)}
+}
+
+// sql puts the table's name in place of $part.
+func (p *part) sql(query string) string { return strings.ReplaceAll(query, "$part", p.table) }
+
+// readParts lists the parts, the oldest first.
+func readParts(ctx context.Context, tx *sql.Tx) (parts []part, err error) {
+	rows, err := tx.QueryContext(ctx, "SELECT id, bytes, stale FROM part ORDER BY id")
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var stored part
+		if err := rows.Scan(&stored.from, &stored.bytes, &stored.stale); err != nil {
+			return nil, err
+		}
+		if len(parts) > 0 {
+			parts[len(parts)-1].before = stored.from
+		}
+		p := newPart(stored.from)
+		p.bytes, p.stale = stored.bytes, stored.stale
+		parts = append(parts, p)
+	}
+	return parts, rows.Err()
+}
+
+// partOf gives the part that an entry belongs in; nil if it lies before all.
+func partOf(parts []part, entry uint64) *part {
+	if i := sort.Search(len(parts), func(i int) bool { return parts[i].from > entry }); i > 0 {
+		return &parts[i-1]
+	}
+	return nil
+}
+
+const mergeSQL = "INSERT INTO $part($part) VALUES ('optimize')"
+
+// makeRoom begins a part at an entry, unless the last one has room.
+func (u *update) makeRoom(parts []part, entry uint64, partBytes int) []part {
+	if len(parts) > 0 {
+		last := &parts[len(parts)-1]
+		if last.bytes < partBytes {
+			return parts
+		}
+		u.exec(last.sql(mergeSQL)) // a search looks into every segment of every part
+		last.before = entry
+	}
+	p := newPart(entry)
+	u.exec(p.sql(`CREATE VIRTUAL TABLE $part USING fts5(terms, content='', contentless_delete=1, tokenize="ascii tokenchars '_'")`))
+	u.exec("INSERT INTO part VALUES (?, 0, false)", entry)
+	return append(parts, p)
+}
+
+// remove takes a message out of all answers. Its terms stay in the file until the part is rewritten.
+func (u *update) remove(p *part, entry uint64) {
+	u.exec("DELETE FROM "+p.table+" WHERE rowid = ?", entry)
+	u.exec("DELETE FROM origin WHERE id = ?", entry)
+	if !p.stale {
+		p.stale = true
+		u.exec("UPDATE part SET stale = true WHERE id = ?", p.from)
+	}
+}
+
+// rewrite leaves nothing of removed messages in a part. The merge makes one segment without their terms. But when SQLite has moved a
+// row to another page, a copy may have stayed in the gap of the old one, even with secure_delete. So both tables that hold terms are
+// then emptied, which zeroes their pages, and filled again.
+func (u *update) rewrite(p *part) {
+	u.exec(p.sql(mergeSQL))
+	for _, table := range []string{p.table + "_data", p.table + "_idx"} {
+		u.exec("CREATE TEMP TABLE kept AS SELECT * FROM " + table)
+		u.exec("DELETE FROM " + table)
+		u.exec("INSERT INTO " + table + " SELECT * FROM kept")
+		u.exec("DROP TABLE kept")
+	}
+	u.exec("UPDATE part SET stale = false WHERE id = ?", p.from)
+}
+
+// drop deletes a part with all its messages.
+func (u *update) drop(p *part) {
+	u.exec("DROP TABLE " + p.table)
+	u.exec("DELETE FROM origin WHERE id >= ? AND id < ?", p.from, p.before)
+	u.exec("DELETE FROM part WHERE id = ?", p.from)
+}
