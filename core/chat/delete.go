@@ -16,9 +16,9 @@ func (c DeleteAccount) info() Info {
 	return info
 }
 
-func (DeleteAccount) appendTo(b []byte) []byte { return b }
+func (c DeleteAccount) appendTo(b []byte) []byte { return appendLater(b, byte(bit(c.Erase))) }
 
-func (DeleteAccount) decode(*reader) Command { return DeleteAccount{} }
+func (DeleteAccount) decode(r *reader) Command { return DeleteAccount{Erase: r.later(1) != 0} }
 
 func (c DeleteAccount) apply(s *State, x execution) {
 	a := x.caller()

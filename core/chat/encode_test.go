@@ -70,6 +70,15 @@ func examples() []Command {
 		Unsubscribe{},
 		SetPushKey{Key: PushKey{"private", "public"}, Epoch: 2},
 		Notified{Items: []NotifiedItem{{12, 300, 400, false}, {12, 301, 0, true}}},
+		RemoveMessage{In: Where{ID: 7}, Seq: 2},
+		ReportMessage{In: Where{Name: "bob"}, Seq: 2, Reason: "rude"},
+		DismissReport{In: Where{ID: 7}, Seq: 2},
+		DeleteRoom{Room: 300, Name: "#ops"},
+		EraseUser{Name: "eve", UID: 12},
+		SetRetention{Room: 300, Seconds: KeepForever},
+		ExpireMessages{Items: []Expiry{{7, 300, -5}}},
+		DeleteErased{Conversation: 7, From: 1, To: 2, Rows: []RowKey{{0, [2]uint64{1 << 20}}, {3, [2]uint64{7, 2}}}},
+		BlankErased{Walk: 300, Done: Cursor{7, 2}, Messages: []Blanked{{Message{Index: 9, Conversation: 7, Seq: 2, Author: 4, Notice: true}, true, "a"}}},
 	}
 }
 
@@ -82,6 +91,8 @@ func extendedCommands() []Command {
 		CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: 1, Guest: true},
 		ByOperator{Seq: 7, Command: SetRole{Name: "ada", Guest: true}},
 		Send{To: "bob", Body: "[file: a]", ReplyTo: 2, Placement: InThread, Files: FileIDsOf(300)},
+		DeleteAccount{Erase: true},
+		ByOperator{Seq: 7, Command: Suspend{Name: "eve"}, Date: 1_700_000_000_000},
 	}
 }
 
@@ -91,6 +102,7 @@ func extendedEvidences() []Evidence {
 	return []Evidence{
 		{Message: &Message{Index: 9, Conversation: 2, Seq: 4, Author: 4, ReplyTo: 3, Placement: InBoth}, Activity: string(busyActivity.appendTo(nil))},
 		{Message: root, Named: " @bob"},
+		{Message: root, Unsent: true},
 	}
 }
 
@@ -203,7 +215,7 @@ func TestNotCanonical(t *testing.T) {
 	for _, c := range []struct{ hex, why string }{
 		{"", "ends too early"},
 		{"00", "unknown kind"},
-		{"27", "unknown kind"},
+		{"3e", "unknown kind"},
 		{"0f09000000000000", "unknown kind"},        // no RoomOp
 		{"1c06000000", "unknown kind"},              // no ConfigureOp
 		{"060000000003", "not in canonical form"},   // no Placement

@@ -29,6 +29,7 @@ func FuzzApply(f *testing.F) {
 	f.Add([]byte{7, 11, 6, 0, 7, 11, 7, 0, 0, 130, 0, 4, 0, 103, 0, 0, 0, 103, 3, 0, 0, 97, 1, 4, 0, 130, 0, 224, 0, 103, 2, 0})
 	f.Add([]byte{7, 11, 7, 0, 7, 80, 0, 8, 7, 81, 0, 200, 0, 84, 0, 0, 7, 80, 1, 8, 7, 87, 0, 128, 7, 81, 1, 201, 1, 86, 1, 0, 7, 82, 0, 0, 0, 133, 0, 35, 1, 5, 0, 0})
 	f.Add([]byte{7, 11, 7, 0, 7, 64, 1, 0, 1, 66, 0, 0, 1, 69, 7, 65, 1, 70, 1, 1, 0, 96, 0, 1, 0, 96, 0, 2, 7, 68, 0, 9, 7, 71, 2, 97, 1, 5, 0, 0})
+	f.Add([]byte{7, 11, 7, 0, 0, 96, 0, 1, 1, 96, 0, 2, 0, 49, 0, 2, 7, 53, 9, 1, 7, 54, 0, 1, 7, 55, 0, 1, 7, 52, 1, 0, 7, 56, 0, 2, 0, 48, 0, 2, 0, 57, 0, 0})
 	f.Fuzz(func(t *testing.T, script []byte) {
 		w := newWorld(t, queue(2), devices(2), func(s *Settings) { s.MultiLogin = len(script)%2 == 0 })
 		w.signup("ada", "bob")
@@ -53,6 +54,9 @@ func (w *world) step(who, kind, x, y byte) {
 	if 64 <= kind && kind < 80 {
 		cmd = w.notifyCommand(kind, x, y)
 	}
+	if 48 <= kind && kind < 64 {
+		cmd = w.eraseCommand(kind, x, y)
+	}
 	if w.s.Level() >= Rooms {
 		w.at.Level = w.s.Level()
 	}
@@ -64,6 +68,25 @@ func (w *world) step(who, kind, x, y byte) {
 	default:
 		w.do(id, cmd)
 	}
+}
+
+// eraseCommand aims at the conversations and accounts that there are. Its steps of sweeps are such as no leader would make.
+func (w *world) eraseCommand(kind, x, y byte) Command {
+	id, seq, a := ConversationID(x), uint64(y), w.s.accounts[int(x)%len(w.s.accounts)]
+	if c := w.s.threadFrom(id); c != nil {
+		id = c.id
+	}
+	in, operator := Where{ID: id}, func(cmd Command) Command { return ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd} }
+	blanked := Blanked{Message{Index: seq, Conversation: id, Seq: seq, Author: a.uid}, true, string([]byte{y})}
+	return []Command{
+		RemoveMessage{in, seq}, ReportMessage{in, seq, string([]byte{'a' + y})}, DismissReport{in, seq},
+		operator(DeleteRoom{id, w.s.RoomName(id)}), operator(EraseUser{a.name, a.uid}),
+		operator(SetRetention{x%2 == 1, id * ConversationID(1-x%2), int64(int8(y))}),
+		ExpireMessages{[]Expiry{{id, seq, int64(int8(x)) << 56}}},
+		DeleteErased{id, uint64(x%3) + 1, seq, []RowKey{{x % 16, [2]uint64{seq << placeBits, seq}}}},
+		BlankErased{w.s.erasure.walk.began, Cursor{id * ConversationID(y%2), uint64(y % 2)}, []Blanked{blanked}},
+		DeleteAccount{Erase: true},
+	}[(kind-48)%10]
 }
 
 // notifyCommand aims at the subscriptions that there are.

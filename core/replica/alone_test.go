@@ -43,6 +43,7 @@ type alone struct {
 	attached []replica.Attached
 	acked    []ackTo
 	files    folders
+	purged   []raft.Index
 }
 
 func start(t *testing.T, alter func(*chat.Settings), voters ...raft.ID) *alone {
@@ -157,6 +158,9 @@ func (a *alone) perform(out *replica.Output) (answers []replica.Input) {
 	}
 	for _, j := range out.FileJobs {
 		answers = append(answers, a.files.do(0, j))
+	}
+	if p := out.Purge; p != nil {
+		a.purged, answers = append(a.purged, p.Through), append(answers, replica.Purged{Through: p.Through})
 	}
 	for _, h := range out.Hashes {
 		answers = append(answers, replica.Hashed{ID: h.ID, Hash: "hash", Busy: a.busy})

@@ -28,13 +28,19 @@ func (m *Machine) setAside(now time.Duration, upTo raft.Index) {
 // repaired says that a copy is kept though nothing here is damaged any more.
 func (m *Machine) repaired() bool { return m.aside.kept && !m.unfit() && m.scrubbing.rotten == 0 }
 
+// awaitsProof says that something is kept until replicas have compared: a copy set aside, or the bytes of files that rows from a
+// snapshot do not name.
+func (m *Machine) awaitsProof() bool {
+	return m.repaired() || m.comparing.copy && !m.unfit() && len(m.files.removal.orphans) > 0
+}
+
 // release lets the copy go, or sees to it that replicas compare.
 func (m *Machine) release(now time.Duration, out *Output) {
-	if !m.repaired() {
+	if !m.awaitsProof() {
 		return
 	}
 	for i := range m.comparing.list {
-		if d := &m.comparing.list[i]; d.Index >= m.aside.upTo && m.shared(d) {
+		if d := &m.comparing.list[i]; m.repaired() && d.Index >= m.aside.upTo && m.shared(d) {
 			m.aside, m.store.release = aside{}, true
 			return
 		}
@@ -51,7 +57,7 @@ func (m *Machine) release(now time.Duration, out *Output) {
 }
 
 func (m *Machine) releaseDeadline() time.Duration {
-	if !m.repaired() || m.role.Leader == 0 {
+	if !m.awaitsProof() || m.role.Leader == 0 {
 		return never
 	}
 	return m.aside.askAt

@@ -296,7 +296,7 @@ func (m *Machine) lookAtFiles(now time.Duration, out *Output) {
 func (m *Machine) filesDeadline() time.Duration {
 	fs := &m.files
 	switch {
-	case !fs.scanned, len(fs.waiters)+len(fs.copies)+len(fs.removal.orphans) == 0 && m.chat.FileTotals().All.Files == 0 && !m.usesBucket():
+	case !fs.scanned, len(fs.waiters)+len(fs.copies)+len(fs.removal.orphans)+len(fs.removal.objects) == 0 && m.chat.FileTotals().All.Files == 0 && !m.usesBucket():
 		return never
 	case len(fs.waiters) > 0 && (m.unfit() || m.resigning), !m.unfit() && !m.filesKnown():
 		return m.now
@@ -483,6 +483,7 @@ func (fs *files) clone() files {
 	c.suspects, c.waiters, c.moving.put = slices.Clone(fs.suspects), slices.Clone(fs.waiters), slices.Clone(fs.moving.put)
 	c.reports.heard, c.reports.proposed = slices.Clone(fs.reports.heard), slices.Clone(fs.reports.proposed)
 	c.reports.reserving, c.unreadable, c.leaving = slices.Clone(fs.reports.reserving), slices.Clone(fs.unreadable), slices.Clone(fs.leaving)
+	c.removal.objects = slices.Clone(fs.removal.objects)
 	c.removal.orphans, c.removal.cache = slices.Clone(fs.removal.orphans), slices.Clone(fs.removal.cache)
 	return c
 }
@@ -492,5 +493,5 @@ func (fs *files) summary() string {
 	if fs.lastJob == 0 && fs.reports.seq == 0 && len(fs.waiters) == 0 {
 		return ""
 	}
-	return fmt.Sprint(fs.lastJob, fs.reports.seq, fs.lookAt, fs.copies, len(fs.jobs), len(fs.waiters), len(fs.removal.orphans), len(fs.reports.proposed))
+	return fmt.Sprint(fs.lastJob, fs.reports.seq, fs.lookAt, fs.copies, len(fs.jobs), len(fs.waiters), len(fs.removal.orphans)+len(fs.removal.objects), len(fs.reports.proposed))
 }

@@ -15,7 +15,8 @@ import (
 // again, so no row can come to name it any more.
 
 type fileRemoval struct {
-	orphans    []orphan     // in the order of their times
+	orphans    []orphan     // on this disk, in the order of their times …
+	objects    []orphan     // … and in buckets. They wait apart, so a bucket that hangs holds up nothing else
 	cache      []cachedCopy // the least recently used first
 	cacheBytes int64
 
@@ -38,7 +39,8 @@ type cachedCopy struct {
 }
 
 const (
-	maxRemovals = 4
+	maxRemovals       = 4
+	maxBucketRemovals = 16
 	// keepCached is time enough for whoever has asked for a copy to open it.
 	keepCached = 2 * time.Second
 )
@@ -49,8 +51,11 @@ func (m *Machine) rowsAreProven() bool {
 }
 
 func (m *Machine) noteOrphan(key chat.FileKey, bucket string) {
-	r := &m.files.removal
-	r.orphans = append(r.orphans, orphan{key, bucket, uint64(key.ID) <= uint64(m.applied), m.now + m.cfg.FileGrace})
+	list := &m.files.removal.orphans
+	if bucket != "" {
+		list = &m.files.removal.objects
+	}
+	*list = append(*list, orphan{key, bucket, uint64(key.ID) <= uint64(m.applied), m.now + m.cfg.FileGrace})
 }
 
 // rowRemoved notes what a file leaves behind. Every replica notes the bucket's object, because any of them may lead when it is due.
@@ -70,16 +75,18 @@ func (m *Machine) rowRemoved(f *chat.FileRow) {
 
 func (m *Machine) removeFiles(out *Output) {
 	if m.rowsAreProven() {
-		m.removeOrphans(out)
+		m.removeOrphans(&m.files.removal.orphans, RemoveFile, maxRemovals, out)
+		m.removeOrphans(&m.files.removal.objects, RemoveFromBucket, maxBucketRemovals, out)
 		m.trimCache(out)
 	}
 }
 
-func (m *Machine) removeOrphans(out *Output) {
-	fs, r := &m.files, &m.files.removal
-	for len(r.orphans) > 0 && r.orphans[0].at <= m.now && fs.running(RemoveFile, false)+fs.running(RemoveFromBucket, false) < maxRemovals {
-		o := r.orphans[0]
-		switch r.orphans = r.orphans[1:]; {
+// removeOrphans starts jobs for those of a list that are due, until most of that kind run.
+func (m *Machine) removeOrphans(list *[]orphan, kind FileJobKind, most int, out *Output) {
+	fs := &m.files
+	for len(*list) > 0 && (*list)[0].at <= m.now && fs.running(kind, false) < most {
+		o := (*list)[0]
+		switch *list = (*list)[1:]; {
 		case m.rowOf(o.key) != nil, o.bucket == "" && fs.copyOf(o.key) == nil, o.bucket != "" && !m.leads():
 		case !o.passed, o.bucket == "" && fs.busy(o.key):
 			m.noteOrphan(o.key, o.bucket)

@@ -268,6 +268,20 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.push.answer = always(replica.Failed)
 			return a.ask(ada, replica.TryNotify{})
 		}},
+		{"E_BAD_RETENTION", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.SetRetention{}) }},
+		{"E_NO_SUCH_REPORT", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.DismissReport{}) }},
+		{"E_NOT_CONFIRMED", true, nil, func(a *alone) replica.Reply {
+			ada := administrator(a)
+			return a.do(ada, chat.DeleteRoom{Room: a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}).Conversation})
+		}},
+		{"E_TOO_MANY_REPORTS", true, nil, func(a *alone) (r replica.Reply) {
+			ada, cat := newest(a), a.signup(3, "cat")
+			for seq := range uint64(51) {
+				say(a, ada, "cat", "hi")
+				r = a.do(cat, chat.ReportMessage{In: chat.Where{Name: "ada"}, Seq: seq + 1})
+			}
+			return r
+		}},
 		{"E_NOT_LEADER", false, nil, func(a *alone) replica.Reply {
 			ada, _ := two(a)
 			a.step(replica.Resign{})

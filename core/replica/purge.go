@@ -24,6 +24,8 @@ type purging struct {
 	since   time.Duration // when its first erasure was applied …
 	later   time.Duration // … and the first one of the next round; 0: there is none
 	why     string        // what holds it up
+
+	sweptAt time.Duration // when no sweep was due, last
 }
 
 // Purge asks the shell to remove from the files of the store and the search index all bytes that entries up to Through have deleted or
@@ -43,6 +45,9 @@ const purgeAgain = time.Second
 
 func (m *Machine) purge(out *Output) {
 	p, last := &m.purging, raft.Index(m.chat.LastErasure())
+	if toDelete, walking := m.chat.Sweeps(); toDelete == 0 && !walking || p.sweptAt == 0 {
+		p.sweptAt = m.now
+	}
 	if last <= p.done || m.unfit() {
 		return
 	}
@@ -50,7 +55,7 @@ func (m *Machine) purge(out *Output) {
 		p.later = max(m.now, 1)
 	}
 	if p.through == 0 && !p.out {
-		*p = purging{done: p.done, through: last, since: p.later, dueAt: m.now}
+		p.through, p.since, p.later, p.dueAt = last, p.later, 0, m.now
 		if last > m.log.compact {
 			p.dueAt += m.cfg.PurgeAfter
 		}
@@ -95,7 +100,7 @@ func (m *Machine) purged(in Purged) {
 	case in.Why != "":
 		p.out, p.why, p.dueAt = false, in.Why, m.now+m.cfg.PurgeAfter/8
 	default:
-		*p = purging{done: p.through, later: p.later}
+		p.done, p.through, p.out = p.through, 0, false
 	}
 }
 
@@ -118,6 +123,9 @@ type ErasureStatus struct {
 
 	RetentionSec int64 // the cluster's; 0: none
 	Reports      int   // that are open
+
+	Sweeping time.Duration // how long some sweep has been due without a break, in this life
+	Files    int           // that no row names, and whose bytes this replica has yet to delete
 }
 
 func (m *Machine) erasureStatus() ErasureStatus {
@@ -125,6 +133,16 @@ func (m *Machine) erasureStatus() ErasureStatus {
 	s := ErasureStatus{Last: raft.Index(m.chat.LastErasure()), Purged: p.done, Why: p.why, RetentionSec: m.chat.RetentionSec(), Reports: m.chat.OpenReports()}
 	if s.ToDelete, s.Blanking = m.chat.Sweeps(); p.through != 0 {
 		s.Waiting = max(m.now-p.since, 0)
+	}
+	if s.ToDelete > 0 || s.Blanking {
+		s.Sweeping = m.now - p.sweptAt
+	}
+	if s.Files = len(m.files.removal.orphans); m.leads() {
+		s.Files = max(s.Files, len(m.files.removal.objects))
+	}
+	if o := m.files.removal.orphans; len(o) > 0 && o[0].at < m.now && !m.rowsAreProven() {
+		s.Purged, s.Waiting = 0, max(s.Waiting, m.now-o[0].at+m.cfg.FileGrace)
+		s.Why = "it deletes no files until a majority of the servers has confirmed its rows"
 	}
 	return s
 }

@@ -108,6 +108,9 @@ func (c *trio) step(at int, in replica.Input) {
 		for _, j := range out.FileJobs {
 			c.todo = append(c.todo, happening{at, c.files.do(at, j)})
 		}
+		if p := out.Purge; p != nil {
+			c.todo = append(c.todo, happening{at, replica.Purged{Through: p.Through}})
+		}
 		for _, in := range c.push.do(c.now, out) {
 			c.todo = append(c.todo, happening{at, in})
 		}
