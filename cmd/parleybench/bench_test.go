@@ -166,6 +166,28 @@ func TestPushTables(t *testing.T) {
 	}
 }
 
+var withErasure = flag.Bool("erase", false, "also run the benchmarks of erasure, at a small size")
+
+// The benchmarks of erasure fill the rows of their tables. The first fails unless the messages go, and all servers purge.
+func TestErasureTables(t *testing.T) {
+	if !*withErasure {
+		t.Skip("it starts three clusters, and waits for purges: add -erase")
+	}
+	for args, rows := range map[string]int{
+		"--start 3 --messages 600 --erase room,retention,account --duration 100ms": 3,
+		"--start 1 --retention 1s --duration 1s":                                   diskRows + 1,
+	} {
+		var out strings.Builder
+		if err := run(t.Context(), strings.Fields("--connections 2 --rate 50 --warmup 10ms --timeout 2m --purge-after 100ms "+args), &out); err != nil {
+			t.Fatalf("%s: %v", args, err)
+		}
+		if strings.Count(out.String(), "\n") != rows+2 {
+			t.Errorf("%s:\n%s", args, &out)
+		}
+		t.Log("\n", &out)
+	}
+}
+
 // A run that measured nothing is a failure, not a report of nothing.
 func TestNothingMeasured(t *testing.T) {
 	some := gauge.Summary{Count: 1}
@@ -186,6 +208,8 @@ func TestFlags(t *testing.T) {
 		"--connections 1,x", "--connections 1,2 --rate 1,2", "--start 1,3 --keep x", "--size 1", "--busy 3 --watch",
 		"--mix list --watch", "--start 3 --failover 1 --handover 1", "--files upload", "--start 3 --files all", "--start 3 --files upload --json",
 		"--push channel", "--start 3 --push all", "--start 3 --push channel --files upload",
+		"--erase room", "--start 3 --rate 1 --erase room", "--start 3 --rate 1 --messages 1 --erase all", "--start 1 --rate 1 --retention 1500ms",
+		"--start 1 --rate 1 --retention 1s --purge-after 0s", "--start 1 --rate 1 --retention 1s --messages 1 --erase room",
 	} {
 		_, err := parse(strings.Fields(args), &strings.Builder{})
 		if _, ok := err.(usageError); !ok {

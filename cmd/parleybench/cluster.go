@@ -46,7 +46,7 @@ func startCluster(o *options) (_ *cluster, err error) {
 	}
 	settings := chat.DefaultSettings()
 	settings.OpenAuth, settings.SendPerSec, settings.MaxQueue = true, 0, 1_000_000
-	settings.MultiLogin, settings.MaxDevices = o.busy > 0 || o.push != "", mostDevices
+	settings.MultiLogin, settings.MaxDevices = o.busy > 0 || o.push != "" || o.erase != nil, mostDevices
 	settings.MaxFile = int64(o.fileMiB) << 20
 	birth, err := realnet.NewBirth("bench", members, settings)
 	if err != nil {

@@ -153,6 +153,9 @@ func stamped(body string) (due time.Duration, ok bool) {
 // text is the next body: always another one where a judge will look at it.
 func (c *conn) text(due time.Duration) string {
 	l := c.load
+	if l.prose != nil {
+		return l.prose.next()
+	}
 	if l.rec == nil && len(l.watchers) == 0 {
 		return l.body
 	}

@@ -41,6 +41,10 @@ const fillInflight = 32
 
 // write stores so many messages, about as many from each connection.
 func (l *load) write(ctx context.Context, n int) error {
+	return writeFrom(ctx, l.conns, n, func(c *conn) chat.Send { return chat.Send{To: c.partner.name, Body: l.body} })
+}
+
+func writeFrom(ctx context.Context, conns []*conn, n int, message func(*conn) chat.Send) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var left atomic.Int64
@@ -53,7 +57,7 @@ func (l *load) write(ctx context.Context, n int) error {
 			return
 		}
 		c.client.Start(realnet.Request{
-			Command: chat.Send{To: c.partner.name, Body: l.body}, Timeout: contactTimeout,
+			Command: message(c), Timeout: contactTimeout,
 			Done: func(out realnet.Outcome) {
 				if code, _ := failure(&out); code != "" {
 					fail(fmt.Errorf("store messages: %s", code))
@@ -62,9 +66,9 @@ func (l *load) write(ctx context.Context, n int) error {
 			},
 		})
 	}
-	over.Add(fillInflight * len(l.conns))
+	over.Add(fillInflight * len(conns))
 	for range fillInflight {
-		for _, c := range l.conns {
+		for _, c := range conns {
 			next(c)
 		}
 	}

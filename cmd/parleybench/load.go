@@ -26,6 +26,7 @@ type load struct {
 	greedy   *greedy
 	busy     *conn // whom all send to, if there is one
 	body     string
+	prose    *prose // not nil: bodies come from here
 	rec      *recording.Recorder
 
 	window   window

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -54,6 +55,11 @@ type options struct {
 	people    int
 	serviceMs int
 	serverEnv []string // added to the servers' environment; no flag
+
+	// Erasure.
+	erase      []string        // keys of erasures; nil: none
+	retention  time.Duration   // 0: none
+	purgeAfter []time.Duration // for each of erase; the last one also for the rest
 
 	// How long.
 	warmup   time.Duration
@@ -161,6 +167,14 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.list(f, &o.people, "people", 1, 9999, "with --push: `LIST` people with two devices each are mentioned")
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
 
+	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
+		o.erase = strings.Split(s, ",")
+		return nil
+	})
+	f.DurationVar(&o.retention, "retention", 0, "with --start and --rate: print a table on disk use, with this retention and without")
+	o.purgeAfter = []time.Duration{defaultPurgeAfter}
+	f.Func("purge-after", "with --erase or --retention: servers wait for `DURATION` before a purge, or one for each kind (default 2m)", o.setPurgeAfter)
+
 	f.DurationVar(&o.warmup, "warmup", time.Second, "how long to run before measuring")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Second, "of one request")
@@ -177,11 +191,26 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	return t
 }
 
+// defaultPurgeAfter is that of parleyd.
+const defaultPurgeAfter = 2 * time.Minute
+
+func (o *options) setPurgeAfter(list string) error {
+	o.purgeAfter = nil
+	for text := range strings.SplitSeq(list, ",") {
+		d, err := time.ParseDuration(text)
+		if err != nil || d <= 0 {
+			return fmt.Errorf("%q is no duration such as 10s", text)
+		}
+		o.purgeAfter = append(o.purgeAfter, d)
+	}
+	return nil
+}
+
 func (o *options) check() error {
 	if o.tls && o.start == 0 && !o.insecure {
 		return errors.New("--tls takes any key, so it needs --start or --insecure")
 	}
-	several := 0
+	several, erases := 0, o.erase != nil || o.retention != 0
 	for _, s := range o.steps {
 		if len(s.values) > 1 {
 			several++
@@ -211,6 +240,13 @@ func (o *options) check() error {
 		{o.files+o.push != "" && o.start == 0, "--files and --push need --start"},
 		{o.files+o.push != "" && (o.json || o.svg+o.record+o.latencies != "" || o.outages > 0), "--files and --push only print their table, and stop no leader"},
 		{o.files == "memory" && o.keep != "", "--files memory starts two clusters, and --keep is for one"},
+		{slices.ContainsFunc(o.erase, func(kind string) bool { return erasures[kind].command == nil }), "--erase: room, retention or account"},
+		{erases && (o.start == 0 || o.rate == 0), "--erase and --retention need --start and --rate"},
+		{erases && (o.files+o.push != "" || o.erase != nil && o.retention != 0), "one of --erase, --retention, --files and --push"},
+		{erases && (o.json || o.svg+o.record+o.latencies != "" || o.outages > 0), "--erase and --retention only print their table, and stop no leader"},
+		{o.erase != nil && o.messages == 0, "--erase: say how many, with --messages"},
+		{o.retention < 0 || o.retention%time.Second != 0, "--retention: whole seconds"},
+		{o.retention != 0 && (o.keep != "" || o.busy > 0), "--retention starts two clusters, without --keep and --busy"},
 		{o.rounds < 1, "--rounds: at least 1"},
 		{o.busy > 0 && o.watch, "--watch or --busy, not both"},
 		{o.busy > 0 && o.mix[history] > 0, "--busy: no histories"},

@@ -67,6 +67,7 @@ func serveReplica(dir, profile string) int {
 
 func openReplica(dir string, log *slog.Logger) (*realnet.Server, error) {
 	cfg := realnet.ServerConfig{Dir: dir, Logger: log}
+	cfg.Tuning.PurgeAfter, _ = time.ParseDuration(os.Getenv(purgeAfterVariable)) // not set: the default
 	if _, err := os.Stat(certificateOf(dir)); err == nil {
 		site, err := web.New(web.Config{Listen: "127.0.0.1:0", Cert: certificateOf(dir)})
 		if err != nil {

@@ -49,16 +49,21 @@ func (s *sweep) run(ctx context.Context, tell func(*report)) error {
 	return nil
 }
 
-// tableBenchmark is one value of --files or --push. Each run gives rows of its table.
+// tableBenchmark is one value of --files or --push, or --erase, or --retention. Each run gives rows of its table.
 type tableBenchmark struct {
 	columns string
 	run     func(context.Context, *options) (rows []string, err error)
 }
 
-// table is the benchmark that --files or --push names. Its run is nil if there is none.
+// table is the benchmark that the flags name. Its run is nil if there is none.
 func (o *options) table() tableBenchmark {
-	if o.push != "" {
+	switch {
+	case o.push != "":
 		return pushBenchmarks[o.push]
+	case o.erase != nil:
+		return eraseBenchmark
+	case o.retention != 0:
+		return retentionBenchmark
 	}
 	return fileBenchmarks[o.files]
 }
