@@ -124,13 +124,13 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 
 // readable says whether a history still has the text of the room's last message, which goes last.
 func (r *doomedRoom) readable(ctx context.Context, reader *conn) (bool, error) {
-	reply, err := reader.client.Ask(ctx, replica.History{Conversation: r.id, Latest: true, Limit: 1}, false)
+	reply, err := reader.client.Ask(ctx, replica.History{With: doomedName, Latest: true, Limit: 1}, false)
 	switch {
 	case err != nil:
 		return false, err
 	case reply.Thread != nil:
 		return len(reply.Thread.Messages) > 0 && reply.Thread.Messages[0].Body != "", nil
-	case reply.Code == string(chat.NoSuchRoom), reply.Code == string(chat.NoSuchConversation):
+	case reply.Code == string(chat.NoSuchRoom):
 		return false, nil
 	}
 	return false, fmt.Errorf("read %s: %s", doomedName, reply.Code)
