@@ -28,11 +28,11 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 	return p, OK
 }
 
-// PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the account that has it. If none has, or
-// with deleted, it means the last one that had it and is not erased.
+// PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the last account that has or had it, so a
+// script that runs twice meets nobody else. With deleted it means the last deleted one that is not erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
-	bearers := slices.DeleteFunc(s.bearers(name), func(a *account) bool { return s.isErased(a.uid) || deleted && a.ended == 0 })
-	if len(bearers) == 0 {
+	bearers := slices.DeleteFunc(s.bearers(name), func(a *account) bool { return deleted && (a.ended == 0 || s.isErased(a.uid)) })
+	if len(bearers) == 0 || s.isErased(bearers[len(bearers)-1].uid) {
 		return Preview{}, NoSuchUser
 	}
 	a := bearers[len(bearers)-1]

@@ -297,3 +297,18 @@ func TestPurgeFollowsCompaction(t *testing.T) {
 		t.Errorf("purged through %v, want %d once in each life", a.purged, erased)
 	}
 }
+
+// A script that erases a name twice does not meet an earlier bearer of it.
+func TestPreviewSparesAnEarlierNamesake(t *testing.T) {
+	a, _, bob, cat := withAdmin(t)
+	a.apply(bob, chat.DeleteAccount{})
+	a.signup(4, "bob")
+	q := replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "bob"}
+	second := a.ask(cat, q).Preview.UID
+	a.apply(cat, chat.EraseUser{Name: "bob", UID: second}, chat.EraseUser{Name: "bob", UID: second})
+	a.want(a.ask(cat, q), session.Rejected, "E_NO_SUCH_USER")
+	q.Deleted = true
+	if first := a.ask(cat, q).Preview; first.UID >= second || !first.Deleted {
+		t.Errorf("the earlier bob is %+v, the later one %d", first, second)
+	}
+}
