@@ -94,7 +94,10 @@ func (m *Machine) begin(rec Recovered, now time.Duration) (err error) {
 		return err
 	}
 	m.applied, m.clockedAt = rec.Raft.Applied, now
-	m.store = storing{seq: rec.Seq, durable: rec.Raft.Applied, digest: rec.Digest, hard: rec.Raft.Hard, drop: m.store.drop, compacted: rec.Raft.Compact.Index}
+	m.store = storing{seq: rec.Seq, durable: rec.Raft.Applied, digest: rec.Digest, hard: rec.Raft.Hard, drop: m.store.drop}
+	if m.store.drop == 0 { // else the store still has entries before that
+		m.store.compacted = rec.Raft.Compact.Index
+	}
 	m.overlay.floor = rec.Raft.Applied
 	m.comparing.copy = rec.Copy
 	m.clock = rec.Raft.Compact.Time
