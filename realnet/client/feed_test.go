@@ -38,7 +38,7 @@ func wantEvents(t *testing.T, f *Feed, from, to uint64) {
 	}
 }
 
-// A live feed tells its reader to ask for the notification settings again after each reconnect, and goes on without a gap.
+// A live feed tells its reader to ask for the notification settings and the erasures again after each reconnect, and goes on without a gap.
 func TestLiveFeedSaysNotifyChangedAfterReconnect(t *testing.T) {
 	cluster := newFakeCluster(t, 1)
 	cluster.say("1")
@@ -48,7 +48,7 @@ func TestLiveFeedSaysNotifyChangedAfterReconnect(t *testing.T) {
 	cluster.say("2")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if p, err := f.Next(ctx); err != nil || !p.NotifyChanged || p.IsEvent() {
+	if p, err := f.Next(ctx); err != nil || !p.NotifyChanged || !p.Erased || p.IsEvent() {
 		t.Fatalf("after the reconnect: %+v, %v", p, err)
 	}
 	wantEvents(t, f, 2, 2)

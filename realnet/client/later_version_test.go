@@ -30,10 +30,11 @@ func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
 			t.Errorf("got %v, want E_OLDER_SERVER with the server's name", err)
 		}
 	}
-	for _, cmd := range []chat.Command{chat.Block{Name: "eve"}, chat.Suspend{Name: "eve"}, chat.Unsend{Seq: 1}, chat.Send{To: "#ops", Body: "hi"}} {
+	for _, cmd := range []chat.Command{chat.Block{Name: "eve"}, chat.Suspend{Name: "eve"}, chat.Unsend{Seq: 1}, chat.Send{To: "#ops", Body: "hi"},
+		chat.DeleteAccount{Erase: true}, chat.RemoveMessage{Seq: 1}} {
 		wantRefused(c.Do(t.Context(), cmd))
 	}
-	for _, q := range []replica.Query{replica.ListBlocked{}, replica.Search{Words: "hi"}, replica.ListRooms{}} {
+	for _, q := range []replica.Query{replica.ListBlocked{}, replica.Search{Words: "hi"}, replica.ListRooms{}, replica.ListErased{}} {
 		wantRefused(c.Ask(t.Context(), q, false))
 	}
 	mustDo(t, c, send("after"))

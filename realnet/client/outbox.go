@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"parley/core/session"
 )
@@ -68,6 +69,9 @@ type OutboxFile struct {
 	fetched []uint64 // awaited numbers that had their answers at the last Load
 
 	names map[uint64]string // the keys of lines that the next Save adds
+
+	forgetting *time.Timer // see outbox_forget.go; nil: none is set
+	closed     bool
 }
 
 // ErrOutboxMoved says that another process has used the outbox, and that the step cannot be made.
@@ -111,8 +115,17 @@ func OpenOutboxUnder(lock *FileLock, path string, device session.DeviceID) (*Out
 	return s, nil
 }
 
-// Close lets go of the file and the lock.
+// Close removes the texts of settled commands from the file, and lets go of it and the lock.
 func (s *OutboxFile) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.forgetting != nil {
+		s.forgetting.Stop()
+	}
+	if !s.closed {
+		s.forgetSettled()
+	}
+	s.closed = true
 	var err error
 	if s.file != nil {
 		err = s.file.Close()
@@ -190,6 +203,7 @@ func (s *OutboxFile) locked(do func() error) error {
 		return err
 	}
 	err := do()
+	s.forgetLater()
 	return errors.Join(err, s.lock.Unlock())
 }
 
@@ -262,7 +276,7 @@ func (s *OutboxFile) reopen() error {
 			return nil
 		}
 	}
-	s.adopted = s.adopted || s.file != nil
+	s.adopted = s.adopted || s.file != nil && len(s.box.awaited) > 0
 	s.drain()
 	s.forget()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -305,7 +319,7 @@ func (s *OutboxFile) forget() {
 }
 
 // compact writes what counts into a new file, and opens that. Who has loaded is not in it: to the
-// others, a new file means that somebody has.
+// others that know a line, a new file means that somebody has.
 func (s *OutboxFile) compact() error {
 	adopted, shared := s.adopted, s.shared
 	if err := s.replace(s.box.payload()); err != nil {

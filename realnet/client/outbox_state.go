@@ -25,6 +25,7 @@ type outboxState struct {
 	keys    map[string]keyed
 	loaders []uint64 // who has loaded, since this was last emptied
 	awaited awaited  // by this process; it outlives the file
+	spent   bool     // the file has a line that is not among the lines any more
 }
 
 func newOutboxState() outboxState {
@@ -73,7 +74,7 @@ func (b *outboxState) step(s *session.Save, answers map[uint64][]byte, names map
 		} else {
 			p = binary.AppendUvarint(append(p, outboxDropped), n)
 			p = append(p, b.answered(n, nil)...)
-			delete(b.lines, n)
+			b.drop(n)
 		}
 	}
 	for _, line := range s.Add {
@@ -91,7 +92,15 @@ func (b *outboxState) step(s *session.Save, answers map[uint64][]byte, names map
 func (b *outboxState) put(line session.Line) {
 	b.replaced(line)
 	delete(b.answers, line.DSeq) // of an earlier epoch
+	b.drop(line.DSeq)
 	b.lines[line.DSeq] = line
+}
+
+func (b *outboxState) drop(n uint64) {
+	if _, open := b.lines[n]; open {
+		delete(b.lines, n)
+		b.spent = true
+	}
 }
 
 func appendAnswer(p []byte, n uint64, answer []byte) []byte {
@@ -101,7 +110,7 @@ func appendAnswer(p []byte, n uint64, answer []byte) []byte {
 }
 
 func (b *outboxState) settle(n uint64, answer []byte) {
-	delete(b.lines, n)
+	b.drop(n)
 	b.answers[n] = answer
 	if _, ok := b.awaited[n]; ok {
 		b.awaited[n] = answer
@@ -202,7 +211,7 @@ func (b *outboxState) readPayload(p []byte) error {
 		case outboxDropped:
 			n := r.number()
 			b.answered(n, nil)
-			delete(b.lines, n)
+			b.drop(n)
 		case outboxNumbers:
 			b.next, b.through = max(r.number(), 1), r.number()
 			b.pos = session.Pos{Epoch: r.number(), Index: r.number()}

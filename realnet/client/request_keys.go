@@ -199,21 +199,16 @@ func (b *outboxState) taken(key string) (k keyed, open, ok bool) {
 // device left without an answer may have been done before it was closed. So its key is not free, and the answer is doubt.
 func (s *OutboxFile) InheritKeys(path string) error {
 	data, err := os.ReadFile(path)
-	if err != nil || len(data) < outboxHeader {
+	if err != nil {
 		return err
 	}
-	old := newOutboxState()
-	old.salvage(data[outboxHeader:])
 	return s.locked(func() error {
 		if err := s.refresh(); err != nil {
 			return err
 		}
 		var p []byte
-		for _, k := range slices.SortedFunc(maps.Values(old.keys), func(a, b keyed) int { return cmp.Compare(a.age, b.age) }) {
-			if _, open := old.lines[k.dseq]; open && k.answer == nil {
-				k.answer = doubt
-			}
-			if _, taken := s.box.keys[k.key]; taken || k.answer == nil {
+		for _, k := range keysToInherit(data) {
+			if _, taken := s.box.keys[k.key]; taken {
 				continue
 			}
 			k.place, k.dseq = s.box.freePlace(k.key), 0 // the number was the other device's
@@ -224,6 +219,21 @@ func (s *OutboxFile) InheritKeys(path string) error {
 		}
 		return s.append(p, true)
 	})
+}
+
+// keysToInherit gives the keys in the bytes of a closed device's outbox, the oldest first. Each has an answer.
+func keysToInherit(data []byte) (list []keyed) {
+	old := newOutboxState()
+	old.salvage(data[min(len(data), outboxHeader):])
+	for _, k := range slices.SortedFunc(maps.Values(old.keys), func(a, b keyed) int { return cmp.Compare(a.age, b.age) }) {
+		if _, open := old.lines[k.dseq]; open && k.answer == nil {
+			k.answer = doubt
+		}
+		if k.answer != nil {
+			list = append(list, k)
+		}
+	}
+	return list
 }
 
 // name says under which key a line of the next Save is.
