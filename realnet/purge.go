@@ -44,6 +44,7 @@ func (p *purger) purge(through raft.Index) replica.Input {
 	if store, ok := p.server.store.(purgeable); ok {
 		err = store.Purge(p.ctx, through)
 	}
+	err = errors.Join(err, p.server.index.Purge(p.ctx, through))
 	if p.ctx.Err() != nil { // the next start purges again
 		return nil
 	}

@@ -150,6 +150,9 @@ type Server struct {
 	pages     *pages.Directory
 	certs     *certs.Cluster
 	bucket    bucketWatch
+
+	inputLog      bool        // it has begun one, which may have ended since
+	beforeRecover atomic.Bool // see watchLeftovers
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -211,7 +214,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		cfg.WallDate = func() int64 { return time.Now().UnixMilli() }
 	}
 	s := &Server{
-		cfg: cfg, home: h, log: cfg.Logger.With("node", NodeName(h.ID)), started: time.Now(),
+		cfg: cfg, home: h, log: cfg.Logger.With("node", NodeName(h.ID)), started: time.Now(), inputLog: cfg.Diary != nil,
 		inbox: make(chan happening, inboxSize), clients: make(chan happening, clientsSize),
 		taken: takenList{wake: make(chan struct{}, 1)}, fatal: make(chan *FatalError, 1),
 		over: make(chan struct{}), ending: make(chan struct{}), hung: make(chan struct{}),
@@ -313,6 +316,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { _ = s.grpc.Serve(guestListener{s.listener, s.guests}) }) // ends with Stop
 	helpers.Go(func() { s.watchLinks(dialing) })
 	helpers.Go(func() { s.watchSpace(dialing) })
+	helpers.Go(func() { s.watchLeftovers(dialing) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { s.lineage.run(dialing) })
 	helpers.Go(func() { s.watchContact(dialing) })

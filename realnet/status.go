@@ -47,6 +47,7 @@ func (l *loop) status() *wire.StatusReply {
 	st.Files.BucketError = l.bucket.problem(st.Files.Bucket, st.Files.BucketError)
 	reply.Files = wire.EncodeFileStatus(&st.Files)
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
+	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
 	reply.DateMs = l.cfg.WallDate()
 	reply.RollbackReports = l.rollbackReports()
 	reply.Page, _ = l.page.Load().(string)

@@ -211,5 +211,6 @@ func EncodeErasureStatus(s *replica.ErasureStatus) *ErasureStatus {
 	return &ErasureStatus{
 		Last: uint64(s.Last), Purged: uint64(s.Purged), WaitingMs: s.Waiting.Milliseconds(), Why: s.Why,
 		ToDelete: s.ToDelete, Blanking: s.Blanking, RetentionSec: s.RetentionSec, Reports: uint32(s.Reports),
+		SweepingMs: s.Sweeping.Milliseconds(), Files: int64(s.Files),
 	}
 }

@@ -15046,17 +15046,22 @@ func (x *Action) GetText() string {
 	return ""
 }
 
-// ErasureStatus is replica.ErasureStatus.
+// ErasureStatus says how far a server is with what was erased.
 type ErasureStatus struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Last          uint64                 `protobuf:"varint,1,opt,name=last,proto3" json:"last,omitempty"`                                     // position of the last erasure, or step of a sweep; 0: there never was one
-	Purged        uint64                 `protobuf:"varint,2,opt,name=purged,proto3" json:"purged,omitempty"`                                 // this server's files are clean up to this one
-	WaitingMs     int64                  `protobuf:"varint,3,opt,name=waiting_ms,json=waitingMs,proto3" json:"waiting_ms,omitempty"`          // since the first one behind it was applied here
-	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`                                        // what holds the purge up
-	ToDelete      uint64                 `protobuf:"varint,5,opt,name=to_delete,json=toDelete,proto3" json:"to_delete,omitempty"`             // erased messages whose rows wait for the sweep
-	Blanking      bool                   `protobuf:"varint,6,opt,name=blanking,proto3" json:"blanking,omitempty"`                             // the sweep for erased accounts is under way
-	RetentionSec  int64                  `protobuf:"varint,7,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // the cluster's; 0: none
-	Reports       uint32                 `protobuf:"varint,8,opt,name=reports,proto3" json:"reports,omitempty"`                               // that are open
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Last         uint64                 `protobuf:"varint,1,opt,name=last,proto3" json:"last,omitempty"`                                     // position of the last erasure, or step of a sweep; 0: there never was one
+	Purged       uint64                 `protobuf:"varint,2,opt,name=purged,proto3" json:"purged,omitempty"`                                 // this server's files are clean up to this one
+	WaitingMs    int64                  `protobuf:"varint,3,opt,name=waiting_ms,json=waitingMs,proto3" json:"waiting_ms,omitempty"`          // since the first one behind it was applied here
+	Why          string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`                                        // what holds the purge up
+	ToDelete     uint64                 `protobuf:"varint,5,opt,name=to_delete,json=toDelete,proto3" json:"to_delete,omitempty"`             // erased messages whose rows wait for the sweep
+	Blanking     bool                   `protobuf:"varint,6,opt,name=blanking,proto3" json:"blanking,omitempty"`                             // the sweep for erased accounts is under way
+	RetentionSec int64                  `protobuf:"varint,7,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // the cluster's; 0: none
+	Reports      uint32                 `protobuf:"varint,8,opt,name=reports,proto3" json:"reports,omitempty"`                               // that are open
+	SweepingMs   int64                  `protobuf:"varint,9,opt,name=sweeping_ms,json=sweepingMs,proto3" json:"sweeping_ms,omitempty"`       // for so long some sweep has been due without a break
+	Files        int64                  `protobuf:"varint,10,opt,name=files,proto3" json:"files,omitempty"`                                  // that no row names, and whose bytes this server has yet to delete
+	// What no purge reaches:
+	InputLog      bool `protobuf:"varint,11,opt,name=input_log,json=inputLog,proto3" json:"input_log,omitempty"`                // this server writes one
+	BeforeRecover bool `protobuf:"varint,12,opt,name=before_recover,json=beforeRecover,proto3" json:"before_recover,omitempty"` // its directory has a folder before-recover-*
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15145,6 +15150,34 @@ func (x *ErasureStatus) GetReports() uint32 {
 		return x.Reports
 	}
 	return 0
+}
+
+func (x *ErasureStatus) GetSweepingMs() int64 {
+	if x != nil {
+		return x.SweepingMs
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetFiles() int64 {
+	if x != nil {
+		return x.Files
+	}
+	return 0
+}
+
+func (x *ErasureStatus) GetInputLog() bool {
+	if x != nil {
+		return x.InputLog
+	}
+	return false
+}
+
+func (x *ErasureStatus) GetBeforeRecover() bool {
+	if x != nil {
+		return x.BeforeRecover
+	}
+	return false
 }
 
 var File_parley_proto protoreflect.FileDescriptor
@@ -16291,7 +16324,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x12\n" +
 	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x12\n" +
-	"\x04text\x18\x05 \x01(\tR\x04text\"\xe4\x01\n" +
+	"\x04text\x18\x05 \x01(\tR\x04text\"\xdf\x02\n" +
 	"\rErasureStatus\x12\x12\n" +
 	"\x04last\x18\x01 \x01(\x04R\x04last\x12\x16\n" +
 	"\x06purged\x18\x02 \x01(\x04R\x06purged\x12\x1d\n" +
@@ -16301,7 +16334,13 @@ const file_parley_proto_rawDesc = "" +
 	"\tto_delete\x18\x05 \x01(\x04R\btoDelete\x12\x1a\n" +
 	"\bblanking\x18\x06 \x01(\bR\bblanking\x12#\n" +
 	"\rretention_sec\x18\a \x01(\x03R\fretentionSec\x12\x18\n" +
-	"\areports\x18\b \x01(\rR\areports*\xaa\x02\n" +
+	"\areports\x18\b \x01(\rR\areports\x12\x1f\n" +
+	"\vsweeping_ms\x18\t \x01(\x03R\n" +
+	"sweepingMs\x12\x14\n" +
+	"\x05files\x18\n" +
+	" \x01(\x03R\x05files\x12\x1b\n" +
+	"\tinput_log\x18\v \x01(\bR\binputLog\x12%\n" +
+	"\x0ebefore_recover\x18\f \x01(\bR\rbeforeRecover*\xaa\x02\n" +
 	"\bRaftKind\x12\x19\n" +
 	"\x15RAFT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RAFT_KIND_PRE_VOTE\x10\x01\x12\x1c\n" +

@@ -240,6 +240,8 @@ func TestFeedRoundTrip(t *testing.T) {
 		{Sub: 1, Pos: at, Activity: &replica.ActivityChange{Conversation: 3, Seq: 1}},
 		{Sub: 1, Pos: at, Typist: &replica.Typist{Conversation: 3, Root: 1, UID: 2, Name: "bob"}},
 		{Sub: 1, Pos: at, NotifyChanged: true},
+		{Sub: 1, Pos: at, Erased: true},
+		{Sub: 1, Room: "#ops", Event: chat.Event{Account: 1, N: 4, Kind: chat.ErasedEvent, Index: 5, Conversation: 3, From: 2, To: 2}},
 	}
 
 	gotAttach, err := DecodeAttach(over(t, EncodeAttach(&attach, secrets.Device)))
@@ -288,12 +290,39 @@ func TestReplyRoundTrip(t *testing.T) {
 			Settings: chat.NotifySettings{PausedUntil: chat.PausedForEver, QuietFrom: 1320, QuietTo: 420, Zone: "America/St_Johns", OffsetMin: -210, HideText: true},
 			Levels:   []chat.ConversationLevel{{Conversation: 3, Level: chat.NotifyNothing}}, ServerKey: "k", Endpoint: strings.Repeat("e", 2000), Off: true, Unconfirmed: true, DelayMs: 4}},
 		{ID: 21, Notify: &replica.NotifyState{}},
+		{ID: 22, Thread: &replica.Thread{First: 4, Messages: []chat.Message{{Seq: 4, RemovedBy: "ada"}, {Seq: 5, AuthorErased: true}}}},
+		{ID: 23, Listing: &replica.Listing{Conversations: []chat.Summary{{Erased: 1, RetentionSec: 2}}}},
+		{ID: 24, Rooms: &replica.RoomList{Rooms: []chat.RoomOverview{{RetentionSec: chat.KeepForever}}}},
+		{ID: 25, Erased: &replica.ErasedList{RetentionSec: 1, UnsendAlways: true, Erasures: chat.Erasures{
+			Conversations: []chat.ErasedSpan{{Conversation: 2, Through: 3}}, Rooms: []chat.ConversationID{4}, Accounts: make([]chat.UID, MaxPage+1)}}},
+		{ID: 26, Erased: &replica.ErasedList{}},
+		{ID: 27, Preview: &chat.Preview{Room: 1, UID: 2, Name: "#ops", Deleted: true, Messages: 3, Conversations: 4, Files: chat.FileCount{Files: 5, Bytes: 6}, Seconds: -1}},
+		{ID: 28, Reports: &replica.ReportList{Next: 1, Open: 2, Reports: []replica.Report{{
+			Hit: replica.Hit{Message: chat.Message{Body: "x"}, In: "ada,bob", Author: "bob"}, ID: 3, By: "ada", Date: 4, Reason: "rude"}}}},
+		{ID: 29, Actions: &replica.ActionList{Next: 1, Actions: []chat.Action{{Index: 2, Date: 3, By: "ada", Kind: "set", Text: strings.Repeat("host,", 1000)}}}},
 	} {
 		got, leader, err := DecodeReply(over(t, EncodeReply(&want, "h:1")))
 		same(t, err, want, got)
 		if leader != "h:1" {
 			t.Errorf("leader is %q", leader)
 		}
+	}
+}
+
+// A client that knows only the body is told why a message has no text.
+func TestBodyOfAMessageWithoutText(t *testing.T) {
+	for want, m := range map[string]chat.Message{"[taken back]": {}, "[removed by ada]": {RemovedBy: "ada"}, "[erased]": {AuthorErased: true}} {
+		if w := encodeMessage(&m); string(w.GetBody()) != want || !w.GetUnsent() {
+			t.Errorf("got %v, want the body %s", w, want)
+		}
+	}
+}
+
+// A server that does not know erasure ignores fields that are new to it. It must not find a plain deletion in what is left.
+func TestErasingAnAccountIsNoPlainDeletion(t *testing.T) {
+	w, err := EncodeCall(&replica.Call{DSeq: 1, Command: chat.DeleteAccount{Erase: true}}, &secrets)
+	if err != nil || w.GetDeleteAccount() != nil || LevelOf(w) != chat.Teams {
+		t.Errorf("%v of level %d, %v", w, LevelOf(w), err)
 	}
 }
 
