@@ -9,7 +9,7 @@ import (
 // The specification knows what administrators do to accounts and devices. It does not know who is one, nor which invites
 // are good: operators need not record that. Refusals for these reasons are outside it.
 
-// The kinds of OpAdmin. All but AdminInvite, AdminRevoke, AdminProfile and AdminDropFile have a Name.
+// The kinds of OpAdmin. Of these, all but AdminInvite, AdminRevoke, AdminProfile and AdminDropFile have a Name.
 const (
 	AdminInvite  = "invite"
 	AdminPromote = "promote"
@@ -27,7 +27,8 @@ const (
 
 var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
 	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke, AdminEndDevice, AdminEndDevices, AdminResetLink, AdminManageRoom,
-	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe}
+	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe,
+	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -42,7 +43,11 @@ func (o *operation) aboutInvites() bool {
 
 // closesNamed says that o, if it succeeds, closes all devices of the account that it names.
 func (o *operation) closesNamed() bool {
-	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.adminKind() == AdminDelete
+	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.deletesNamed()
+}
+
+func (o *operation) deletesNamed() bool {
+	return o.adminKind() == AdminDelete || o.adminKind() == AdminErase
 }
 
 func (sp *spec) administer(s *state, st *step) outcome {
@@ -63,6 +68,12 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return sp.endDevices(s, st)
 	case AdminManageRoom:
 		return sp.manageRoom(s, st)
+	case AdminErase:
+		return sp.eraseUser(s, st)
+	case AdminDeleteRoom:
+		return sp.deleteRoom(s, st)
+	case AdminRetention, AdminRoomRetention, AdminKeepForever:
+		return sp.setRetention(s, st)
 	}
 	acct := s.names[st.key]
 	switch {
@@ -89,18 +100,18 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		a.suspended = true
 	case AdminResume:
 		a.suspended = false
-	case AdminDelete:
-		a.life = dead
-		s.setName(st.key, nobody)
 	}
 	s.setAccount(acct, a)
-	if a.life == dead {
-		sp.archiveExcess(s, acct)
+	if st.adminKind() == AdminDelete {
+		sp.endAccount(s, acct)
 	}
 	return outcome{account: acct}
 }
 
 func (o *operation) adminDeed() string {
+	if o.erasesInBulk() {
+		return o.erasureDeed()
+	}
 	switch o.adminKind() {
 	case AdminInvite:
 		return "makes an invite"

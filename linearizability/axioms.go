@@ -81,14 +81,14 @@ func (ev *evidence) denseRows(r *Report) {
 		if o.op != opHistory || !o.ok() {
 			continue
 		}
-		n := uint64(len(o.ans.Rows))
+		n, after := uint64(len(o.ans.Rows)), max(o.After, max(o.ans.First, 1)-1)
 		for i, row := range o.ans.Rows {
-			if want := o.After + uint64(i) + 1; row.Seq != want {
+			if want := after + uint64(i) + 1; row.Seq != want {
 				illegal(r, RuleHole, o.pos(), ids(o), "%s shows message %d where %d should be", o.name(), row.Seq, want)
 				break
 			}
 		}
-		switch end := o.After + n; {
+		switch end := after + n; {
 		case n > 0 && end > o.ans.Last:
 			illegal(r, RuleHole, o.pos(), ids(o), "%s shows message %d, but says the last is %d", o.name(), end, o.ans.Last)
 		case end < o.ans.Last && !fullPage(n, o.Limit, o.in.rowsPerPage()):

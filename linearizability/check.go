@@ -111,6 +111,7 @@ const (
 	RuleFeedComplete  = "feed incomplete"
 	RuleFeedBlocked   = "feed of the blocked"
 	RuleFeedOutsider  = "feed of outsider"
+	RuleFeedErased    = "feed erased"
 	RuleCursor        = "cursor"
 )
 

@@ -54,6 +54,9 @@ func (o *operation) deed() string {
 	case opLogout:
 		return "logs out"
 	case opDelete:
+		if o.erase {
+			return "erases the account"
+		}
 		return "deletes the account"
 	case opPasswd:
 		if o.CloseOthers {

@@ -53,6 +53,8 @@
 //	room_limits.go, room_clean.go   the limits of rooms, and cleaning up
 //	room_threads.go, room_groups.go,
 //	room_configure.go, guests.go   threads; groups; names, renames and shared histories; what guests see
+//	erasure.go, retention.go,
+//	erasure_feed.go        removed messages, deleted rooms, erased accounts; what goes by age; both in feeds
 //	certificate.go, entries.go   the claimed order verified
 //	feed.go                what a feed delivered and what was acknowledged, packed
 //	lease.go               when a lease may end

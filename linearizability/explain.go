@@ -89,7 +89,7 @@ func (o *operation) answer() string {
 	case opSend:
 		return fmt.Sprintf("%v seq %d", o.ans.Conv, o.ans.Seq)
 	case opHistory:
-		return fmt.Sprintf("%s last %d", rowsText(o.ans.Rows), o.ans.Last)
+		return fmt.Sprintf("%s last %d%s", rowsText(o.ans.Rows), o.ans.Last, firstText(o.ans.First))
 	case opList:
 		return namesText(o.ans.Names, o.ans.More)
 	case opRoom:
@@ -130,7 +130,7 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 		return fmt.Sprintf("%v seq %d", convBetween(a, b).uids(), out.last.seq)
 	case opHistory:
 		r := sp.edited(s, out.last)
-		return fmt.Sprintf("%s last %d", rowsText(rowsExpected(s, &r, st.After)), out.last.count())
+		return fmt.Sprintf("%s last %d%s", rowsText(rowsExpected(s, &r, max(st.After, r.erased))), out.last.count(), firstText(r.erased+1))
 	case opRoom:
 		if out.room != nil {
 			return st.roomAnswerText(out.room.answer())
@@ -156,7 +156,9 @@ func rowsExpected(s *state, r *room, after uint64) (rows []Row) {
 
 func rowExpected(s *state, r *room, m *message) Row {
 	row := Row{Seq: m.count(), Pos: m.pos, From: s.accounts[m.author].uid, Body: m.op.text(), Root: m.op.root, Both: m.op.both}
-	if e := r.edited(row.Seq); e != nil {
+	if r.hasNoText(s, m) {
+		row.Body, row.Edited = "", true
+	} else if e := r.edited(row.Seq); e != nil {
 		row.Body, row.Edited = m.op.in.words.at(e.body), true
 	} else if m.isNotice() {
 		row.Body = "(notice)"
@@ -198,6 +200,13 @@ func rowsText(rows []Row) string {
 		}
 	}
 	return b.String() + "]"
+}
+
+func firstText(first uint64) string {
+	if first <= 1 {
+		return ""
+	}
+	return fmt.Sprintf(", first %d", first)
 }
 
 func namesText(names []string, more bool) string {

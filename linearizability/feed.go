@@ -75,6 +75,7 @@ const (
 	pushMessage head = 1
 	pushCatchUp head = 2
 	pushRoom    head = 3
+	pushErased  head = 4
 )
 
 func pushVariant(kind string) head {
@@ -83,8 +84,10 @@ func pushVariant(kind string) head {
 		return pushMessage
 	case PushCatchUp:
 		return pushCatchUp
-	case PushRoomMessage, PushRoomEdit, PushEdit, PushRoomCatchUp, PushJoined, PushLeft:
+	case PushRoomMessage, PushRoomEdit, PushEdit, PushRoomCatchUp, PushJoined, PushLeft, PushRoomErased:
 		return pushRoom
+	case PushErased:
+		return pushErased
 	}
 	return 0
 }
@@ -112,6 +115,9 @@ func (f *feed) push(l *line, variant head) {
 		b = binary.AppendUvarint(b, uint64(l.no[cConv]))
 		b = binary.AppendUvarint(b, l.Seq)
 		b = binary.AppendUvarint(b, l.ToSeq)
+	case pushErased:
+		b = binary.AppendUvarint(b, uint64(l.no[cConv]))
+		b = binary.AppendUvarint(b, l.Seq)
 	case pushRoom:
 		for _, v := range [...]uint64{uint64(l.no[cKind]), l.Room, l.Seq, l.ToSeq, l.From, uint64(l.no[cBody])} {
 			b = binary.AppendUvarint(b, v)
@@ -148,6 +154,9 @@ func (p *push) unpack(in *unpacker, words *words) {
 	case pushCatchUp:
 		p.Kind = PushCatchUp
 		p.conv, p.Seq, p.ToSeq = uint32(in.uint()), in.uint(), in.uint()
+	case pushErased:
+		p.Kind = PushErased
+		p.conv, p.Seq = uint32(in.uint()), in.uint()
 	case pushRoom:
 		p.kind, p.Room, p.Seq, p.ToSeq, p.From, p.body = uint32(in.uint()), in.uint(), in.uint(), in.uint(), in.uint(), uint32(in.uint())
 		p.Kind = words.at(p.kind)

@@ -141,7 +141,12 @@ func (f *firstEvents) isAsked(n uint64) bool {
 }
 
 // A firstEvent is known by a hash; two with one hash are taken for the same.
-type firstEvent struct{ hash, pos, sub uint64 }
+// Of an erased message only the number is left to compare.
+type firstEvent struct {
+	hash, pos, sub uint64
+	seq            uint32 // of a message or an edit
+	erased         bool
+}
 
 // agreeing demands that every stream of an account shows the same event under one number, and notes
 // what catch-ups name.
@@ -197,10 +202,13 @@ func askedTwice(list []*feed) []span {
 
 func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
 	shown := *e
-	if len(c.commands.edits[e.Seq]) > 0 { // the text may have changed between two pushes
+	if len(c.commands.edits[e.Seq]) > 0 || c.mayBeErased(e.From, forever) { // the text may have changed between two pushes
 		shown.body = 0
 	}
-	now := firstEvent{shown.hash(), e.Pos, f.sub}
+	now := firstEvent{hash: shown.hash(), pos: e.Pos, sub: f.sub, erased: e.isErased()}
+	if e.From != 0 || now.erased {
+		now.seq = uint32(e.Seq)
+	}
 	i, seen := events.at.get(e.N)
 	if !seen {
 		events.at.put(e.N, uint32(events.list.len()))
@@ -208,7 +216,7 @@ func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
 		return
 	}
 	switch other := events.list.at(int(i)); {
-	case other.hash != now.hash:
+	case other.hash != now.hash && (other.erased == now.erased || other.seq != now.seq):
 		c.add(Illegal, RuleFeedAgreement, f, e, "feed %d shows another event %d", other.sub, e.N).other = c.feed(other.sub)
 	case other.pos != e.Pos:
 		c.add(PositionContract, RuleFeedAgreement, f, e, "event %d stands at %d by feed %d", e.N, other.pos, other.sub).other = c.feed(other.sub)

@@ -162,6 +162,8 @@ func describePush(e *Event, dev string) string {
 		text += fmt.Sprintf(": message %d of %v, %d:%s", e.Seq, e.Conv, e.From, quoted(e.Body))
 	case PushCatchUp:
 		text += fmt.Sprintf(": messages %d to %d of %v, late", e.Seq, e.ToSeq, e.Conv)
+	case PushErased:
+		text += fmt.Sprintf(": message %d of %v, erased", e.Seq, e.Conv)
 	default:
 		text += ", " + e.Kind
 		if e.Room != 0 {

@@ -116,7 +116,7 @@ func (w *follower) stream(f *feed) {
 		w.numbers(f, e, number)
 		w.agreement(f, e, m)
 		w.early(f, e, m)
-		if e.variant == pushRoom || e.Edited {
+		if e.variant == pushRoom || e.variant == pushErased || e.Edited {
 			w.caused(f, e)
 		}
 		if w.l != nil {
@@ -156,11 +156,14 @@ func (w *follower) order(f *feed, e *push, pos uint64) {
 		w.round++
 		w.whole = false
 	}
-	if e.variant != pushMessage {
+	if e.variant != pushMessage && e.variant != pushErased {
 		return
 	}
 	conv, before := f.conv(e), &w.reached[e.conv]
 	seen := before.round == w.round
+	if e.variant == pushErased && (seen && e.Seq <= before.seq || !seen && !w.whole) { // it may stand for an edit
+		return
+	}
 	if !seen {
 		*before = reachedSeq{round: w.round}
 	}

@@ -138,15 +138,15 @@ const (
 	OpSignup  Op = "signup"  // Dev Name → UID
 	OpLogin   Op = "login"   // Dev Name Takeover CloseOthers → UID Epoch Cursor
 	OpLogout  Op = "logout"  // Dev
-	OpDelete  Op = "delete"  // Dev
+	OpDelete  Op = "delete"  // Dev Erase
 	OpPasswd  Op = "passwd"  // Dev CloseOthers
 	OpBlock   Op = "block"   // Dev Name → UID: what the account of that name says from now on is not for the device's account
 	OpUnblock Op = "unblock" // Dev Name → UID
 	OpVoid    Op = "void"    // Dev: burns the number Dseq, also of a command that has none else
 	OpSend    Op = "send"    // Dev To Body Root Both → Conv Seq
-	OpHistory Op = "history" // Dev Conv After Limit → Rows Last
+	OpHistory Op = "history" // Dev Conv After Limit → Rows First Last
 	OpList    Op = "list"    // Dev Prefix AfterKey Limit → Names More
-	OpAdmin   Op = "admin"   // Dev Kind Name To Room: a command of an administrator; Kind is AdminInvite or the like
+	OpAdmin   Op = "admin"   // Dev Kind Name To Room UID Seconds: a command of an administrator; Kind is AdminInvite or the like
 	OpRoom    Op = "room"    // Dev Kind To Room, then by Kind, which is RoomCreate or the like
 	OpExpire  Op = "expire"  // Dev; only in entries, and only where it ended a lease
 	OpRenew   Op = "renew"   // Dev Epoch; only in entries: the device, logged in at that epoch, is attached to a server
@@ -219,6 +219,10 @@ type Event struct {
 	Root   uint64 // the first message of a thread. A send with one is a reply
 	Both   bool   // the reply is shown in the conversation too
 	Before uint64 // a page with gaps ends before this number; 0: it begins behind After
+
+	First   uint64 // page, summary: the first number that the caller may read; 0 where none was given
+	Seconds uint64 // of a retention
+	Erase   bool   // delete: the account's messages lose their texts
 }
 
 // A Row is one message of a page of history.

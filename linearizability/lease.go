@@ -11,7 +11,7 @@ import (
 // leases last (Meta.LeaseMs), the checks here demand that none ended sooner. They count only renewals that surely
 // happened, so an unknown outcome never accuses a server.
 
-// clockErrorPercent is by how much a lease may be too short on the recorder's clock: a leader's clock may run fast.
+// clockErrorPercent is by how much a lease or a retention may be too short on the recorder's clock: a leader's clock may run fast.
 const clockErrorPercent = 10
 
 // A logTime is the cluster time of the log from a position on.
@@ -47,7 +47,6 @@ func (o *operation) renews() bool {
 
 // earlyExpiry demands a whole lease of cluster time between the end of a lease in the log and its last renewal.
 func (ev *evidence) earlyExpiry(h *History, r *Report) {
-	slices.SortFunc(ev.times, func(a, b logTime) int { return compare(a.pos, b.pos) })
 	for i, last := range ev.lastRenewals() {
 		end := ev.expires[i]
 		since := ev.timeAt(last.pos)
@@ -107,9 +106,9 @@ func (ev *evidence) lastRenewals() []renewal {
 }
 
 // timeAt is the least cluster time that the entry at a position can have.
-func (ev *evidence) timeAt(pos uint64) uint64 {
-	if i := sort.Search(len(ev.times), func(i int) bool { return ev.times[i].pos > pos }); i > 0 {
-		return ev.times[i-1].ms
+func (r *record) timeAt(pos uint64) uint64 {
+	if i := sort.Search(len(r.times), func(i int) bool { return r.times[i].pos > pos }); i > 0 {
+		return r.times[i-1].ms
 	}
 	return 0
 }

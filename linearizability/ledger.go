@@ -3,6 +3,7 @@ package linearizability
 // A ledger is what the certified order amounts to for the feeds: the messages, and when each
 // device was in session.
 type ledger struct {
+	sp       *spec
 	s        *state                // at the end
 	messages map[uint64][]*message // by uid of a member, in order of position, those that have one
 	places   [][]*message          // by number of the conversation, then by number, from 1
@@ -47,7 +48,7 @@ func (c *certificate) ledger() *ledger {
 func newLedgerWriter(r *record, sp *spec, s *state) *ledgerWriter {
 	return &ledgerWriter{
 		record: r, sp: sp,
-		l:      &ledger{s: s, sessions: make([][]session, len(r.devices))},
+		l:      &ledger{sp: sp, s: s, sessions: make([][]session, len(r.devices))},
 		active: make([][]int32, len(sp.signups)),
 	}
 }

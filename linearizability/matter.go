@@ -31,7 +31,7 @@ type matter struct {
 	sp                      *spec
 	keys, accounts, devices []bool
 	convs                   map[[2]int32]bool
-	all                     bool // the rest touches rooms, edits or guests, which anybody may have changed
+	all                     bool // the rest touches rooms, edits, guests or erasures, which anybody may have changed
 }
 
 func both(a, b int32) [2]int32 { return [2]int32{min(a, b), max(a, b)} }
@@ -43,7 +43,8 @@ func newMatter(c *reduction) *matter {
 	}
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
-		m.all = m.all || st.op == opRoom || st.cleansRooms() || st.op == opHistory && c.sp.rooms.edited || len(c.sp.rooms.guests) > 0
+		m.all = m.all || st.op == opRoom || st.cleansRooms() || st.op == opHistory && c.sp.rooms.edited ||
+			len(c.sp.rooms.guests) > 0 || c.sp.rooms.erases
 		if st.op == opLogin && (st.in.meta.MaxDevices > 0 || c.state.settings.maxDevices > 0) { // it counts the others
 			for _, dev := range c.sp.users[st.key] {
 				m.devices[dev] = true

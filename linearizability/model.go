@@ -311,12 +311,18 @@ func (sp *spec) refusedElsewhere(s *state, st *step) {
 
 func (sp *spec) delete(s *state, st *step) outcome {
 	acct := s.devices[st.dev].account
+	if sp.endAccount(s, acct); st.erase {
+		s.eraseAccount(acct)
+	}
+	return outcome{}
+}
+
+func (sp *spec) endAccount(s *state, acct int32) {
 	a := s.accounts[acct]
 	a.life, a.lease = dead, nobody
 	s.setAccount(acct, a)
 	s.setName(sp.signups[acct].key, nobody)
 	sp.archiveExcess(s, acct)
-	return outcome{}
 }
 
 func (sp *spec) send(s *state, st *step) outcome {
@@ -327,7 +333,9 @@ func (sp *spec) send(s *state, st *step) outcome {
 	from := s.devices[st.dev].account
 	conv := sp.convNo(from, to)
 	if st.replies() {
-		if code := (&room{last: s.conv(conv)}).refuseRoot(member{}, st); code != "" {
+		r := sp.edited(s, s.conv(conv))
+		sp.noteExpired(s, st, &r, member{})
+		if code := r.refuseRoot(member{}, st); code != "" {
 			return outcome{code: code}
 		}
 	}
@@ -376,7 +384,8 @@ func (sp *spec) fits(s *state, st *step, out outcome) bool {
 		return uint64(out.last.seq) == st.ans.Seq && sp.isConv(s, out.author, out.account, st.ans.Conv)
 	case opHistory:
 		r := sp.edited(s, out.last)
-		return sp.rowsFit(s, st, &r, st.After)
+		sp.noteExpired(s, st, &r, member{})
+		return r.firstFits(member{}, st.ans.First) && sp.rowsFit(s, st, &r, max(st.After, r.erased))
 	case opRoom:
 		return out.room.fits()
 	case opList:
@@ -418,7 +427,7 @@ func (sp *spec) rowsFit(s *state, st *step, r *room, after uint64) bool {
 // rowFits says whether row i of an answer is message m. Older clients record no placement.
 func (sp *spec) rowFits(s *state, st *step, r *room, m *message, i int) bool {
 	row := &st.ans.Rows[i]
-	return row.Seq == uint64(m.seq) && r.shows(m, row, st.ans.words[i]) && sp.isUID(s, m.author, row.From) &&
+	return row.Seq == uint64(m.seq) && r.shows(s, m, row, st.ans.words[i]) && sp.isUID(s, m.author, row.From) &&
 		(st.at == 0 || row.Pos == 0 || m.pos == 0 || row.Pos == m.pos) &&
 		(row.placement() == placement{} || row.placement() == m.op.placement)
 }

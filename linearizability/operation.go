@@ -31,6 +31,7 @@ type operation struct {
 	kind        uint8 // its place in adminKinds
 	Takeover    bool
 	CloseOthers bool
+	erase       bool
 
 	// settled marks an answer that came only after the outcome had been unknown. Others of one
 	// device are held to the order of their numbers.
@@ -45,6 +46,8 @@ type callDetails struct {
 	Prefix   string
 	AfterKey string
 	Limit    uint64
+
+	uid, seconds uint64 // of an OpAdmin
 
 	Pos uint64 // of an expire entry, or where the log has an unknown command
 
@@ -69,7 +72,7 @@ type answerDetails struct {
 	Conv               []uint64
 	UID, Epoch, Cursor uint64
 	Rows               []Row
-	Last               uint64
+	First, Last        uint64
 	Names              []string
 	More               bool
 	Room, Unread       uint64
@@ -81,7 +84,8 @@ type answerDetails struct {
 func (o *operation) event() Event {
 	e := Event{E: Inv, ID: o.ID, T: o.call, Op: ops[o.op], Dev: o.deviceName(), Dseq: o.Dseq, Name: o.userName(),
 		Body: o.text(), Takeover: o.Takeover, Conv: o.Conv, After: o.After, Prefix: o.Prefix, AfterKey: o.AfterKey,
-		Limit: o.Limit, CloseOthers: o.CloseOthers, Kind: o.adminKind(), Root: o.root, Both: o.both, Before: o.before}
+		Limit: o.Limit, CloseOthers: o.CloseOthers, Kind: o.adminKind(), Root: o.root, Both: o.both, Before: o.before,
+		Erase: o.erase, UID: o.uid, Seconds: o.seconds}
 	if o.op == opSend {
 		e.Name, e.To = "", e.Name
 	}
@@ -108,7 +112,7 @@ func (o *operation) text() string { return o.in.words.at(o.body) }
 // event is the answer to o as it was recorded, but for its time.
 func (a *answer) event(o *operation) Event {
 	e := Event{E: OK, ID: o.ID, T: o.ret, Pos: a.Pos, Code: a.Code, Seq: a.Seq, Conv: a.Conv, UID: a.UID, Epoch: a.Epoch,
-		Cursor: a.Cursor, Rows: a.Rows, Last: a.Last, Names: a.Names, More: a.More, Room: a.Room, Unread: a.Unread}
+		Cursor: a.Cursor, Rows: a.Rows, First: a.First, Last: a.Last, Names: a.Names, More: a.More, Room: a.Room, Unread: a.Unread}
 	if a.refused {
 		e.E = Err
 	}
@@ -143,7 +147,7 @@ func (o *operation) onlyCounts() bool {
 
 // outside says that o was refused for a reason that the specification lacks.
 func (o *operation) outside() bool {
-	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() &&
+	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() &&
 		(o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
 }
 
@@ -181,7 +185,7 @@ type record struct {
 	whole   bool   // all who took part are recorded
 
 	renewals []renewal // by entries
-	times    []logTime // of entries, where it changes
+	times    []logTime // of entries, where it changes; by pos
 
 	process map[*operation]uint64 // under a skew only: who called
 
@@ -277,6 +281,7 @@ func newRecord(h *History) *record {
 		slices.SortStableFunc(r.entries, byPos)
 	}
 	slices.SortStableFunc(r.expires, func(a, b lapse) int { return compare(a.pos, b.pos) })
+	slices.SortFunc(r.times, func(a, b logTime) int { return compare(a.pos, b.pos) })
 	r.keep(w.all, w.gone)
 	r.rooms = newRoomFacts(r.ops)
 	return r
@@ -354,15 +359,15 @@ func (w *recordWriter) entry(l *line) {
 func (w *recordWriter) inv(l *line) {
 	w.ids.put(l.ID, uint32(len(w.all)))
 	w.all = append(w.all, operation{callDetails: w.plain, ID: l.ID, Dseq: l.Dseq, call: w.r.earlier(l.T), ret: forever,
-		device: int32(l.no[cDev]), key: nobody, op: opNo(l.Op), Takeover: l.Takeover, CloseOthers: l.CloseOthers})
+		device: int32(l.no[cDev]), key: nobody, op: opNo(l.Op), Takeover: l.Takeover, CloseOthers: l.CloseOthers, erase: l.Erase})
 	o := &w.all[len(w.all)-1]
 	switch o.op {
 	case opSignup, opLogin, opBlock, opUnblock:
 		o.user, o.key = l.no[cName], w.key(l.no[cName])
 	case opAdmin:
 		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
-		if o.body = l.no[cTo]; l.Room != 0 {
-			o.callDetails = &callDetails{roomCall: roomCall{roomID: l.Room}, in: w.r}
+		if o.body = l.no[cTo]; l.Room != 0 || l.UID != 0 || l.Seconds != 0 {
+			o.callDetails = &callDetails{roomCall: roomCall{roomID: l.Room}, uid: l.UID, seconds: l.Seconds, in: w.r}
 		}
 	case opSend:
 		o.user, o.key, o.body = l.no[cTo], w.key(l.no[cTo]), l.no[cBody]
@@ -419,9 +424,10 @@ func (w *recordWriter) details(o *operation, l *line) *answerDetails {
 	case o.op == opSignup || o.op == opLogin || o.op == opBlock || o.op == opUnblock:
 		return &answerDetails{UID: l.UID, Epoch: l.Epoch, Cursor: l.Cursor}
 	case o.op == opHistory:
-		return &answerDetails{Rows: l.Rows, Last: l.Last, words: l.rowWords}
+		return &answerDetails{Rows: l.Rows, First: l.First, Last: l.Last, words: l.rowWords}
 	case o.op == opRoom:
-		return &answerDetails{Room: l.Room, UID: l.UID, Rows: l.Rows, Last: l.Last, Unread: l.Unread, Names: l.Names, More: l.More, words: l.rowWords}
+		return &answerDetails{Room: l.Room, UID: l.UID, Rows: l.Rows, First: l.First, Last: l.Last, Unread: l.Unread, Names: l.Names,
+			More: l.More, words: l.rowWords}
 	case o.op == opList:
 		if last := w.page; last == nil || last.More != l.More || !slices.Equal(last.Names, l.Names) { // pages repeat
 			w.page = &answerDetails{Names: l.Names, More: l.More}

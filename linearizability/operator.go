@@ -25,12 +25,16 @@ type settings struct {
 	otherLogin bool
 	maxDevices uint32
 	limits     roomLimits
+	retention  uint64 // of the cluster, in seconds
 
 	guestInvite bool // there has been one
 }
 
 func (v settings) hash() key {
 	k := v.limits.addTo(cellKey(settingsCell, int32(v.maxDevices)))
+	if v.retention != 0 {
+		k = k.with(3).with(v.retention)
+	}
 	if v.guestInvite {
 		k = k.with(2)
 	}

@@ -182,6 +182,8 @@ var lineHeads = func() (list [256]struct {
 				h.e.Kind = PushCatchUp
 			case kind == Push && v == 3:
 				h.e.Kind = PushRoomMessage
+			case kind == Push && v == 4:
+				h.e.Kind = PushErased
 			case v == variantNever:
 				h.e.Never = true
 			}

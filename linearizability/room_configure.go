@@ -148,8 +148,8 @@ func (f *roomFacts) mayNameOne(a, b string) bool {
 
 // mayShowPast says that a shared history may explain the push of an edit to a member who joined after the message. The history must
 // have been shared when the edit was made, and not hidden for good before the edit whose text the push has.
-func (w *follower) mayShowPast(e *push) bool {
-	event, text := false, !e.Edited || e.body == 0 // taking a message back removes its text for everybody
+func (w *follower) mayShowPast(f *feed, e *push) bool {
+	event, text := false, !e.Edited || e.body == 0 || w.withholds(f, e) // taking a message back removes its text for everybody
 	for _, o := range w.commands.edits[e.Seq] {
 		if !w.mayBeIn(o, e.Room) || o.call > w.later(e.T) {
 			continue

@@ -15,6 +15,7 @@ type roomCommands struct {
 	memberships map[[2]uint64][]*operation // joins, invitations, leaves and removals, by room and uid
 	newest      map[uint64]*operation      // by room: its last message before all came to rest
 	unanswered  []*operation
+	erasures    []*operation               // in bulk, and changes of retention
 	notices     map[roomPlace][]*operation // answered commands that may have left this notice, or found it there
 	shares      []*operation               // of histories
 	hides       []*operation               // the same, and answered
@@ -43,11 +44,13 @@ func (ev *evidence) roomCommands() roomCommands {
 		}
 		switch {
 		case o.code() != "":
+		case o.erasesInBulk():
+			c.erasures = append(c.erasures, o)
 		case o.op == opBlock:
 			c.blocks[ev.deviceUID[o.device]] = true
 		case o.op != opRoom:
 			c.cleaned, c.limited = c.cleaned || o.cleansRooms(), c.limited || o.setsLimit(ofMembers, ofMemberships)
-		case o.edits():
+		case o.rewrites():
 			c.edits[o.seq] = append(c.edits[o.seq], o)
 		case o.unknown():
 			c.unanswered = append(c.unanswered, o)
@@ -95,6 +98,7 @@ type roomProgress struct {
 	round  uint32
 	member bool
 	seq    uint64 // the last message shown, or that before the join or leave
+	vague  bool   // only erased messages have come. They may stand for edits, so the feed may be further
 }
 
 // precedes says that a surely took effect before b: by the clock or, if they are certified, by the positions.
@@ -166,6 +170,8 @@ func (w *follower) caused(f *feed, e *push) {
 		w.memberChanged(f, e, roomCall.joins)
 	case PushLeft:
 		w.memberChanged(f, e, roomCall.leaves)
+	case PushErased, PushRoomErased:
+		w.erasedShown(f, e)
 	case PushRoomCatchUp:
 		w.memberAt(f, e, e.Seq)
 		w.memberAt(f, e, e.ToSeq)
@@ -174,7 +180,7 @@ func (w *follower) caused(f *feed, e *push) {
 		w.memberAt(f, e, e.Seq)
 		w.roomMessage(f, e, e.Seq)
 	case PushRoomEdit:
-		if w.isPrivate(e.Room) && !w.mayShowPast(e) {
+		if w.isPrivate(e.Room) && !w.mayShowPast(f, e) {
 			w.memberAt(f, e, e.Seq)
 		}
 		w.roomMessage(f, e, e.Seq)
@@ -183,14 +189,15 @@ func (w *follower) caused(f *feed, e *push) {
 			w.wrong(RuleFeedOutsider, f, e, o, "event %d is an edit in a conversation that %d is not in", e.N, w.uid)
 		}
 	}
-	if e.Edited || e.Kind == PushEdit || e.Kind == PushRoomEdit {
+	if e.Edited || e.isEdit() {
 		w.editShown(f, e)
 	}
 }
 
 func (w *follower) memberChanged(f *feed, e *push, does func(roomCall) bool) {
 	did := func(o *operation) bool { return does(o.roomCall) && o.ans.Seq == e.Seq && o.call <= w.later(e.T) }
-	if !slices.ContainsFunc(w.membership(e.Room), did) && !w.mayHave(does, e.Room) {
+	deleted := e.Kind == PushLeft && w.mayBeDeleted(e.Room, w.later(e.T))
+	if !slices.ContainsFunc(w.membership(e.Room), did) && !w.mayHave(does, e.Room) && !deleted {
 		w.wrong(RuleFeedAgreement, f, e, nil, "event %d says that %d %s %s after message %d, and no command did that", e.N, w.uid, e.Kind, w.roomName(e.Room), e.Seq)
 	}
 }
@@ -217,7 +224,7 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 
 // roomMessage demands that message seq was sent, and is the same for everybody.
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
-	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited
+	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
 	sent := func(o *operation) bool {
 		return o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
 	}
@@ -243,14 +250,18 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 // text of the moment at which it is sent, so it may be that of a later edit.
 func (w *follower) editShown(f *feed, e *push) {
 	var left *operation
+	withheld := w.withholds(f, e)
+	if withheld && e.body == 0 && !e.isEdit() {
+		return
+	}
 	for _, o := range w.commands.edits[e.Seq] {
-		if e.Edited && o.body != e.body || !w.mayBeBy(o, e.From) || o.call > w.later(e.T) || e.Room != 0 && !w.mayBeIn(o, e.Room) {
+		if e.Edited && !withheld && o.body != e.body || o.edits() && !w.mayBeBy(o, e.From) || o.call > w.later(e.T) || e.Room != 0 && !w.mayBeIn(o, e.Room) {
 			continue
 		}
 		i := slices.IndexFunc(w.membership(e.Room), func(l *operation) bool {
 			return l.leaves() && l.ans.Seq >= e.Seq && w.precedes(l, o) && !w.mayBeBack(e, l, o)
 		})
-		if i < 0 || o.verb == RoomUnsend || !w.isPrivate(e.Room) {
+		if i < 0 || o.verb != RoomEdit || withheld && !e.isEdit() || !w.isPrivate(e.Room) {
 			return
 		}
 		left = w.membership(e.Room)[i]
@@ -270,6 +281,10 @@ func (w *follower) roomOrder(f *feed, e *push) {
 	if e.variant != pushRoom || e.Kind == PushEdit || w.upgrade {
 		return
 	}
+	if e.isErased() {
+		w.passErased(f, e)
+		return
+	}
 	at, known := w.progressIn(e.Room)
 	before := e.Seq - 1 // what the feed must have come to
 	if e.Kind == PushLeft {
@@ -287,13 +302,13 @@ func (w *follower) roomOrder(f *feed, e *push) {
 	case !at.member:
 		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
 	case e.Kind == PushRoomEdit:
-	case before > at.seq:
+	case before > at.seq && !at.vague:
 		w.roomGap(f, e, at.seq+1)
 	case before < at.seq:
 		w.wrong(RuleFeedRepeat, f, e, nil, "event %d goes back to message %d of %s, after message %d", e.N, e.Seq, w.roomName(e.Room), at.seq)
 	}
 	if e.Kind != PushRoomEdit {
-		w.progress[e.Room] = roomProgress{w.round, e.Kind != PushLeft, max(e.Seq, e.ToSeq)}
+		w.progress[e.Room] = roomProgress{round: w.round, member: e.Kind != PushLeft, seq: max(e.Seq, e.ToSeq)}
 	}
 }
 
@@ -329,7 +344,8 @@ func (w *follower) roomsComplete() {
 	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
 		last := w.commands.newest[id]
 		at, known := w.progressIn(id)
-		if known && at.seq < last.saidSeq() && (at.member || w.stays(id, last.saidSeq())) || !known && w.owedSinceSignup(last) {
+		behind, known := at.seq < last.saidSeq(), known && !at.vague
+		if behind && (known && (at.member || w.stays(id, last.saidSeq())) || !known && w.owedSinceSignup(last)) {
 			w.wrong(RuleFeedComplete, w.rest, nil, last, "message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
 		}
 	}
@@ -338,7 +354,7 @@ func (w *follower) roomsComplete() {
 // stays says that by the answers the account surely joined a room before message seq, and never left it.
 func (w *follower) stays(id, seq uint64) bool {
 	list, blocks := w.membership(id), w.commands.blocks[w.uid] || w.commands.blocks[0]
-	return !w.mayHave(roomCall.leaves, id) && slices.ContainsFunc(list, func(o *operation) bool {
+	return !w.mayHave(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) && slices.ContainsFunc(list, func(o *operation) bool {
 		return o.ans.Seq < seq && (o.verb == RoomJoin || o.verb == RoomInvite && !blocks) &&
 			!slices.ContainsFunc(list, func(l *operation) bool { return l.leaves() && l.ans.Seq >= o.ans.Seq })
 	})

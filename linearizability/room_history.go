@@ -32,10 +32,10 @@ const (
 	RoomUnsend        = "unsend"         // Seq → Seq
 	RoomMarkRead      = "mark-read"      // Seq → Seq, the read mark
 	RoomMarkUnread    = "mark-unread"    // the same
-	RoomMessages      = "messages"       // a read: After Limit → Rows Last
-	RoomSummary       = "summary"        // a read: → Last Unread, and Seq, the read mark
+	RoomMessages      = "messages"       // a read: After Limit → Rows First Last
+	RoomSummary       = "summary"        // a read: → First Last Unread, and Seq, the read mark
 
-	RoomThread         = "thread"          // a read: Root After Before Limit → Rows Last More
+	RoomThread         = "thread"          // a read: Root After Before Limit → Rows First Last More
 	RoomWithoutReplies = "without-replies" // a read: After Before Limit → the same
 	RoomReact          = "react"           // Seq Body, the emoji → Seq
 	RoomUnreact        = "unreact"         // the same
@@ -49,7 +49,8 @@ const (
 var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomSend, RoomJoin, RoomLeave, RoomInvite, RoomRemove,
 	RoomPromote, RoomDemote, RoomMembers, RoomEdit, RoomUnsend, RoomMarkRead, RoomMarkUnread, RoomMessages, RoomSummary,
 	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide,
-	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow, RoomMarkThread, RoomNotifyLevel}
+	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow, RoomMarkThread, RoomNotifyLevel,
+	RoomRemoveMessage, RoomReport, RoomDismiss}
 
 // The kinds of pushes about rooms and edits.
 const (
@@ -84,6 +85,7 @@ type roomCall struct {
 func (c roomCall) is(verbs ...string) bool { return slices.Contains(verbs, c.verb) }
 func (c roomCall) reads() bool             { return c.readsPage() || c.is(RoomSummary, RoomMembers) }
 func (c roomCall) readsPage() bool         { return c.verb == RoomMessages || c.hasGaps() }
+func (c roomCall) showsFirst() bool        { return c.readsPage() || c.verb == RoomSummary }
 func (c roomCall) creates() bool           { return c.is(RoomCreate, RoomCreatePrivate) }
 func (c roomCall) edits() bool             { return c.is(RoomEdit, RoomUnsend) }
 func (c roomCall) marks() bool             { return c.is(RoomMarkRead, RoomMarkUnread) }
@@ -102,7 +104,7 @@ func (o *operation) mayHaveSaid() bool {
 }
 
 func (c roomCall) worksInDirect() bool {
-	return c.edits() || c.marks() || c.readsPage() || c.is(RoomSummary, RoomNotifyLevel) || c.attaches()
+	return c.edits() || c.marks() || c.readsPage() || c.is(RoomSummary, RoomNotifyLevel) || c.attaches() || c.moderates()
 }
 
 func (c roomCall) namesPartner() bool {
@@ -125,6 +127,8 @@ func (c roomCall) models(code string) bool {
 		return c.verb != ""
 	case codeNoSuchMessage: // a history does not say what a send quotes
 		return c.worksInDirect() || c.replies()
+	case codeNoSuchReport:
+		return c.verb == RoomDismiss
 	case codeIsReply:
 		return c.root != 0
 	case codeBadEmoji, codeTooManyReactions:
@@ -160,9 +164,13 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 // roomFacts are what the answers say about rooms, whatever their order.
 type roomFacts struct {
 	used   bool   // there is an OpRoom; else the specification keeps no rooms and no blocks
-	edited bool   // a message may have been edited
+	edited bool   // a message may have been edited or erased
 	since  uint64 // from this time on the cluster surely had read marks
 	teams  uint64 // and from this time on feature level 7
+
+	erases  bool // a command may have erased in bulk, or set a retention
+	expires bool // the latter
+	reports bool // a report may have made the warningRoom
 
 	guests []*operation // the commands that may have made guests
 
@@ -174,13 +182,16 @@ type roomFacts struct {
 }
 
 func newRoomFacts(ops []*operation) roomFacts {
-	if !slices.ContainsFunc(ops, func(o *operation) bool { return o.op == opRoom || o.cleansRooms() || o.makesGuests() || o.root != 0 }) {
+	if !slices.ContainsFunc(ops, (*operation).needsRooms) {
 		return roomFacts{}
 	}
 	f := roomFacts{used: true, since: forever, teams: forever, private: map[string]bool{}, renamed: map[string]bool{},
 		names: map[uint64]string{}, began: map[uint64]*operation{}}
 	for _, o := range ops {
-		f.edited = f.edited || o.edits() && o.code() == ""
+		if o.code() == "" {
+			f.erases, f.expires = f.erases || o.erasesInBulk(), f.expires || o.setsRetention()
+			f.edited, f.reports = f.edited || f.erases || o.rewrites(), f.reports || o.verb == RoomReport
+		}
 		if o.verb == RoomCreatePrivate && o.code() == "" {
 			f.private[o.where] = true
 		}
@@ -210,8 +221,16 @@ func newRoomFacts(ops []*operation) roomFacts {
 	return f
 }
 
+func (o *operation) needsRooms() bool {
+	return o.op == opRoom || o.cleansRooms() || o.makesGuests() || o.root != 0 || o.erasesInBulk()
+}
+
+// rewrites says that a command changes the text of one message, or erases it.
+func (c roomCall) rewrites() bool { return c.edits() || c.verb == RoomRemoveMessage }
+
 func (o *operation) needsTeams() bool {
-	return o.replies() || o.attaches() || o.configures() || o.namesGroup() || o.announced() || o.makesGuests() || o.verb == RoomNotifyLevel
+	return o.moderates() || o.erasesInBulk() ||
+		o.replies() || o.attaches() || o.configures() || o.namesGroup() || o.announced() || o.makesGuests() || o.verb == RoomNotifyLevel
 }
 
 // mayBeOlder says that feature level 7 may not have been in force for a call.
@@ -294,6 +313,8 @@ func (o *operation) roomDeed() string {
 		RoomPin: "pins message SEQ of ROOM", RoomUnpin: "unpins message SEQ of ROOM",
 		RoomFollow: "follows thread ROOT of ROOM", RoomUnfollow: "stops following thread ROOT of ROOM",
 		RoomMarkThread: "marks thread ROOT of ROOM as read", RoomNotifyLevel: "chooses what notifies in ROOM",
+		RoomRemoveMessage: "removes message SEQ of ROOM", RoomReport: "reports message SEQ of ROOM",
+		RoomDismiss: "dismisses the reports on message SEQ of ROOM",
 	}[o.verb], o.verb+"s ROOM")
 	return strings.NewReplacer("ROOM", o.roomName(), "NAME", quoted(o.userName()), "BODY", quoted(o.text()),
 		"SEQ", fmt.Sprint(o.seq), "AFTER", fmt.Sprint(o.After), "ROOT", fmt.Sprint(o.root), "SPELT", quoted(o.spelt)).Replace(text)
@@ -318,7 +339,7 @@ func (o *operation) roomAnswerText(e Event) string {
 	case e.UID != 0:
 		text = fmt.Sprintf("uid %d after message %d", e.UID, e.Seq)
 	}
-	if e.Room == 0 {
+	if text += firstText(e.First); e.Room == 0 {
 		return text
 	}
 	return fmt.Sprintf("%s (id %d)", text, e.Room)

@@ -82,6 +82,9 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 		places = []int{ofMemberships, ofJoined, ofRooms, ofCreated, ofClusterRooms}
 	}
 	have := x.s.countFor(caller, acct, x.room.no)
+	if x.sp.rooms.reports { // the warningRoom counts, and anybody may be in it
+		have[ofClusterRooms], have[ofJoined], have[ofMemberships] = have[ofClusterRooms]+1, have[ofJoined]+1, have[ofMemberships]+len(x.s.accounts)
+	}
 	if x.room.isGroup() { // it is not in the state yet, and has its first people
 		have[ofMemberships] += len(x.room.members)
 		have[ofAdded] += max(len(x.room.members)-1, 0)

@@ -45,6 +45,9 @@ func (x *roomStep) execute() string {
 	if st.creates() {
 		return x.create()
 	}
+	if st.moderates() {
+		return x.moderate()
+	}
 	switch code := x.find(); {
 	case code != "" && st.readsPage() && (st.roomID != 0 || code == codeNoSuchMessage):
 		x.room = room{id: st.roomID} // a catch-up that comes too late is empty, and so is a conversation before its first message
@@ -107,6 +110,7 @@ func (x *roomStep) find() string {
 		!findsArchived && !r.isLive(x.s), !st.replies() && x.meansAnother():
 		return codeNoSuchRoom
 	}
+	x.sp.noteExpired(x.s, st, r, x.me)
 	return ""
 }
 
@@ -218,6 +222,7 @@ func (sp *spec) joinGeneral(s *state, acct int32) {
 		return
 	}
 	r, last, mayBeFull := *named, named.last.count(), named.isFull(s, true) || s.hasAllMemberships(true)
+	mayBeFull = mayBeFull || sp.rooms.reports && s.settings.limits[ofMemberships] != 0 // those of the warningRoom count
 	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest || mayBeFull, vague: mayBeFull})
 	s.setRoom(r)
 }
@@ -280,7 +285,7 @@ func (x *roomStep) edit() string {
 	if m := r.last.at(x.seq); m.author != x.me.account || m.isNotice() {
 		return codeNotAllowed
 	}
-	if e := r.edited(x.seq); e != nil && e.body == 0 {
+	if r.hasNoText(x.s, r.last.at(x.seq)) {
 		return codeUnsent
 	}
 	r.edit(x.seq, x.st.body)
@@ -296,7 +301,7 @@ func (x *roomStep) fits() bool {
 		return false
 	case st.readsPage() && x.room.isDirect() && last == 0: // see execute
 		return ans.Room == st.roomID && ans.Last == 0 && len(ans.Rows) == 0 && !ans.More
-	case !x.sp.isID(x.s, x.room, ans.Room):
+	case !x.sp.isID(x.s, x.room, ans.Room), st.showsFirst() && !x.room.firstFits(x.me, ans.First):
 		return false
 	case st.hasGaps():
 		return x.gapsFit()
@@ -306,8 +311,8 @@ func (x *roomStep) fits() bool {
 		return slices.Equal(ans.Names, x.names())
 	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
-	case showsMark && x.me.vague:
-		return ans.Seq+ans.Unread <= last
+	case showsMark && (x.me.vague || x.room.mayBeExpired(x.s, 1, st.latest())): // expiry moves marks, and nobody knows when
+		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
 	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
 		// What was said before the cluster had read marks counts as read, and no history says when that was.
 		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > keptOwn)
@@ -334,6 +339,9 @@ func (x *roomStep) names() (names []string) {
 // answer is the outcome as an event, with the first rows only. Ids that nothing has shown are 0.
 func (x *roomStep) answer() Event {
 	e := Event{Room: x.room.id, Seq: x.seq, Unread: x.unread}
+	if x.st.showsFirst() && (x.room.erased > 0 || x.st.ok() && x.st.ans.First > 0) {
+		e.First = x.room.hidden(x.me) + 1
+	}
 	switch {
 	case x.concerned != nobody:
 		e.UID, e.Last = x.s.accounts[x.concerned].uid, x.notice

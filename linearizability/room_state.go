@@ -23,7 +23,13 @@ type room struct {
 	last    *message // of a direct conversation only in copies: state.convs has it
 	members []member // by account; deleted accounts stay in the list, and do not count
 	edits   *edit
-	details key // of members and edits
+	reports []report
+	details key // of members, edits and reports
+
+	deleted   bool
+	retention uint64 // its own, in seconds; 0: the cluster's
+	erased    uint64 // the messages up to here are gone …
+	overdue   uint64 // … and those up to here may be, by an earlier retention
 }
 
 // A member is an account's part in a room.
@@ -90,7 +96,10 @@ func (r *room) isLive(s *state) bool {
 }
 
 // hidden is the last number that a member may not read.
-func (r *room) hidden(m member) uint64 {
+func (r *room) hidden(m member) uint64 { return max(r.erased, r.beforeJoin(m)) }
+
+// beforeJoin is hidden, were nothing erased.
+func (r *room) beforeJoin(m member) uint64 {
 	if r.shared {
 		return 0
 	}
@@ -124,7 +133,10 @@ func (r *room) edit(seq uint64, body uint32) {
 }
 
 // shows says whether a row has the text that its message has now.
-func (r *room) shows(m *message, row *Row, body uint32) bool {
+func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
+	if s.accounts[m.author].erased {
+		return row.Edited && body == 0
+	}
 	if e := r.edited(row.Seq); e != nil {
 		return row.Edited && body == e.body
 	}
@@ -157,8 +169,8 @@ func (r *room) hash() key {
 	if r == nil {
 		return key{}
 	}
-	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.shared)<<2 | bit(r.announces)<<1 | bit(r.archived))).
-		withKey(r.details.xor(r.naming)).withKey(r.last.chain())
+	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 | bit(r.archived))).
+		with(r.retention).with(r.erased).with(r.overdue).withKey(r.details.xor(r.naming)).withKey(r.last.chain())
 }
 
 func (s *state) room(no int32) *room {
@@ -214,7 +226,7 @@ func (sp *spec) direct(s *state, a, b int32) room {
 	return r
 }
 
-// edited returns the direct conversation that ends with last, as far as pages of it need.
+// edited returns the direct conversation that ends with last, as far as pages and replies need.
 func (sp *spec) edited(s *state, last *message) room {
 	if last == nil || !sp.rooms.edited {
 		return room{last: last}
@@ -232,6 +244,7 @@ func (s *state) roomNamed(name string) *room {
 }
 
 // byID finds the conversation that a step names by id. If none is known to have it, it may be one whose id no answer has shown.
+// A deleted room comes with ok false.
 func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 	var unknown []room
 	name := sp.rooms.names[st.roomID]
@@ -243,7 +256,7 @@ func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 	}
 	for _, r := range s.rooms {
 		if r != nil && !r.isDirect() && has(*r) {
-			return *r, true
+			return *r, !r.deleted
 		}
 	}
 	me := s.devices[st.dev].account

@@ -15,7 +15,7 @@ func roomFields(e *Event, words []string) {
 		switch part := strings.Split(w, ":"); {
 		case name == "names":
 			e.Names = strings.Split(value, ",")
-		case w == "both" || w == "more":
+		case w == "both" || w == "more" || w == "erase":
 			*e.flag(codeOf[w]) = true
 		case named && codeOf[name].isNumber():
 			*e.num(codeOf[name]) = num(value)
@@ -26,6 +26,7 @@ func roomFields(e *Event, words []string) {
 		case len(part) == 2:
 			e.From = num(part[0])
 			e.Body, e.Edited = strings.CutSuffix(part[1], "*")
+			e.Body = strings.Replace(e.Body, "REPLACED", ReplacedBody, 1)
 		case len(part) >= 3:
 			body, edited := strings.CutSuffix(part[2], "*")
 			root, both := strings.CutSuffix(append(part, "0")[3], "+")

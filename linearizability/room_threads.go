@@ -85,6 +85,8 @@ func (x *roomStep) attach() string {
 		return codeNoSuchMessage
 	case !x.room.isLive(x.s):
 		return codeNoSuchRoom
+	case x.room.hasNoText(x.s, x.room.last.at(st.seq)):
+		return codeUnsent
 	case st.reacts() && (st.code() == codeBadEmoji || st.code() == codeTooManyReactions):
 		return st.code()
 	}

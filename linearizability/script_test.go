@@ -114,6 +114,8 @@ func (s *scripter) push(w []string) {
 	switch {
 	case pushVariant(w[4]) == pushRoom:
 		roomFields(&e, w[5:])
+	case w[4] == PushErased:
+		e.Conv, e.Seq = message1(w[5])
 	case w[4] == PushCatchUp:
 		e.Conv, e.Seq = message1(w[5])
 		e.ToSeq = num(w[6])
@@ -166,7 +168,11 @@ func (s *scripter) call(label string, w []string) {
 			e.To = w[4]
 		} else if e.Kind == AdminManageRoom {
 			e.Room = num(w[4])
+		} else {
+			roomFields(&e, w[4:])
 		}
+	case OpDelete:
+		roomFields(&e, w[2:])
 	case OpRoom:
 		e.Kind = w[2]
 		roomFields(&e, w[3:])
@@ -240,6 +246,7 @@ func (s *scripter) result(op Op, w []string, e *Event) {
 			e.Rows = append(e.Rows, row)
 		}
 		e.Last = num(w[1])
+		roomFields(e, w[2:])
 	case OpList:
 		if n := len(w) - 1; n >= 0 && w[n] == "more" {
 			e.More, w = true, w[:n]

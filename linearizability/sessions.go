@@ -146,7 +146,7 @@ func (ev *evidence) nameTable() nameTable {
 		n.signups = append(n.signups, o)
 	}
 	for _, o := range ev.ops {
-		if o.adminKind() == AdminDelete && o.code() == "" {
+		if o.deletesNamed() && o.code() == "" {
 			if n := m[fold(o.userName())]; n != nil {
 				n.deletes = append(n.deletes, o)
 			}

@@ -33,12 +33,12 @@ var arguments = map[Op]shape[Event]{
 	OpSignup:  shapeOf("e id p t op dev dseq name"),
 	OpLogin:   shapeOf("e id p t op dev dseq name takeover close_others?"),
 	OpLogout:  shapeOf("e id p t op dev dseq"),
-	OpDelete:  shapeOf("e id p t op dev dseq"),
+	OpDelete:  shapeOf("e id p t op dev dseq erase?"),
 	OpPasswd:  shapeOf("e id p t op dev dseq close_others?"),
 	OpVoid:    shapeOf("e id p t op dev dseq"),
 	OpBlock:   shapeOf("e id p t op dev dseq name"),
 	OpUnblock: shapeOf("e id p t op dev dseq name"),
-	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room?"),
+	OpAdmin:   shapeOf("e id p t op dev dseq kind name to? room? uid? seconds?"),
 	OpSend:    shapeOf("e id p t op dev dseq to body root? both?"),
 	OpHistory: shapeOf("e id p t op dev conv after limit"),
 	OpList:    shapeOf("e id p t op dev prefix after:key limit"),
@@ -56,9 +56,9 @@ var results = map[Op]shape[Event]{
 	OpUnblock: shapeOf("e id t pos? uid"),
 	OpAdmin:   shapeOf("e id t pos?"),
 	OpSend:    shapeOf("e id t pos? conv seq"),
-	OpHistory: shapeOf("e id t pos? rows last"),
+	OpHistory: shapeOf("e id t pos? rows first? last"),
 	OpList:    shapeOf("e id t pos? names more"),
-	OpRoom:    shapeOf("e id t pos? room uid? seq? rows? last? unread? names? more?"),
+	OpRoom:    shapeOf("e id t pos? room uid? seq? rows? first? last? unread? names? more?"),
 }
 
 var (
@@ -68,6 +68,7 @@ var (
 	messagePush = shapeOf("e sub t n pos? kind conv seq from body edited?")
 	roomPush    = shapeOf("e sub t n pos? kind room seq to:seq? from? body? edited?")
 	catchUpPush = shapeOf("e sub t n pos? kind conv seq to:seq")
+	erasedPush  = shapeOf("e sub t n pos? kind conv seq")
 	otherPush   = shapeOf("e sub t n pos? kind")
 
 	commandEntry = shapeOf("e pos? dev dseq time_ms?")
@@ -105,7 +106,7 @@ func (e *Event) shape(op Op) shape[Event] {
 		}
 		return results[op]
 	case Push:
-		return [...]shape[Event]{otherPush, pushMessage: messagePush, pushCatchUp: catchUpPush, pushRoom: roomPush}[pushVariant(e.Kind)]
+		return [...]shape[Event]{otherPush, pushMessage: messagePush, pushCatchUp: catchUpPush, pushRoom: roomPush, pushErased: erasedPush}[pushVariant(e.Kind)]
 	case Entry:
 		switch e.Op {
 		case "":
@@ -183,6 +184,8 @@ const (
 	cUnread
 	cRoot
 	cBefore
+	cFirst
+	cSeconds
 	cLines
 
 	cE
@@ -203,6 +206,7 @@ const (
 	cCloseOthers
 	cEdited
 	cBoth
+	cErase
 	cNever
 
 	cConv
@@ -221,6 +225,7 @@ var codeOf = map[string]code{
 	"prefix": cPrefix, "code": cCode, "why": cWhy, "kind": cKind, "on": cOn,
 	"takeover": cTakeover, "more": cMore, "close_others": cCloseOthers, "edited": cEdited, "never": cNever,
 	"conv": cConv, "rows": cRows, "names": cNames, "root": cRoot, "before": cBefore, "both": cBoth,
+	"first": cFirst, "seconds": cSeconds, "erase": cErase,
 }
 
 func (c code) isNumber() bool { return c <= cLines }
@@ -287,6 +292,10 @@ func (e *Event) num(c code) *uint64 {
 		return &e.Root
 	case cBefore:
 		return &e.Before
+	case cFirst:
+		return &e.First
+	case cSeconds:
+		return &e.Seconds
 	case cUntil:
 		return &e.Until
 	}
@@ -331,6 +340,8 @@ func (e *Event) flag(c code) *bool {
 		return &e.Edited
 	case cBoth:
 		return &e.Both
+	case cErase:
+		return &e.Erase
 	case cMore:
 		return &e.More
 	}

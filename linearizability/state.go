@@ -27,6 +27,7 @@ const nobody = -1
 type account struct {
 	life      life
 	suspended bool
+	erased    bool // its messages have no text
 	role      role
 	outsider  bool   // an answer has shown that its signup did not join #general
 	uid       uint64 // 0 while its signup's answer is unknown and nothing has shown it
@@ -220,8 +221,8 @@ func cellKey(cell uint8, at int32) key {
 }
 
 func (a account) hash(k key) key {
-	if a.suspended {
-		k = k.with(1)
+	if a.suspended || a.erased {
+		k = k.with(uint64(bit(a.erased))<<8 | uint64(bit(a.suspended)))
 	}
 	if a.role != noGuest || a.outsider {
 		k = k.with(uint64(a.role)<<2 | uint64(bit(a.outsider))<<1)

@@ -70,7 +70,7 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 		}
 	}
 	switch st.adminKind() {
-	case AdminDelete:
+	case AdminDelete, AdminErase:
 		t.writes = append(t.writes, resource{nameResource, st.key, 0})
 	case AdminSet:
 		for k := range sp.keys {
@@ -109,7 +109,8 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 }
 
 func (t *touched) addRooms(st *step) {
-	if len(st.in.rooms.guests) > 0 { // any call may depend on whom a guest sees, change that, or show who is one
+	// Any call may depend on whom a guest sees, change that, or show who is one. So it is with what has expired.
+	if len(st.in.rooms.guests) > 0 || st.in.rooms.expires {
 		t.writes = append(t.writes, resource{kind: roomsResource})
 		return
 	}
@@ -135,7 +136,7 @@ func (sp *spec) keyOf(uid uint64) int32 {
 // pure says that a step changes nothing wherever its answer fits.
 func (sp *spec) pure(st *step) bool {
 	switch {
-	case st.optional, len(sp.rooms.guests) > 0: // an answer may show who is a guest
+	case st.optional, len(sp.rooms.guests) > 0, sp.rooms.expires: // an answer may show who is a guest, or what has expired
 		return false
 	case st.op == opList, st.code() == codeNoSession:
 		return true

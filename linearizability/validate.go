@@ -149,7 +149,7 @@ func (v *validator) values(e *Event) problem {
 		}
 	}
 	hasConv := e.E == Inv && e.Op == OpHistory ||
-		e.E == Push && (e.Kind == PushMessage || e.Kind == PushCatchUp) ||
+		e.E == Push && (e.Kind == PushMessage || e.Kind == PushCatchUp || e.Kind == PushErased) ||
 		(e.E == OK || e.E == Resolved && e.Code == "" && !e.Never) && v.opOf(e.ID) == OpSend
 	if hasConv && len(e.Conv) == 0 {
 		return problem{"conv", "empty"}

@@ -24,7 +24,7 @@ func Command(cmd chat.Command) lin.Event {
 	case chat.Logout:
 		return lin.Event{Op: lin.OpLogout}
 	case chat.DeleteAccount:
-		return lin.Event{Op: lin.OpDelete}
+		return lin.Event{Op: lin.OpDelete, Erase: c.Erase}
 	case chat.Passwd:
 		return lin.Event{Op: lin.OpPasswd, CloseOthers: c.CloseOthers}
 	case chat.Void:
@@ -61,6 +61,12 @@ func Command(cmd chat.Command) lin.Event {
 		return in(c.In, lin.Event{Kind: lin.RoomEdit, Seq: c.Seq, Body: c.Body})
 	case chat.Unsend:
 		return in(c.In, lin.Event{Kind: lin.RoomUnsend, Seq: c.Seq})
+	case chat.RemoveMessage:
+		return in(c.In, lin.Event{Kind: lin.RoomRemoveMessage, Seq: c.Seq})
+	case chat.ReportMessage:
+		return in(c.In, lin.Event{Kind: lin.RoomReport, Seq: c.Seq})
+	case chat.DismissReport:
+		return in(c.In, lin.Event{Kind: lin.RoomDismiss, Seq: c.Seq})
 	case chat.MarkRead:
 		return in(c.In, lin.Event{Kind: either(c.Back, lin.RoomMarkUnread, lin.RoomMarkRead), Seq: c.Seq})
 	}
@@ -96,8 +102,27 @@ func administration(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevice, Name: c.Name, To: fmt.Sprintf("%x", c.Device[:])}
 	case chat.ManageRoom:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminManageRoom, Name: c.Owner, Room: min(uint64(c.Room), maxNumber)}
+	case chat.DeleteRoom:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminDeleteRoom, To: c.Name, Room: min(uint64(c.Room), maxNumber)}
+	case chat.EraseUser:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminErase, Name: c.Name, UID: min(uint64(c.UID), maxNumber)}
+	case chat.SetRetention:
+		return setRetention(c)
 	}
 	return lin.Event{}
+}
+
+// setRetention gives a command that makes no sense too many seconds, which are refused alike.
+func setRetention(c chat.SetRetention) lin.Event {
+	e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Cluster, lin.AdminRetention, lin.AdminRoomRetention),
+		Room: min(uint64(c.Room), maxNumber), Seconds: min(uint64(c.Seconds), maxNumber)}
+	switch {
+	case c.Cluster == (c.Room != 0):
+		e.Seconds = maxNumber
+	case c.Seconds == chat.KeepForever && !c.Cluster:
+		e.Kind, e.Seconds = lin.AdminKeepForever, 0
+	}
+	return e
 }
 
 func send(c chat.Send) lin.Event {
@@ -172,7 +197,8 @@ func either(first bool, a, b string) string {
 }
 
 // Query returns the call of a read. Its Op is empty if a history has no word for it: plain pages backwards or by the partner's name,
-// pages with gaps by uids, lists of conversations, rooms, messages and people, searches, typing, whoami, and the queries of notifications.
+// pages with gaps by uids, lists of conversations, rooms, messages and people, searches, typing, whoami, and the queries of notifications
+// and erasure.
 func Query(query replica.Query) lin.Event {
 	switch q := query.(type) {
 	case replica.List:
@@ -244,7 +270,7 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 }
 
 func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
-	if e.Last = t.Last; op == lin.OpRoom {
+	if e.First, e.Last = first(t.First), t.Last; op == lin.OpRoom {
 		e.Room, e.More = min(uint64(t.Conversation), maxNumber), t.More
 	}
 	for _, m := range t.Messages {
@@ -256,10 +282,18 @@ func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
 	}
 }
 
+// first leaves out the first number of a conversation that is read from its beginning.
+func first(seq uint64) uint64 {
+	if seq == 1 {
+		return 0
+	}
+	return seq
+}
+
 func listing(e *lin.Event, l *replica.Listing) {
 	c := &l.Conversations[0]
 	if e.Room = uint64(c.ID); len(l.Members) == 0 {
-		e.Seq, e.Last, e.Unread = c.Read, c.Last, c.Unread
+		e.Seq, e.First, e.Last, e.Unread = c.Read, first(c.First), c.Last, c.Unread
 	}
 	for _, m := range l.Members {
 		e.Names = append(e.Names, either(m.Owner, "@", "")+m.Name)
@@ -270,9 +304,9 @@ func listing(e *lin.Event, l *replica.Listing) {
 func Push(sub uint64, p *replica.Push) lin.Event {
 	e := lin.Event{E: lin.Push, Sub: sub, N: p.Event.N, Pos: p.Event.Index, Kind: PushKind(p)}
 	switch e.Kind {
-	case lin.PushMessage, lin.PushCatchUp:
+	case lin.PushMessage, lin.PushCatchUp, lin.PushErased:
 		e.Conv, e.Seq = uids(p.Members), p.Event.From
-	case lin.PushRoomMessage, lin.PushRoomCatchUp, lin.PushRoomEdit, lin.PushEdit, lin.PushJoined, lin.PushLeft:
+	case lin.PushRoomMessage, lin.PushRoomCatchUp, lin.PushRoomEdit, lin.PushEdit, lin.PushJoined, lin.PushLeft, lin.PushRoomErased:
 		e.Room, e.Seq = uint64(p.Event.Conversation), p.Event.From
 	default:
 		return e
@@ -302,6 +336,8 @@ func PushKind(p *replica.Push) string {
 		return either(inRoom, lin.PushRoomCatchUp, lin.PushCatchUp)
 	case chat.EditEvent:
 		return either(inRoom, lin.PushRoomEdit, lin.PushEdit)
+	case chat.ErasedEvent:
+		return either(inRoom, lin.PushRoomErased, lin.PushErased)
 	case chat.JoinedEvent:
 		return lin.PushJoined
 	case chat.LeftEvent, chat.RemovedEvent:

@@ -1,0 +1,211 @@
+package linearizability
+
+import (
+	"fmt"
+	"slices"
+)
+
+// The specification of erasure, written from docs/erasure-rules.md: removing and reporting a message, deleting a room, and erasing an
+// account. A message that has lost its text is like one that was taken back. retention.go has the messages that go by age.
+
+// More kinds of OpRoom. They also work in a direct conversation, and their answers have the Seq of their calls.
+const (
+	RoomRemoveMessage = "remove-message" // Seq
+	RoomReport        = "report"         // Seq
+	RoomDismiss       = "dismiss"        // Seq: closes the reports on that message
+)
+
+// More kinds of OpAdmin.
+const (
+	AdminErase      = "erase"       // Name UID: as OpDelete with Erase by the account itself. It may be deleted already
+	AdminDeleteRoom = "delete-room" // Room, and To, its name as it was typed
+)
+
+const (
+	codeNoSuchReport = "E_NO_SUCH_REPORT"
+	codeNotConfirmed = "E_NOT_CONFIRMED"
+
+	warningRoom = "#parley" // the servers' own, where they announce reports. It is outside the specification
+)
+
+func (c roomCall) moderates() bool { return c.is(RoomRemoveMessage, RoomReport, RoomDismiss) }
+
+func (o *operation) erasesAccount() bool { return o.erase || o.adminKind() == AdminErase }
+
+// erasesInBulk says that o erases more than one message, or has that done later.
+func (o *operation) erasesInBulk() bool {
+	return o.erasesAccount() || o.adminKind() == AdminDeleteRoom || o.setsRetention()
+}
+
+// modelsErasure says that the specification knows when an administrator's command that erases is refused with o's code.
+func (o *operation) modelsErasure() bool {
+	return o.erasesInBulk() && (o.code() == codeNoSuchRoom || o.code() == codeNotConfirmed)
+}
+
+// hasNoText says that a message was taken back or removed, or that its author is erased.
+func (r *room) hasNoText(s *state, m *message) bool {
+	e := r.edited(m.count())
+	return s.accounts[m.author].erased || e != nil && e.body == 0
+}
+
+// A report lets administrators remove a message that they cannot read.
+type report struct {
+	seq        uint64
+	author, by int32
+}
+
+func (p report) hash() key { return salt.with(p.seq).with(uint64(p.author)).with(uint64(p.by)) }
+
+// isReported says that a report on a message is open. Reports end with their message, its author, or who made them.
+func (r *room) isReported(s *state, seq uint64) bool {
+	return seq > r.erased && slices.ContainsFunc(r.reports, func(p report) bool {
+		return p.seq == seq && !s.accounts[p.author].erased && !s.accounts[p.by].erased
+	})
+}
+
+func (r *room) addReport(p report) {
+	if !slices.Contains(r.reports, p) {
+		r.reports, r.details = append(slices.Clip(r.reports), p), r.details.xor(p.hash())
+	}
+}
+
+func (r *room) closeReports(seq uint64) {
+	r.reports = slices.DeleteFunc(slices.Clone(r.reports), func(p report) bool {
+		if p.seq == seq {
+			r.details = r.details.xor(p.hash())
+		}
+		return p.seq == seq
+	})
+}
+
+// moderate executes a command that moderates.
+func (x *roomStep) moderate() string {
+	r, st := &x.room, x.st
+	x.seq = st.seq
+	code := x.find()
+	seesReports := x.admin && st.verb == RoomRemoveMessage || st.verb == RoomDismiss // E_NOT_ADMIN is outside the specification
+	reported := seesReports && (code == "" && r.isReported(x.s, st.seq) || x.findReported())
+	switch {
+	case st.verb == RoomDismiss:
+		return x.dismiss(reported)
+	case reported:
+	case code != "":
+		return code
+	case !r.has(x.me, st.seq):
+		return codeNoSuchMessage
+	case st.verb == RoomRemoveMessage && (r.isDirect() || r.isGroup() || !x.admin && !x.me.owner):
+		return codeNotAllowed
+	}
+	switch m := r.last.at(st.seq); {
+	case r.hasNoText(x.s, m):
+		return codeUnsent
+	case st.verb == RoomRemoveMessage:
+		r.edit(st.seq, 0)
+		r.closeReports(st.seq)
+	case m.author == x.me.account:
+		return "E_YOURSELF"
+	default:
+		r.addReport(report{st.seq, m.author, x.me.account})
+	}
+	return ""
+}
+
+// findReported looks among all conversations for the one with the call's id, if the call's message is reported there.
+func (x *roomStep) findReported() bool {
+	for _, stored := range x.s.rooms {
+		if stored == nil || x.st.roomID == 0 || !stored.isReported(x.s, x.st.seq) {
+			continue
+		}
+		r := *stored
+		if r.isDirect() {
+			r = x.sp.direct(x.s, r.reports[0].author, r.reports[0].by)
+		}
+		if r.id == x.st.roomID || r.id == 0 && x.st.ok() && x.sp.rooms.began[x.st.roomID] == nil {
+			x.room = r
+			return true
+		}
+	}
+	return false
+}
+
+func (x *roomStep) dismiss(reported bool) string {
+	if !reported || x.st.code() == codeNoSuchReport && x.sp.expireThrough(x.s, x.st, &x.room, x.st.seq) {
+		return codeNoSuchReport
+	}
+	x.room.closeReports(x.st.seq)
+	return ""
+}
+
+func (sp *spec) deleteRoom(s *state, st *step) outcome {
+	r, found := sp.byID(s, st)
+	switch name := fold(normal(st.text())); {
+	case name == warningRoom && sp.rooms.began[st.roomID] == nil:
+		return outcome{code: st.code()}
+	case !found && !r.deleted, r.isDirect(), r.isGroup():
+		return outcome{code: codeNoSuchRoom}
+	case r.name == general && !r.archived:
+		return outcome{code: codeNotAllowed}
+	case name != r.name:
+		return outcome{code: codeNotConfirmed}
+	}
+	for _, m := range r.members {
+		r.remove(m.account)
+	}
+	r.id, r.archived, r.deleted, r.erased = st.roomID, true, true, r.last.count()
+	s.setRoom(r)
+	return outcome{}
+}
+
+// eraseUser executes an AdminErase.
+func (sp *spec) eraseUser(s *state, st *step) outcome {
+	acct := sp.bearer(s, st)
+	switch {
+	case acct == nobody:
+		return outcome{code: codeNoSuchUser}
+	case acct == s.devices[st.dev].account && !st.byOperator():
+		return outcome{code: "E_YOURSELF"}
+	case s.accounts[acct].life == alive:
+		sp.closeWhere(s, acct, func(int32) bool { return true })
+		sp.endAccount(s, acct)
+	}
+	s.eraseAccount(acct)
+	return outcome{account: acct}
+}
+
+func (s *state) eraseAccount(acct int32) {
+	a := s.accounts[acct]
+	a.erased = true
+	s.setAccount(acct, a)
+}
+
+// bearer is the account with the name and the uid of a call, or nobody. It may be one whose uid no answer has shown.
+func (sp *spec) bearer(s *state, st *step) int32 {
+	named := func(acct int32) bool { return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key }
+	if acct := sp.find(s, st.uid); acct != nobody {
+		if named(acct) {
+			return acct
+		}
+		return nobody
+	}
+	unsure := slices.DeleteFunc(slices.Clone(sp.unsure), func(acct int32) bool { return !named(acct) || s.accounts[acct].uid != 0 })
+	if len(unsure) == 0 || st.uid == 0 || st.code() != "" {
+		return nobody
+	}
+	sp.imprecise = sp.imprecise || len(unsure) > 1
+	sp.isUID(s, unsure[0], st.uid)
+	return unsure[0]
+}
+
+func (o *operation) erasureDeed() string {
+	switch o.adminKind() {
+	case AdminErase:
+		return fmt.Sprintf("erases %s, uid %d", o.userName(), o.uid)
+	case AdminDeleteRoom:
+		return "deletes " + o.roomName()
+	case AdminRetention:
+		return fmt.Sprintf("sets the cluster's retention to %d s", o.seconds)
+	case AdminRoomRetention:
+		return fmt.Sprintf("sets the retention of %s to %d s", o.roomName(), o.seconds)
+	}
+	return "lets " + o.roomName() + " keep everything"
+}

@@ -1,0 +1,91 @@
+package linearizability
+
+import "slices"
+
+// The rules for erasure in feeds. A push shows its message as it is when the server sends it, so two pushes of one event may differ.
+
+// The kinds of pushes that stand for a message or an edit, once the message is erased with all before it.
+const (
+	PushErased     = "erased"      // Conv Seq
+	PushRoomErased = "room-erased" // Room Seq
+)
+
+// ReplacedBody is the Body of a push whose message is edited, if its reader may not get the present text.
+const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
+
+func (e *push) isErased() bool { return e.Kind == PushErased || e.Kind == PushRoomErased }
+func (e *push) isEdit() bool   { return e.Kind == PushEdit || e.Kind == PushRoomEdit }
+
+// anyErasure says whether a command that erases in bulk, and may have succeeded, was called by a time and is like that.
+func (c *feedCheck) anyErasure(t uint64, like func(*operation) bool) bool {
+	return slices.ContainsFunc(c.commands.erasures, func(o *operation) bool { return o.call <= t && like(o) })
+}
+
+// mayBeDeleted says whether the room with that id may have been deleted by a time.
+func (c *feedCheck) mayBeDeleted(id, t uint64) bool {
+	return c.anyErasure(t, func(o *operation) bool { return o.adminKind() == AdminDeleteRoom && o.roomID == id })
+}
+
+// mayBeErased says whether the account with that uid may have been erased by a time.
+func (c *feedCheck) mayBeErased(uid, t uint64) bool {
+	return c.anyErasure(t, func(o *operation) bool {
+		return o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0) || o.adminKind() == AdminErase && o.uid == uid
+	})
+}
+
+// withholds says that a push has no text of the author's, for a reason other than the edit that it may tell of.
+func (w *follower) withholds(f *feed, e *push) bool {
+	return e.Edited && (f.body(e) == ReplacedBody || e.body == 0 && w.mayBeErased(e.From, w.later(e.T)))
+}
+
+// erasedShown demands that the room of an erased message was deleted, or that the message may have expired.
+func (w *follower) erasedShown(f *feed, e *push) {
+	var sent *operation
+	if e.Kind == PushRoomErased {
+		w.roomMessage(f, e, e.Seq)
+		sent = w.commands.messages[roomPlace{e.Room, e.Seq}]
+	} else if sent = w.sent(e.conv, e.Seq); w.uid != 0 && !f.conv(e).has(w.uid) {
+		w.wrong(RuleFeedOutsider, f, e, sent, "event %d is of a conversation that %d is not in", e.N, w.uid)
+	}
+	now := instant{t: w.later(e.T)}
+	expires := func(o *operation) bool {
+		covers := o.adminKind() == AdminRetention || o.adminKind() == AdminRoomRetention && o.roomID == e.Room
+		return covers && o.seconds != 0 && (sent == nil || w.mayHavePassed(o.seconds, instant{t: sent.call}, now))
+	}
+	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logKeeps(e, now)) {
+		w.wrong(RuleFeedErased, f, e, sent, "event %d says that message %d is erased, and no deletion or retention explains that", e.N, e.Seq)
+	}
+}
+
+// logKeeps says that by the certified log no retention can have erased the message of a push. That takes a place for every command.
+func (w *follower) logKeeps(e *push, by instant) bool {
+	if w.l == nil || !w.l.complete {
+		return false
+	}
+	s := w.l.s
+	if e.Kind == PushErased {
+		m := w.l.find(e.conv, e.Seq)
+		return m == nil || !new(w.l.sp.direct(s, m.author, m.other)).mayBeExpired(s, e.Seq, by)
+	}
+	for r := range s.eachRoom {
+		if r.id == e.Room {
+			return !r.mayBeExpired(s, e.Seq, by)
+		}
+	}
+	return false
+}
+
+// passErased is roomOrder for a push that stands for the next message, or for an edit of one that has come.
+func (w *follower) passErased(f *feed, e *push) {
+	switch at, known := w.progressIn(e.Room); {
+	case !known || at.vague:
+		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq), vague: true}
+	case !at.member:
+		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member", e.N, w.roomName(e.Room))
+	default:
+		if e.Seq > at.seq+1 {
+			w.roomGap(f, e, at.seq+1)
+		}
+		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq)}
+	}
+}
