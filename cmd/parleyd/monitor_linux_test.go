@@ -111,10 +111,12 @@ func TestAlerts(t *testing.T) {
 	certify(20, "")
 	var files atomic.Pointer[wire.FileStatus] // a real server would have to lack files for a minute
 	var pushFailsMs atomic.Int64              // and to fail for ten
+	var purgeWaitsMs atomic.Int64             // or to hold erased data for ten
 	fourth := httptest.NewServer(monitor.Handler(func(context.Context) (*wire.StatusReply, error) {
 		return &wire.StatusReply{
 			Leader: 1, Role: wire.Role_ROLE_LEADER, Free: 1 << 40, Files: files.Load(), Certificates: []*wire.CertificateStatus{certificate.Load()},
 			WebPush: &wire.WebPushStatus{Services: []*wire.PushServiceStatus{{Name: "push.test", FailingForMs: pushFailsMs.Load()}}},
+			Erasure: &wire.ErasureStatus{WaitingMs: purgeWaitsMs.Load()},
 		}, nil
 	}, false))
 	defer fourth.Close()
@@ -142,9 +144,10 @@ func TestAlerts(t *testing.T) {
 	certify(13, "the CA refuses")
 	files.Store(&wire.FileStatus{Scanned: true, LackingForMs: 61_000, Lost: &wire.FileCount{Files: 1}, NoRoom: true, BucketError: "access is denied"})
 	pushFailsMs.Store(601_000)
+	purgeWaitsMs.Store(601_000)
 	fires("CertificateNotRenewed")
 	fires("CertificateEnds")
-	for _, alert := range []string{"FilesLacking", "FilesLost", "NoRoomForFiles", "BucketFails", "PushServiceFails"} {
+	for _, alert := range []string{"FilesLacking", "FilesLost", "NoRoomForFiles", "BucketFails", "PushServiceFails", "ErasureOverdue"} {
 		fires(alert)
 	}
 

@@ -31,8 +31,8 @@ func newStatus(io stdio) *cobra.Command {
 		Long: "status asks all members, seen from here. It exits with 0 if all is well, 1 if the cluster works\n" +
 			"but something is wrong, 2 if there is no majority.\n\n" +
 			"With --only it asks one server about itself: 0 if it is well, 1 if not, 2 if it is down or knows no leader.\n\n" +
-			"Versions, free disk, numbers of accounts and the texts of warnings need a server's directory. Without --data it is\n" +
-			"looked for in $PARLEYD_DATA, ./parley-data and " + serviceData + ".",
+			"Versions, free disk, numbers of accounts, the state of erasure and the texts of warnings need a server's directory.\n" +
+			"Without --data it is looked for in $PARLEYD_DATA, ./parley-data and " + serviceData + ".",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.serversGiven = cmd.Flags().Changed("server")
 			return f.run(cmd.Context(), io)

@@ -24,6 +24,8 @@ type serverView struct {
 
 	WebPush *pushView `json:"web_push,omitempty"`
 
+	Erasure *erasureView `json:"erasure,omitempty"` // as far as this server has heard
+
 	siteView
 
 	ifDown string // what to do if it does not answer; empty: nothing is known
@@ -47,7 +49,7 @@ func lookAtOne(ctx context.Context, address string, keys realnet.ClusterKeys) *s
 	}
 	v := &serverView{Version: 1, Cluster: r.GetClusterName(), Server: describe(self, r)}
 	v.addSite(v.Server.ID, r)
-	v.WebPush = v.Server.push
+	v.WebPush, v.Erasure = v.Server.push, erasureOf(v.Server)
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = []string{}
 	for _, p := range v.Server.problems(v.Server.State == "leader") {
@@ -73,6 +75,7 @@ func (v *serverView) print(w io.Writer, asJSON bool) error {
 		m.Role, m.State, either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied, freeText(m), m.Build)
 	m.printFiles(w)
 	v.WebPush.print(w)
+	v.Erasure.print(w, m.ID)
 	m.printBackup(w)
 	m.printClock(w)
 	v.printDomain(w, false)

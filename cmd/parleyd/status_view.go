@@ -44,6 +44,8 @@ type view struct {
 
 	WebPush *pushView `json:"web_push,omitempty"`
 
+	Erasure *erasureView `json:"erasure,omitempty"`
+
 	Pages []pageView `json:"pages,omitempty"`
 
 	siteView
@@ -89,6 +91,8 @@ type memberView struct {
 
 	Backups *backupView  `json:"backups,omitempty"`
 	Files   *memberFiles `json:"files,omitempty"`
+
+	Erasure *memberErasure `json:"erasure,omitempty"`
 
 	Warnings []string `json:"warnings,omitempty"` // the server's own sentences; each is also among the problems
 
@@ -138,6 +142,7 @@ func judge(replies map[uint64]*wire.StatusReply, problems ...string) *view {
 	v.findDomain(replies)
 	v.findFiles(replies)
 	v.findPush()
+	v.Erasure = erasureOf(v.Members...)
 	v.compare()
 	v.weigh()
 	return v
@@ -177,7 +182,7 @@ func describe(m *wire.MemberStatus, r *wire.StatusReply) memberView {
 	if b := r.GetBackups(); b != nil {
 		d.Backups = &backupView{b.GetEveryMs(), b.GetAgeMs(), b.GetError(), b.GetNotes()}
 	}
-	d.Files, d.push = memberFilesOf(r), pushViewOf(d.ID, r)
+	d.Files, d.push, d.Erasure = memberFilesOf(r), pushViewOf(d.ID, r), memberErasureOf(r)
 	d.Aside, d.Warnings, d.DetailsHidden = r.GetAside(), r.GetWarnings(), r.GetDetailsHidden()
 	d.warningTopics, d.toldWarnings = r.GetWarningTopics(), r.GetToldWarnings()
 	d.Term, d.Applied, d.Durable, d.Commit = r.GetTerm(), r.GetApplied(), r.GetDurable(), r.GetCommit()
@@ -298,7 +303,7 @@ func (m *memberView) problems(leads bool) (list []problem) {
 		add("backups", text)
 	}
 	m.fileProblems(add)
-	return list
+	return append(list, m.erasureProblems(leads)...)
 }
 
 // margin says how many more servers may fail. Only voters that can store a message count.
@@ -399,6 +404,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	}
 	v.printFiles(w)
 	v.WebPush.print(w)
+	v.Erasure.print(w, "all servers")
 	v.printBackups(w)
 	for _, m := range v.Members {
 		m.printClock(w)
@@ -413,7 +419,7 @@ func (v *view) print(w io.Writer, asJSON bool) error {
 	return v.printLevel(w)
 }
 
-const detailsHint = "versions, free disk and reasons are hidden: parleyd status --data DIR on a server shows them"
+const detailsHint = "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR on a server shows them"
 
 // printLevel says what new features wait for.
 func (v *view) printLevel(w io.Writer) (err error) {

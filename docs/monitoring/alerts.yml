@@ -71,3 +71,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The push service {{ $labels.service }} takes no notifications. Run parleyd status."
+      - alert: ParleyErasureOverdue
+        expr: parley_erasure_waiting_seconds > 600 or parley_erasure_sweeping_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} still holds data that was erased more than ten minutes ago. Run parleyd status."

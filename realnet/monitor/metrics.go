@@ -58,6 +58,9 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	if p := r.GetWebPush(); p != nil {
 		collectPush(p, put)
 	}
+	if e := r.GetErasure(); e != nil {
+		collectErasure(e, gauge)
+	}
 	for _, c := range r.GetCertificates() {
 		name := prometheus.Labels{"name": c.GetName()}
 		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds", "When a certificate of the page ends; 0 if there is none yet.",
@@ -93,6 +96,17 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 		gauge("files_damaged", "Lacking files whose copy here is bad.", float64(f.GetDamaged()))
 		gauge("files_stalled_seconds", "How long this server has lacked files without getting one.", float64(f.GetLackingForMs())/1e3)
 	}
+}
+
+func collectErasure(e *wire.ErasureStatus, gauge func(name, help string, value float64)) {
+	gauge("erasure_last_index", "The last entry applied that has erased something.", float64(e.GetLast()))
+	gauge("erasure_purged_index", "The store and the search index are clean up to this erasure.", float64(e.GetPurged()))
+	gauge("erasure_waiting_seconds", "How long the oldest erasure has waited for its purge on this server.", float64(e.GetWaitingMs())/1e3)
+	gauge("erasure_sweeping_seconds", "How long rows have waited for the sweep without a break.", float64(e.GetSweepingMs())/1e3)
+	gauge("erasure_messages_left", "Erased messages whose rows wait for the sweep.", float64(e.GetToDelete()))
+	gauge("erasure_files_left", "Erased or abandoned files whose bytes this server has yet to delete.", float64(e.GetFiles()))
+	gauge("retention_seconds", "The cluster's retention; 0 if it is off.", float64(e.GetRetentionSec()))
+	gauge("reports_open", "Reports on messages that wait for an administrator.", float64(e.GetReports()))
 }
 
 func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels)) {

@@ -31,6 +31,7 @@ func TestEndpoints(t *testing.T) {
 		{&wire.StatusReply{Leader: 1, Files: &wire.FileStatus{GivenUp: &wire.FileCount{Files: 3}}}, nil, 200, 200, "parley_files_given_up 3"},
 		{&wire.StatusReply{Leader: 1, WebPush: &wire.WebPushStatus{Services: []*wire.PushServiceStatus{{Name: "a", Failed: 1}, {Name: "b", Accepted: 2, Failed: 3}}}},
 			nil, 200, 200, `parley_push_requests_total{outcome="failed",service="b"} 3`},
+		{&wire.StatusReply{Leader: 1, Erasure: &wire.ErasureStatus{WaitingMs: 601_000}}, nil, 200, 200, "parley_erasure_waiting_seconds 601"},
 		{nil, ErrNotOpen, 200, 503, "parley_running 0"},
 		{nil, context.DeadlineExceeded, 503, 503, "parley_running 0"},
 	} {
