@@ -31,7 +31,7 @@ func newBackup(io stdio) *cobra.Command {
 		Short: "Keep a cluster's data in a file, and make a new cluster of it",
 		Long: "A backup holds accounts, messages, files, devices and settings as they are at one place in the log. The\n" +
 			"cluster's secret is not in it, but password hashes and all messages are: keep it as you would keep\n" +
-			"them.",
+			"them. It also keeps what is erased after it was made.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -414,6 +414,8 @@ func newBackupRestore(io stdio) *cobra.Command {
 			"  parleyd backup restore FILE --name n2 --cluster -      (asks for the token)\n\n" +
 			"Stop the old cluster first: its servers cannot talk to the new one, and clients that go on with it\n" +
 			"go on in another history. FILE is - for standard input, or the URL of a backup in a bucket.\n\n" +
+			"A restore brings back all that was erased or taken back after the backup was made. A retention in the backup is in\n" +
+			"force again from the first start.\n\n" +
 			"A scheduled backup has its files in the folder parley-files beside it. Files that are missing or damaged are listed,\n" +
 			"and the rest is restored.",
 		Args: oneFile,
@@ -465,6 +467,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *restoration, file string) er
 					return notMade(dir, err, "restore never touches existing data; nothing was changed")
 				}
 				fmt.Fprintf(io.err, "restored index %d of %s\n", b.Head.Index, file)
+				reportErasedSince(io.err, dir, b)
 				if f.withoutFiles {
 					reportLeftOut(io.err, dir, b)
 				}
@@ -486,4 +489,14 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *restoration, file string) er
 			},
 		})
 	})
+}
+
+// reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later, so it says that always.
+func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
+	fmt.Fprintf(w, "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
+		"deleted rooms, and erased accounts. Erase them again; see docs/erasure-operating.md\n", b.Head.Taken.Format(time.RFC3339))
+	if hasRows(b, "retention") {
+		fmt.Fprintf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
+			"This shows it then: %s\n", dirOf(dir).command("parleyd retention"))
+	}
 }

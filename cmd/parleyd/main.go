@@ -109,7 +109,8 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd set       show or change settings\n" +
 			"  parleyd domain    serve the page over HTTPS, with certificates that renew themselves\n" +
 			"  parleyd user      list and manage accounts\n" +
-			"  parleyd room      list, manage and clean up rooms\n" +
+			"  parleyd room      list, manage, clean up and delete rooms\n" +
+			"  parleyd retention show or set after how many days messages are erased\n" +
 			"  parleyd files     list files that are lost or that a server lacks, and choose a bucket for them\n" +
 			"  parleyd invite    print a string with which a person or a server can join\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
@@ -133,7 +134,7 @@ func newRoot(io stdio) *cobra.Command {
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}
-	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newRoom(io), newSet(io))
+	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newRoom(io), newSet(io), newRetention(io))
 	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io), newFiles(io))
 	findsData(root)
 	return root

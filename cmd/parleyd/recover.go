@@ -84,7 +84,8 @@ func (r *recovery) advice() string {
 	if r.trial {
 		return ""
 	}
-	return "never start the old servers again: until they meet the new cluster, devices that have not seen it would go on with them\n"
+	return "never start the old servers again: until they meet the new cluster, devices that have not seen it would go on with them\n" +
+		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
 }
 
 // create makes the new server's directory.

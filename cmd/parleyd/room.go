@@ -13,14 +13,14 @@ import (
 )
 
 type roomFlags struct {
-	data, record                  string
+	data, record, confirmed       string
 	deleted, abandoned, yes, json bool
 }
 
 func newRoom(io stdio) *cobra.Command {
 	var f roomFlags
 	room := &cobra.Command{
-		Use: "room", Short: "List, manage and clean up rooms", Args: noArgs,
+		Use: "room", Short: "List, manage, clean up and delete rooms", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	room.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
@@ -43,7 +43,7 @@ func newRoom(io stdio) *cobra.Command {
 	clean.Flags().BoolVar(&f.abandoned, "abandoned", false, "archive the rooms without members whose creator is deleted or not known")
 	clean.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
 	clean.Flags().StringVar(&f.record, "record", "", recordUsage)
-	room.AddCommand(clean, f.newList(io), f.newArchive(io), f.newOwner(io))
+	room.AddCommand(clean, f.newList(io), f.newArchive(io), f.newOwner(io), f.newDelete(io))
 	return room
 }
 

@@ -57,7 +57,7 @@ func (f *roomFlags) newManage(io stdio, use, short string) *cobra.Command {
 			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
 				return usage("it is parleyd room %s", cmd.Use)
 			}
-			return f.manage(cmd.Context(), io, "#"+strings.TrimPrefix(args[0], "#"), strings.Join(args[1:], ""))
+			return f.manage(cmd.Context(), io, roomArgument(args[0]), strings.Join(args[1:], ""))
 		},
 	}
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
@@ -80,7 +80,7 @@ func (f *roomFlags) find(ctx context.Context, name string) (chat.RoomOverview, e
 	if r, ok := overview.FindRoom(rooms, name); ok {
 		return r, nil
 	}
-	return chat.RoomOverview{}, &exitError{exitNo, fmt.Errorf("there is no room %.40q", name), "parleyd room list shows all rooms"}
+	return chat.RoomOverview{}, &exitError{exitNo, fmt.Errorf("there is no room %.40q", name), listRoomsRemedy}
 }
 
 // manage gives a room an owner, or archives it if owner is empty.

@@ -101,7 +101,7 @@ func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
 }
 
 // An erasure may wait for two rounds of the purge, and each for one and a half times --purge-after: nine minutes at most.
-// --file-grace does not follow it, because a backup needs that time to copy the files that its rows name.
+// --file-grace does not follow it, because that also sets how often the leader lists the bucket.
 const minPurgeAfter, maxPurgeAfter = 100 * time.Millisecond, 3 * time.Minute
 
 // check refuses bad flags, and gives those that were left out their remembered values. The directory need not be made yet.

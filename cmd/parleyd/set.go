@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +32,8 @@ func newSet(io stdio) *cobra.Command {
 			"The settings from min-password on can be changed once level 7 is in force: see parleyd upgrade.\n\n" +
 			"max-file, file-quota and file-quota-cluster limit the size of a file, of one person's files and of all. A lower limit\n" +
 			"refuses new uploads, and deletes nothing.\n\n" +
+			"take-back always lets authors take their messages back at any age, not only for a day. parleyd retention has old\n" +
+			"messages erased.\n\n" +
 			"push off keeps the servers from contacting any push service. push-hosts is the whole list of those that they may use\n" +
 			"besides the browsers' own, with commas; none empties it. Subscriptions at a host that leaves the list end.",
 		Example: "  parleyd set login-policy multi --data DIR\n  parleyd set registration closed --data DIR\n  parleyd set max-file 1GiB --data DIR",
@@ -54,6 +57,9 @@ func newSet(io stdio) *cobra.Command {
 }
 
 func (f *setFlags) change(ctx context.Context, io stdio, set chat.Set) error {
+	if set.Name == "retention" {
+		return &exitError{exitUsage, errors.New("retention has a command of its own, which first says how much will go"), "parleyd retention DAYS"}
+	}
 	if err := set.Check(); err != nil {
 		return f.misuse(err)
 	}

@@ -9,6 +9,9 @@ import (
 	"parley/realnet"
 )
 
+const upgradeErases = "From level 7 on, servers erase texts that were replaced by an edit or taken back, earlier ones too.\n" +
+	"The upgrade erases nothing that a person can still read."
+
 func newUpgrade(io stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
@@ -16,7 +19,7 @@ func newUpgrade(io stdio) *cobra.Command {
 		Short: "Put the newest features in force, once all servers run the new version",
 		Long: "upgrade puts the newest feature level in force that the server in DIR knows. All servers must have been\n" +
 			"started with a version that knows it. It can be run on any server that runs, and again at any time.\n\n" +
-			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.",
+			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.\n\n" + upgradeErases,
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data) },
 	}
 	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
@@ -34,6 +37,7 @@ func upgrade(ctx context.Context, io stdio, data string) error {
 		level, err := realnet.UpgradeCluster(ctx, data)
 		if err == nil {
 			fmt.Fprintf(io.out, "feature level %d is in force\n", level)
+			fmt.Fprintln(io.err, upgradeErases)
 		}
 		return err
 	})

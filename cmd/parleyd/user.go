@@ -27,6 +27,9 @@ type userFlags struct {
 	data, record string
 	json, yes    bool
 	life         realnet.Lifetime
+
+	erases, deleted bool // of delete
+	confirmed       string
 }
 
 // recordedAs has the commands that the judge of histories must know of.
@@ -39,7 +42,7 @@ func newUser(io stdio) *cobra.Command {
 		Long: "user manages accounts through any server that runs. Each command waits until its change is in force, and can be\n" +
 			"repeated. Administrators do most of this from their own client: parley user --help.\n\n" +
 			"role puts feature level 4 in force, most other changes level 5. Older versions cannot take part afterwards.\n" +
-			"logout, reset and the role guest wait for level 7: see parleyd upgrade.",
+			"logout, reset, delete --erase and the role guest wait for level 7: see parleyd upgrade.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	user.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
@@ -48,7 +51,7 @@ func newUser(io stdio) *cobra.Command {
 			if most := strings.Count(use, " "); len(args) > most || len(args) < most-strings.Count(use, "[") || f.data == "" {
 				return usage("it is parleyd user %s", cmd.Use)
 			}
-			if recordedAs[cmd.Name()] != "" {
+			if recordedAs[cmd.Name()] != "" && !f.erases { // an erasure is recorded once its account is known
 				if err := recordOperator(cmd.Context(), f.record, f.data, recordedAs[cmd.Name()], args[0]); err != nil {
 					return err
 				}
@@ -77,7 +80,14 @@ func newUser(io stdio) *cobra.Command {
 	add("resume NAME", "Let a suspended account log in again", func(ctx context.Context, args []string) error {
 		return f.report(operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
 	})
-	add("delete NAME", "Delete an account and free its name; what it wrote stays", f.delete).Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	del := add("delete NAME", "Delete an account and free its name; what it wrote stays, unless you add --erase", f.delete)
+	del.Long = "delete ends an account and frees its name. What it wrote stays.\n\n" +
+		"With --erase its messages, reactions and files are erased too, also if it is deleted already. That cannot be undone,\n" +
+		"so it asks for the name again. A script gives the name with --confirm; --yes is not enough."
+	del.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
+	del.Flags().BoolVar(&f.erases, "erase", false, "also erase its messages, reactions and files")
+	del.Flags().StringVar(&f.confirmed, "confirm", "", "with --erase: "+confirmUsage)
+	del.Flags().BoolVar(&f.deleted, "deleted", false, "with --erase: mean the last deleted account called NAME that is not erased, though another has taken the name")
 	return user
 }
 
@@ -191,6 +201,12 @@ func (f *userFlags) tellNamesake(name string, deletedMs int64) {
 }
 
 func (f *userFlags) delete(ctx context.Context, args []string) error {
+	if f.erases {
+		return f.erase(ctx, args[0])
+	}
+	if f.deleted || f.confirmed != "" {
+		return usage("--confirm and --deleted need --erase: nothing was changed")
+	}
 	account, err := f.find(ctx, args[0])
 	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])
@@ -245,10 +261,19 @@ func explainOperator(data string, err error) error {
 	return nil
 }
 
+// explainedRefusal has words for a refusal, and keeps its code for callers that have better ones.
+type explainedRefusal struct {
+	refused *realnet.RefusedError
+	text    string
+}
+
+func (e explainedRefusal) Error() string { return e.text }
+func (e explainedRefusal) Unwrap() error { return e.refused }
+
 func explainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
-		return &exitError{exitNo, errors.New("no account has that name"), "the person signs up first; parleyd user list shows all names"}
+		return &exitError{exitNo, explainedRefusal{err, "no account has that name"}, "the person signs up first; parleyd user list shows all names"}
 	case chat.RegistrationClosed:
 		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
 	case chat.BadInvite:

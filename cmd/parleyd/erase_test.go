@@ -1,0 +1,151 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/realnettest"
+)
+
+// member is a person whose commands must succeed.
+type member struct {
+	*realnettest.Person
+	t *testing.T
+}
+
+func signUp(t *testing.T, name string, servers []string) member {
+	t.Helper()
+	m := member{realnettest.NewPerson(name, "password of "+name, servers), t}
+	t.Cleanup(m.Close)
+	m.Signup(t)
+	return m
+}
+
+func (m member) does(cmd chat.Command) replica.Reply {
+	m.t.Helper()
+	r, err := m.Command(patient(m.t), cmd)
+	if err != nil || r.Code != "" {
+		m.t.Fatalf("%+v: %q, %v", cmd, r.Code, err)
+	}
+	return r
+}
+
+func (m member) changes(op chat.RoomOp, room string) replica.Reply {
+	m.t.Helper()
+	return m.does(chat.ChangeRoom{Op: op, Room: chat.Where{Name: room}})
+}
+
+// reads gives the texts of a conversation's last messages, or the code of a refusal.
+func (m member) reads(with string) string {
+	m.t.Helper()
+	r, err := m.Query(patient(m.t), replica.History{With: with, Limit: 500})
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	text := r.Code
+	for i := 0; r.Thread != nil && i < len(r.Thread.Messages); i++ {
+		text += r.Thread.Messages[i].Body + "|"
+	}
+	return text
+}
+
+func (m member) finds(with, text string, want bool) {
+	m.t.Helper()
+	if got := m.reads(with); strings.Contains(got, text) != want {
+		m.t.Fatalf("%q in %s: want %v, got %q", text, with, want, got)
+	}
+}
+
+func newestLevel(c *realnettest.Cluster) {
+	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
+}
+
+// An operator sets retentions, deletes rooms and erases accounts. Bad input changes nothing, and neither log has what people wrote.
+func TestErasingThroughAnOperator(t *testing.T) {
+	t.Parallel()
+	log := &logBuffer{}
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
+	newestLevel(c)
+	o, ada, eve := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}, signUp(t, "ada", c.Addresses()), signUp(t, "eve", c.Addresses())
+	ada.changes(chat.CreateRoom, "#ops")
+	old := ada.changes(chat.ArchiveRoom, "#ops").Result.Conversation
+	ada.changes(chat.CreateRoom, "#ops")
+	ada.Say(t, "#ops", "private plan")
+	seq := eve.Say(t, chat.General, "private insult").Result.Seq
+	ada.does(chat.ReportMessage{In: chat.Where{Name: chat.General}, Seq: seq, Reason: "private reason"})
+
+	o.sees("retention 0 --yes", exitUsage, "or off to keep everything")
+	o.sees("retention ops 30s --yes", exitUsage, "is no retention")
+	o.sees("retention ops --yes", exitUsage, "needs a retention")
+	o.sees("retention nowhere 30 --yes", exitNo, `no room "#nowhere"`)
+	o.sees(fmt.Sprintf("retention general:%d 30 --yes", old), exitNo, "no room")
+	o.sees("retention 30", exitUsage, "add --yes")
+	o.sees("set retention 30", exitUsage, "parleyd retention DAYS")
+	o.sees("retention --json", exitOK, `{"retention_sec":0,"rooms":[],"v":1}`)
+	o.sees("retention 30 --yes", exitOK, "Nothing is that old yet")
+	o.sees("retention 60", exitOK, "the cluster erases messages and files after 60 days")
+	o.sees("retention ops off", exitOK, "#ops keeps everything")
+	o.sees("retention ops cluster", exitUsage, "erased after 60 days")
+	o.sees("retention #OPS 7d --yes --json", exitOK, `"retention_sec":604800,"room":"#ops"`)
+	o.sees("retention", exitOK, "after 60 days #ops erases messages and files after 7 days")
+	o.sees("retention general", exitOK, "#general follows the cluster's retention, which is 60 days")
+	o.sees("room list", exitOK, "owners: ada retention: 7 days")
+	o.sees("set take-back always", exitOK, "take-back is always")
+
+	o.sees("room delete ops", exitUsage, "erases 2 messages")
+	o.sees("room delete ops --confirm op", exitUsage, "is not the name")
+	o.sees("room delete nowhere --confirm nowhere", exitNo, "no room")
+	o.sees("room delete general --confirm general", exitNo, "cannot be deleted")
+	ada.finds("#ops", "private plan", true)
+	o.sees("room delete ops --confirm #Ops", exitOK, "#ops is deleted, with 2 messages")
+	ada.finds("#ops", "private plan", false)
+	o.sees("room delete ops --confirm ops", exitNo, "#ops is archived")
+	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), exitOK, fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
+
+	o.sees("user delete eve --erase --yes", exitUsage, "--confirm eve")
+	o.sees("user delete eve --erase --confirm ada", exitUsage, "is not the name")
+	o.sees("user delete eve --confirm eve", exitUsage, "need --erase")
+	o.sees("user delete nobody --erase --confirm nobody", exitNo, "no account has had the name")
+	o.sees("user delete eve --yes", exitOK, "eve is deleted")
+	signUp(t, "eve", c.Addresses()).Say(t, chat.General, "a namesake")
+	o.sees("user delete eve --erase --confirm eve", exitOK, "what it wrote is erased")
+	ada.finds(chat.General, "a namesake", false)
+	o.sees("user delete eve --erase --confirm eve", exitNo, "erased already") // a repeated command spares the first eve
+	ada.finds(chat.General, "private insult", true)
+	o.sees("user delete eve --erase --deleted --confirm eve", exitOK, "is deleted already")
+	ada.finds(chat.General, "private insult", false)
+	o.sees("user delete eve --erase --deleted --confirm eve", exitNo, "erased already")
+	o.sees("status", exitOK, "may still hold erased data: n1 ")
+
+	file := filepath.Join(t.TempDir(), "backup")
+	o.sees("backup create "+file, exitOK, "verified")
+	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
+	next.sees("backup restore --name n1 "+file, exitOK, "Erase them again; see docs/erasure-operating.md warning: the backup's retention takes effect")
+	c.Stop(0)
+	o.sees("backup create --damaged "+file+"2", exitOK, "the retention of some rooms: the cluster's own is turned off")
+	var listed strings.Builder
+	code := run([]string{"log", "inspect", "--limit", "0", "--data", o.dir}, stdio{nil, &listed, &listed})
+	if both := listed.String() + log.String(); code != exitOK || strings.Contains(both, "private ") ||
+		!strings.Contains(listed.String(), "reportmessage") || !strings.Contains(log.String(), "erased the account eve") {
+		t.Errorf("exit %d:\n%s", code, both)
+	}
+}
+
+// Below feature level 7 nothing is erased, and each command names parleyd upgrade.
+func TestErasingWaitsForUpgrade(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
+	o := operator{t: t, dir: c.Dir(0)}
+	signUp(t, "eve", c.Addresses())
+	for _, command := range []string{"retention 30 --yes", "room delete ops --confirm ops", "user delete eve --erase --confirm eve", "set take-back always"} {
+		o.sees(command, exitNo, "parleyd upgrade")
+	}
+	o.sees("user list", exitOK, "eve member")
+	o.sees("upgrade", exitOK, "erases nothing that a person can still read")
+	o.sees("retention", exitOK, "the cluster keeps everything")
+}
