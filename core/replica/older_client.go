@@ -33,21 +33,33 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 	if knows == chat.Rooms && p.Message != nil { // its watch of a room compares names, and would fall silent without a word
 		p.Room = cmp.Or(p.Message.RenamedFrom(), p.Room)
 	}
+	if e := &p.Event; knows < chat.Teams && p.namesDirectMessages() { // it fetches them by number, and stops for good at a missing one
+		first := m.chat.ErasedThrough(e.Conversation) + 1
+		if first > e.To {
+			return m.asDirectMessage(p, fmt.Sprintf("messages %d to %d of a direct conversation are erased", e.From, e.To))
+		}
+		e.From = max(e.From, first)
+	}
 	if p.level() <= knows {
 		return p
 	}
-	return m.asDirectMessage(p)
-}
-
-// asDirectMessage puts an event into words, as a message that every client can show.
-func (m *Machine) asDirectMessage(p Push) Push {
-	e := p.Event
-	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
 	hint := " [upgrade parley to use rooms and edits]"
 	if p.level() > chat.Rooms {
 		hint = " [upgrade parley to see this]"
 	}
-	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: m.inWords(&p) + hint}
+	return m.asDirectMessage(p, m.inWords(&p)+hint)
+}
+
+// namesDirectMessages says that an event gives only the numbers of messages in a direct conversation.
+func (p *Push) namesDirectMessages() bool {
+	return p.Room == "" && (p.Event.Kind == chat.CatchUpEvent || p.Event.Kind == chat.UndeliverableEvent)
+}
+
+// asDirectMessage gives the words for an event as a message that every client can show.
+func (m *Machine) asDirectMessage(p Push, words string) Push {
+	e := p.Event
+	from, name := chat.UID(e.Conversation), cmp.Or(p.Room, "system") // no account has a conversation's id, or such a name
+	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: words}
 	if p.Message != nil {
 		msg.Time, msg.Date = p.Message.Time, p.Message.Date
 		if p.Message.Author == e.Account { // else a program that answers each message would answer itself
