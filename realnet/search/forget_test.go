@@ -102,6 +102,7 @@ type history struct {
 	*rand.Rand
 	people, rooms []string
 	names         int
+	longest       int // a text has up to 1<<longest words
 	live          []said
 	erased        []string // secrets
 }
@@ -113,7 +114,7 @@ type said struct {
 
 func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{fixture: newFixture(t, "ada"), Rand: rand.New(rand.NewPCG(seed, 0)), people: []string{"ada"}}
-	h.partBytes = 20_000 << (seed % 4)
+	h.partBytes, h.longest = 20_000<<(seed%4*3), 7+int(seed%4)
 	for range 3 {
 		h.addPerson()
 		h.addRoom()
@@ -147,7 +148,7 @@ func (h *history) text() (secret, body string) {
 		letters[i] = byte('a' + h.IntN(26))
 	}
 	words := []string{"common", string(letters)}
-	for i := range h.IntN(1 << h.IntN(8)) {
+	for i := range min(h.IntN(1<<h.IntN(h.longest+1)), 800) {
 		words = append(words, fmt.Sprint(words[1], i))
 	}
 	return words[1], strings.ToUpper(strings.Join(words, " "))
@@ -254,7 +255,8 @@ func (f *fixture) size() (bytes int64) {
 // Messages are erased in every way, also below level Teams. The index follows in small steps or jumps as over a snapshot, restarts,
 // and is built again, while sweeps are anywhere. It always answers with the messages that live, and after a purge no file holds others.
 func TestPurgeLeavesNoByte(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for i := range uint64(*seeds) {
+		seed := 52 + i // the first leaves a copy in the gap of a page, as one in fifty does
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			h, held := newHistory(t, seed), 0
