@@ -1,0 +1,114 @@
+package realnet_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"io"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet"
+	"parley/realnet/realnettest"
+)
+
+var erasedFiles = flag.Int("erased-files", 100, "how many files TestErasedFilesLeaveCacheAndBucket erases")
+
+// memoryBucket is a bucket that can refuse to delete.
+type memoryBucket struct {
+	mu      sync.Mutex
+	objects map[string][]byte
+	refuses atomic.Bool
+}
+
+func (b *memoryBucket) Put(_ context.Context, name string, _ int64, r io.Reader) error {
+	data, err := io.ReadAll(r)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err == nil {
+		b.objects[name] = data
+	}
+	return err
+}
+
+func (b *memoryBucket) Get(_ context.Context, name string) (io.ReadCloser, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if data, ok := b.objects[name]; ok {
+		return io.NopCloser(bytes.NewReader(data)), nil
+	}
+	return nil, fs.ErrNotExist
+}
+
+func (b *memoryBucket) Remove(_ context.Context, name string) error {
+	if b.refuses.Load() {
+		return errors.New("refused by the test")
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.objects, name)
+	return nil
+}
+
+func (b *memoryBucket) List(_ context.Context, prefix string) (map[string]int64, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	sizes := map[string]int64{}
+	for name, data := range b.objects {
+		if strings.HasPrefix(name, prefix) {
+			sizes[name] = int64(len(data))
+		}
+	}
+	return sizes, nil
+}
+
+// A room with many files is deleted, and the server is killed before any bytes have gone. After its restart they leave the cache and
+// the bucket, and a file of another room stays.
+func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
+	onlyWithErasure(t)
+	bucket, tuning := &memoryBucket{objects: map[string][]byte{}}, soonPurged
+	tuning.FileGrace = 100 * time.Millisecond // the bucket is listed every 72 times that
+	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: func(string) (realnet.Bucket, error) { return bucket, nil }})
+	s := &erasureScene{fileCluster: c}
+	s.operate(chat.SetBucket{URL: "https://bucket.invalid/chat", Folder: "parley-test", Epoch: c.Birth.Epoch})
+	room := s.do(c.ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#deleted"}}).Result.Conversation
+	stays, _ := c.share(0, "ada", someBytes(9))
+	for i := range *erasedFiles {
+		c.share(0, "#deleted", someBytes(10+i))
+	}
+	objects := func() []string {
+		sizes, _ := bucket.List(t.Context(), "")
+		return slices.Collect(maps.Keys(sizes))
+	}
+
+	bucket.refuses.Store(true)
+	release, err := realnet.HoldFiles(c.Dir(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	s.operate(chat.DeleteRoom{Room: room, Name: "#deleted"})
+	c.Until("the sweep", func() bool { return c.Status(0).GetFiles().GetAll().GetFiles() == 1 })
+	c.Abort(0)
+	if c.onDisk(0) <= *erasedFiles || len(objects()) <= *erasedFiles {
+		t.Fatalf("before the restart there are only %d copies and %d objects", c.onDisk(0), len(objects()))
+	}
+	release()
+	bucket.refuses.Store(false)
+	begin := time.Now()
+	c.Restart(0)
+	c.Until("the removals", func() bool { return len(objects()) <= 1 && c.onDisk(0) <= 1 })
+	t.Logf("%d files have left cache and bucket %v after the restart", *erasedFiles, time.Since(begin).Round(time.Millisecond))
+	if !slices.Equal(objects(), []string{stays.Key().String()}) {
+		t.Errorf("the bucket has %v", objects())
+	}
+	c.wantFile(c.ada, 0, stays, someBytes(9))
+}
