@@ -51,7 +51,7 @@ const versionsPath = "/v/"
 const emojiPath = "/emoji.json"
 
 // onDemandPrefixes begin the names of the files that the page starts without.
-var onDemandPrefixes = []string{"admin", "directory", "files", "find", "lists", "notifications", "picker", "thread", "upload"}
+var onDemandPrefixes = []string{"admin", "directory", "erasure", "files", "find", "lists", "notifications", "picker", "thread", "upload"}
 
 // pageVersion is the page as a server sends it.
 type pageVersion struct {

@@ -36,11 +36,14 @@ const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;
 /** emojiKey is what a reaction is unique by, as in core/chat/reaction.go. @param {string} emoji */
 export const emojiKey = (emoji) => emoji.replaceAll('\ufe0f', '');
 
-/** takeActivity keeps what a server has said of a message, unless the page knows something newer. It gives the newer one. @param {Subject} m */
-export function takeActivity(m) {
+/**
+ * takeActivity keeps what a server has said of a message, unless the page knows something newer. It gives the newer one.
+ * @param {Subject} m @param {boolean} [isFresh] m has just come from a server. The erasure of an account takes reactions away, and leaves changed as it is
+ */
+export function takeActivity(m, isFresh) {
   const key = `${m.conversation}/${m.seq}`;
   const known = newest.get(key) ?? NONE;
-  const activity = m.activity && m.activity.changed > known.changed ? m.activity : known;
+  const activity = m.activity && (isFresh ? m.activity.changed >= known.changed : m.activity.changed > known.changed) ? m.activity : known;
   if (activity === NONE) return NONE;
   newest.delete(key);
   newest.set(key, activity);

@@ -75,10 +75,13 @@ on('changed', (c) => {
   if (news.size > 0) renderBadge();
 });
 
-on('listed', async () => {
+async function countNews() {
   offer();
   if (!hasProfiles()) return;
   const mine = unconfirmed = new Set(news.keys());
   if (await followedThreads().catch(() => null) && mine === unconfirmed) for (const key of mine) news.delete(key);
   renderBadge();
-});
+}
+
+on('listed', countNews);
+on('erased', countNews);

@@ -4,16 +4,22 @@
 import { accountsSection } from './admin_accounts.js';
 import { clusterSection } from './admin_cluster.js';
 import { invitesSection } from './admin_invites.js';
+import { recordSection } from './admin_record.js';
+import { reportsSection } from './admin_reports.js';
+import { retentionSection } from './admin_retention.js';
 import { roomsSection } from './admin_rooms.js';
 import { settingsSection } from './admin_settings.js';
 import { $, el, fill, theDialog } from './dom.js';
+import { erasing } from './on_demand.js';
 import { Refusal } from './refusals.js';
 import { on, sleep } from './state.js';
 
 export { manageAccount } from './admin_accounts.js';
 export { showDevices } from './admin_devices.js';
+export { deleteRoom } from './admin_erasure.js';
 export { showInvite } from './admin_invites.js';
 export { resetPassword } from './admin_reset.js';
+export { chooseRetention } from './admin_retention.js';
 
 /**
  * @typedef {object} Section
@@ -27,6 +33,9 @@ const SECTIONS = new Map([
   ['accounts', { title: 'Accounts', make: accountsSection }],
   ['invites', { title: 'Invites', make: invitesSection }],
   ['rooms', { title: 'Rooms', make: roomsSection }],
+  ['reports', { title: 'Reports', make: reportsSection }],
+  ['retention', { title: 'Retention', make: retentionSection }],
+  ['record', { title: 'Record', make: recordSection }],
   ['settings', { title: 'Settings', make: settingsSection }],
   ['cluster', { title: 'Cluster', make: clusterSection }],
 ]);
@@ -47,6 +56,7 @@ export async function showSection(name, signal) {
   const body = el('div.parts', { ariaBusy: 'true' }, content);
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
+  erasing().then(({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge), () => {}); // the section has the number too
   sheet.ariaLabel = chosen.title;
   fill(sheet, el('h2.unseen', chosen.title), problem, body).scrollTop = 0;
 
@@ -71,3 +81,5 @@ theDialog().addEventListener('close', () => {
 });
 document.addEventListener('visibilitychange', () => wake());
 on('online', () => wake());
+on('erased', () => wake());
+on('push', ({ message }) => (message?.unsent || message?.author === 0) && wake()); // 0: the line about a report

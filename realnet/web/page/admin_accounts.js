@@ -2,6 +2,7 @@
 
 /** @import { Section } from './admin.js' */
 import { listDevices } from './admin_devices.js';
+import { eraseAccount, eraseDeleted } from './admin_erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './admin_parts.js';
 import { askNow } from './connection.js';
 import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from './dom.js';
@@ -10,7 +11,7 @@ import { avatarOf, hasProfiles, nameOf, personOf } from './people.js';
 import { Refusal, needsUpgrade } from './refusals.js';
 import { runNow } from './sender.js';
 import { newPasswordField } from './signin.js';
-import { state } from './state.js';
+import { hasErasure, state } from './state.js';
 import { count } from './text.js';
 
 /** @typedef {Received.Account} Account */
@@ -26,7 +27,7 @@ const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a
 
 /** @returns {Section} */
 export function accountsSection() {
-  return searchList({
+  const { content, update } = searchList({
     label: 'Find by name, role or state',
     async page(/** @type {string | undefined} */ from) {
       const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
@@ -41,6 +42,7 @@ export function accountsSection() {
     render: (a) => row(`account-${a.uid}`, () => showAccount(a.name, a.uid),
       { before: avatarOf(a.name), title: nameOf(a.name), text: describe(a), after: a.suspended ? tag('Suspended', true) : a.uid === state.me.uid && tag('You') }),
   });
+  return { content: [content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
 }
 
 /** @param {string} name @param {number} uid */
@@ -104,7 +106,8 @@ function renderActions(name, uid, a) {
       give({ setRole: { name, guest: true } }, 'is a guest')),
     !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
     (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
-    !state.hello.policy.openAuth && button('Reset password', () => offerReset(name, uid)));
+    !state.hello.policy.openAuth && button('Reset password', () => offerReset(name, uid)),
+    hasErasure() && button('Erase account', () => eraseAccount(name, uid)));
 }
 
 /** @param {string} name @param {number} uid */

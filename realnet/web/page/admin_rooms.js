@@ -2,11 +2,13 @@
 
 /** @import { Section } from './admin.js' */
 import { row, searchList, tag } from './admin_parts.js';
+import { clusterRetention } from './admin_retention.js';
 import { askNow } from './connection.js';
 import { linkTo } from './conversations.js';
 import { $, button, dialog, el, fill, load } from './dom.js';
 import { directory, headingOf, showFromDirectory, titleOf } from './people.js';
 import { Refusal } from './refusals.js';
+import { hasErasure } from './state.js';
 import { count } from './text.js';
 
 /** @typedef {Received.RoomOverview} Room */
@@ -41,9 +43,12 @@ export function roomsSection() {
  */
 async function renderClosed(id) {
   const [r] = (await askNow({ listAllRooms: { after: id - 1 } })).rooms.rooms;
+  if (r?.id !== id) throw new Error('This room was deleted.');
+  const retentionSec = hasErasure() ? Math.max(r.retentionSec || await clusterRetention(), 0) : 0;
   return [
     el('p', describe(r)),
     el('p.hint', r.archived ? 'It is archived.' : 'Only its members can see into this room. Administrators manage it if it has no owner left.'),
+    (await directory()).renderErasure({ ...r, retentionSec }),
   ];
 }
 

@@ -29,6 +29,7 @@ const WORDS = {
     'send-burst': ['Messages at once', 'How many one account can send before the limit per second applies.'],
     'daily-bytes': ['Text per day', 'How many bytes one account can write in a day.'],
     'max-queue': ['Waiting messages', 'How many can wait for somebody who is away. Then further direct messages are refused.'],
+    'take-back': ['Taking back', 'For how long authors can take a message back. Edits are always limited to a day. Only an operator can change this.'],
     'max-reactions': ['Reactions', 'How many different emoji one message can have.'],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
@@ -69,6 +70,7 @@ const CHOICES = {
   'registration=open': 'Anybody', 'registration=invite': 'Invited people', 'registration=closed': 'Nobody',
   'login-policy=exclusive': 'One', 'login-policy=multi': 'Several',
   'auth=password': 'Needed', 'auth=open': 'None',
+  'take-back=day': 'For a day', 'take-back=always': 'At any age',
   'push=on': 'On', 'push=off': 'Off',
 };
 

@@ -62,6 +62,10 @@ function withPushed({ span, root }, m) {
   return { ...span, messages: span.messages.map(newer), root: span.root && newer(span.root) };
 }
 
+on('erased', (isErased, accounts) => {
+  for (const [key, { id, first }] of entries) if (accounts || isErased({ conversation: id, seq: first })) entries.delete(key);
+});
+
 let trimming = 0;
 
 on('push', (push) => {

@@ -58,6 +58,7 @@ export class Composer {
     timeline.composer = this;
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refreshTarget());
+    on('erased', () => this.#refreshTarget());
     on('push', (push) => {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
@@ -322,10 +323,10 @@ export class Composer {
 
 /** @param {Conversation} c @param {number} root */
 function whyReadOnly(c, root) {
-  if (isWritable(c)) return root && root < c.first ? ['You cannot reply in a thread that began before you joined.'] : [];
+  if (isWritable(c)) return root && root < c.first ? [`You cannot reply in a thread ${root > c.erased ? 'that began before you joined' : 'whose first message was erased'}.`] : [];
   if (c.group) return [c.gone ? 'You are no longer in this group.' : 'One of its people has gone, so this group is closed.'];
   if (!isRoom(c)) return ['This account was deleted.'];
-  if (c.gone) return ['You are no longer in this room.'];
+  if (c.gone) return [c.deleted ? 'This room was deleted.' : 'You are no longer in this room.'];
   if (c.archived) return ['This room is archived.'];
   return [`You are reading ${titleOf(c)} without being a member.`, ...state.me.guest ? [] : ['Join']];
 }

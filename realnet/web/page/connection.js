@@ -18,16 +18,20 @@ export { request } from './servers.js';
  * @property {'thread'} history
  * @property {'page'} list
  * @property {'accounts'} listAccounts
+ * @property {'actions'} listActions
  * @property {'rooms'} listAllRooms
  * @property {'page'} listBlocked
  * @property {'listing'} listConversations
  * @property {'devices'} listDevices
+ * @property {'erased'} listErased
  * @property {'invites'} listInvites
  * @property {'listing'} listMembers
  * @property {'found'} listMessages
  * @property {'people'} listPeople
+ * @property {'reports'} listReports
  * @property {'listing'} listRooms
  * @property {'settings'} listSettings
+ * @property {'preview'} previewErasure
  * @property {'found'} search
  * @property {'notify'} showNotify
  * @property {'identity'} whoami
@@ -247,6 +251,7 @@ function takePushes(pushes) {
     if (push.read) emit('summary', push.read, push.index);
     if (push.activity) emit('activity', push.activity);
     if (push.notifyChanged) emit('notifyChanged');
+    if (push.erased || push.event?.kind === 'EVENT_KIND_ERASED') emit('erasing');
     if (push.typist) emit('typist', push.typist);
     if (!push.event) continue; // only events have numbers to acknowledge
     const { n, kind, index, conversation, to } = push.event;

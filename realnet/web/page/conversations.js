@@ -2,12 +2,13 @@
 
 import { ask, askNow } from './connection.js';
 import { $, button, el, reconcile, toast } from './dom.js';
+import { erasing } from './on_demand.js';
 import { askAbout, avatarOf, hasProfiles, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
 import { Refusal } from './refusals.js';
 import { emit, isGroup, isRoom, on, state, stored } from './state.js';
 import { count, day } from './text.js';
 
-/** @typedef {Received.Summary & {index: number, gone: boolean}} Conversation index: when the summary was true; gone: the account may not see it */
+/** @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation index: when the summary was true; gone: the account may not see it; deleted: nobody can */
 /** @typedef {Received.Message & {name: string, day: string}} Message */
 /** @typedef {ReturnType<typeof counted>} Item */
 /** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
@@ -21,7 +22,7 @@ const summaries = new Map();
  */
 export const NO_CONVERSATION = {
   id: 0, name: '', partner: 0, first: 0, last: 0, lastIndex: 0, member: false, owner: false, read: 0, unread: 0, mentions: 0,
-  topic: '', members: 0, private: false, archived: false, unreadReplies: 0, group: false, sharedHistory: false, index: 0, gone: false,
+  topic: '', members: 0, private: false, archived: false, unreadReplies: 0, group: false, sharedHistory: false, erased: 0, retentionSec: 0, index: 0, gone: false,
 };
 
 /**
@@ -38,6 +39,9 @@ export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
 /** unreadIn leaves out the replies that only threads show. A server of version 0.2 knows of none. @param {Received.Summary} c */
 export const unreadIn = (c) => c.unread - (c.unreadReplies || 0);
+
+/** keptFor is "90 days". Only programs set parts of a day. @param {number} seconds */
+export const keptFor = (seconds) => (seconds % 86400 ? count(seconds, 'second') : count(seconds / 86400, 'day'));
 
 export const joined = () => [...summaries.values()].filter((c) => c.member);
 
@@ -199,7 +203,7 @@ onPeople(renderList);
 
 on('push', (push) => {
   const { kind } = push.event;
-  if (kind === 'EVENT_KIND_REMOVED') toast(`You were removed from ${titleOf({ name: push.room })}.`);
+  if (kind === 'EVENT_KIND_REMOVED') erasing().then((loaded) => loaded.tellRemoved(push));
   const partner = push.memberA === state.me.uid ? push.nameB : push.nameA;
   if (kind === 'EVENT_KIND_UNDELIVERABLE') toast(`Your last messages did not reach ${labelOf(partner)}.`);
   if (push.recreated) toast(`${partner} is a new account. An earlier one of that name was deleted on ${day(push.recreated)}.`);

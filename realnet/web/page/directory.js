@@ -4,4 +4,5 @@ export { allowSeveralDevices, showAccount } from './directory_account.js';
 export { showCard } from './directory_card.js';
 export { chooseRecipients, showDirectory } from './directory_choosing.js';
 export { cleanRooms } from './directory_cleanup.js';
+export { renderErasure } from './directory_room_settings.js';
 export { browseRooms, createRoom, renderRoom, showDetails } from './directory_rooms.js';

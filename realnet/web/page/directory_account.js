@@ -7,7 +7,7 @@ import { notifying, showOnDemand } from './on_demand.js';
 import { avatarOf, hasProfiles, labelOf, nameOf } from './people.js';
 import { forgetOutbox, run, runNow, unsentTexts } from './sender.js';
 import { newPasswordField } from './signin.js';
-import { forgetDrafts, on, sleep, state } from './state.js';
+import { forgetDrafts, hasErasure, on, sleep, state } from './state.js';
 import { count } from './text.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
@@ -68,8 +68,13 @@ function changePassword() {
 }
 
 function deleteAccount() {
-  const fields = [el('p', 'This cannot be undone. What you wrote stays, and your name becomes free.'), !state.hello.policy.openAuth && passwordField()];
-  formDialog('Delete your account?', fields, 'Delete account', (passwords) => leave(runNow({ deleteAccount: {} }, passwords)), '.danger');
+  const choice = hasErasure() && el('fieldset', el('legend', 'What you wrote'),
+    checkbox('Keep it', 'fate', { type: 'radio', value: 'keep', checked: true }), checkbox('Erase it', 'fate', { type: 'radio', value: 'erase' }),
+    el('small.meaning', 'Erasing takes all your messages, reactions and files from everybody. Your account’s name stays where they stood. Backups may still have them.'));
+  const fields = [el('p', `This cannot be undone. ${choice ? 'Your profile is deleted' : 'What you wrote stays'}, and your name becomes free.`), choice,
+    !state.hello.policy.openAuth && passwordField()];
+  formDialog('Delete your account?', fields, 'Delete account',
+    ({ fate, ...passwords }) => leave(runNow(fate === 'erase' ? { eraseAccount: {} } : { deleteAccount: {} }, passwords)), '.danger');
 }
 
 // signOut does not depend on a majority: without its cookie, nobody can use the device.

@@ -1,9 +1,12 @@
-// A room's name, its old names, who reads its history, and bringing it back from the archive.
+// A room's name, its old names, who reads its history, how long it keeps that, and bringing it back from the archive.
 
 /** @import { Child } from './dom.js' */
+import { keptFor } from './conversations.js';
 import { button, confirm, el, field, formDialog, thisDialog } from './dom.js';
+import { administration } from './on_demand.js';
 import { hasProfiles, oneLine, runNew, titleOf } from './people.js';
 import { NAME_RULE } from './refusals.js';
+import { hasErasure, state } from './state.js';
 
 const RULE = 'Up to 80 letters and digits in any script, with . _ or - between them. Spaces become hyphens.';
 
@@ -25,6 +28,25 @@ export const explainName = (name) => (error) => {
 
 /** @param {string} title @param {Child} text @param {Child} control */
 const setting = (title, text, control) => el('div.setting', el('p', el('b', title), ' ', el('span.hint', text)), control);
+
+/** renderRetention tells what is in force in a conversation. @param {{retentionSec: number}} c @param {Child} [control] */
+export const renderRetention = ({ retentionSec }, control) => hasErasure()
+  && setting('Retention', retentionSec ? `Messages and files are erased after ${keptFor(retentionSec)}.` : 'Messages and files are kept without a limit.', control);
+
+/** renderErasure has a room's retention, and for administrators what changes it or deletes the room. @param {{id: number, name: string, archived: boolean, retentionSec: number}} c */
+export function renderErasure(c) {
+  /** @param {string} label @param {'chooseRetention' | 'deleteRoom'} show */
+  const offer = (label, show) => button(label, async () => {
+    const isShown = thisDialog();
+    const loaded = await administration();
+    if (isShown()) await loaded[show](c);
+  });
+  const may = hasErasure() && state.me.admin;
+  return [
+    renderRetention(c, may && offer('Set retention', 'chooseRetention')),
+    may && (c.archived || c.name.toLowerCase() !== '#general') && setting('Deletion', 'Erases the room with all its messages and files.', offer('Delete room', 'deleteRoom')),
+  ];
+}
 
 /** @param {Received.Listing} listing @param {boolean} manages @param {() => unknown} showAgain */
 export function renderSettings({ conversations: [c], members, oldNames }, manages, showAgain) {
@@ -56,5 +78,6 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
       changes && Object.assign(button('Free', () => free(name)), { ariaLabel: `Free ${name}` }))),
     c.private && setting('History', c.sharedHistory ? 'Members read all of it, whenever they joined.' : 'Members read only what was said since they joined.',
       changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share))),
+    renderErasure(c),
   ];
 }

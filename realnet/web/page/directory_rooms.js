@@ -8,7 +8,7 @@ import { alertsOf, isWritable, linkTo, loadConversations } from './conversations
 import { showCard } from './directory_card.js';
 import { chooseOne } from './directory_choosing.js';
 import { cleanRooms, leaveRooms } from './directory_cleanup.js';
-import { explainName, renderSettings, roomName, roomNameField } from './directory_room_settings.js';
+import { explainName, renderRetention, renderSettings, roomName, roomNameField } from './directory_room_settings.js';
 import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, load, thisDialog } from './dom.js';
 import { grant } from './namesake.js';
 import { administration, notifying } from './on_demand.js';
@@ -98,7 +98,7 @@ function groupDetails(c) {
   const rest = el('div.parts');
   const text = c.archived ? 'One of its people has gone, so this group is closed.' : 'The people of a group do not change. With other people, you begin another group.';
   const leave = () => confirm('Leave this group?', 'You will not see its messages again.', 'Leave', () => changeRoom('LEAVE', c));
-  dialog('Group', el('p.hint', text), c.id && alertChoice(c), c.archived && el('div.buttons', button('Leave', leave)), rest);
+  dialog('Group', el('p.hint', text), c.id && [alertChoice(c), renderRetention(c)], c.archived && el('div.buttons', button('Leave', leave)), rest);
   return load(rest, async () => {
     const names = c.id ? (await askNow({ listMembers: { room: { id: c.id } } })).listing.members.map((m) => m.name) : [...othersIn(c), state.me.name];
     return [el('h3', count(names.length, 'member')), el('ul.rows', names.map((name) => el('li', cardButton(name))))];
@@ -151,7 +151,7 @@ function personDetails(c) {
   const rest = el('div.parts');
   const account = state.me.admin && c.partner !== state.me.uid && isWritable(c) && el('div.parts');
   const card = personOf(c.name) && el('div.buttons', button('View profile', () => showCard(c.name)));
-  dialog(titleOf(c), card, c.id && alertChoice(c), rest, account);
+  dialog(titleOf(c), card, c.id && [alertChoice(c), renderRetention(c)], rest, account);
   if (c.partner === state.me.uid) return fill(rest, el('p.hint', 'These are notes to yourself.'));
   if (account) load(account, async () => [el('h3', 'As an administrator'), await (await administration()).manageAccount(c.name, c.partner)]);
   const isShown = thisDialog();

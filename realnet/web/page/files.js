@@ -2,9 +2,10 @@
 
 /** @import { Child } from './dom.js' */
 /** @import { Shared } from './attachments.js' */
+/** @import { IsErased } from './state.js' */
 import { kindOf } from './attachments.js';
 import { button, el, fill, icon } from './dom.js';
-import { DOWNLOAD, downloadLink, isFinal, loadInto } from './files_source.js';
+import { DOWNLOAD, downloadLink, evict, isFinal, loadInto } from './files_source.js';
 import { pictureButton } from './files_viewer.js';
 import { on } from './state.js';
 import { size } from './text.js';
@@ -25,6 +26,8 @@ const ICONS = {
 const lists = new Map();
 /** @type {Set<() => unknown>} what is tried again with the next connection */
 const retries = new Set();
+/** @type {Map<string, Parameters<IsErased>[0]>} by key, the message of each file that this tab has shown */
+const messages = new Map();
 let sweeping = 0;
 
 /**
@@ -37,6 +40,7 @@ export function showFiles(list, m, id) {
   const old = lists.get(key);
   if (old && !old.isConnected && !list.isConnected) return old;
   lists.set(key, list);
+  for (const f of m.files) messages.set(f.key, { conversation: m.conversation, seq: m.seq, author: m.author });
   sweeping ||= setTimeout(() => {
     sweeping = 0;
     for (const [other, node] of lists) if (!node.isConnected) lists.delete(other);
@@ -51,7 +55,7 @@ function showFile(box, f, m, id) {
   /** @param {Child[]} content */
   function show(...content) {
     const hadFocus = box.contains(document.activeElement);
-    const isSelected = Boolean(box.closest('article')?.contains(document.activeElement));
+    const isSelected = box.closest('article')?.contains(document.activeElement) ?? true; // a report shows files outside a timeline
     /** @type {NodeListOf<HTMLElement>} */
     const controls = fill(box, content).querySelectorAll('a, button, audio, video');
     controls.forEach((node, i) => Object.assign(node, { id: `${id}-${i}`, tabIndex: isSelected ? 0 : -1 }).classList.add('roving'));
@@ -157,6 +161,14 @@ function cover(node, path) {
   node.append(load());
   if (image.complete && image.naturalWidth) image.classList.add('arrived'); // the browser has it, so the letter need not flash
 }
+
+/** @param {IsErased} isErased */
+function evictAll(isErased) {
+  for (const [key, m] of messages) if (isErased(m) && messages.delete(key)) evict(key);
+}
+
+on('erased', evictAll);
+on('push', ({ message: gone }) => gone?.unsent && evictAll((m) => m.conversation === gone.conversation && m.seq === gone.seq));
 
 on('online', () => {
   const due = [...retries];

@@ -19,13 +19,15 @@ const ANSWER_MS = 60000; // a server may have to fetch the file first. The watch
 const sources = new WeakMap();
 /** @type {Map<AbortController, string>} the requests of ask that wait, and their addresses */
 const asking = new Map();
+/** @type {Set<string>} the addresses that images and players have had, which the browser may have in its cache */
+const fetched = new Set();
 /** @type {Promise<unknown> | null} one search serves all the pictures that have failed */
 let leaving = null;
 
 /** @type {Record<string, string | undefined>} */
 const TEXTS = {
   E_FILE_LOST: 'This file is lost: no server has a copy. An operator may find one in a backup.',
-  E_NO_SUCH_FILE: 'This file is no longer available. Its message was taken back, or you may not see it any more.',
+  E_NO_SUCH_FILE: 'This file is no longer available. Its message was taken back or erased, or you may not see it any more.',
   E_BUCKET: 'The servers cannot reach the bucket that has this file. Try again later.',
   E_OFFLINE: 'No server answers, so the file cannot be loaded. Try again later.',
 };
@@ -80,6 +82,7 @@ async function reach(path) {
 function point(node, url, playing = node instanceof HTMLMediaElement && !node.paused) {
   const place = node instanceof HTMLMediaElement && { currentTime: node.currentTime, playbackRate: node.playbackRate };
   node.src = url;
+  fetched.add(url);
   if (place && place.currentTime) Object.assign(node, place);
   if (playing && node instanceof HTMLMediaElement) node.play().catch(() => {}); // the user can start it again
 }
@@ -103,6 +106,7 @@ export function loadInto(node, path, failed) {
     point(node, found, playing);
   };
   node.src = urlOf(path);
+  fetched.add(urlOf(path));
   return node;
 }
 
@@ -122,6 +126,15 @@ export function downloadLink(f, ...content) {
     el('a', { href, download: f.name }).click();
   };
   return link;
+}
+
+/** evict is for a file that is erased. A page cannot delete from the browser's cache, but a server's refusal replaces what is there. @param {string} key */
+export function evict(key) {
+  for (const url of fetched) {
+    if (!url.includes(`/api/files/${key}`)) continue;
+    fetched.delete(url);
+    fetch(url, { credentials: 'include', cache: 'reload' }).catch(() => fetched.add(url));
+  }
 }
 
 // A frozen server causes no error. When the page has left it, all that is not loaded yet follows.

@@ -146,3 +146,4 @@ on('push', (push) => {
   if (edited && !edited.body) viewer?.drop((m) => m.conversation === edited.conversation && m.seq === edited.seq);
 });
 on('changed', (c) => c.gone && viewer?.drop((m) => m.conversation === c.id));
+on('erased', (isErased) => viewer?.drop(isErased));

@@ -1,7 +1,7 @@
 // Searching, and the hits in the search dialog.
 
 /** @import { Values } from './dom.js' */
-import { filesOf, renderClip, textOf, withFiles } from './attachments.js';
+import { filesOf, renderClip, textOf, whyNoText, withFiles } from './attachments.js';
 import { askNow, request } from './connection.js';
 import { linkTo, pushedMessage } from './conversations.js';
 import { button, checkbox, el, fill, textFields, theDialog } from './dom.js';
@@ -27,6 +27,9 @@ let newest = {};
 let followed = null;
 let typed = ''; // what newest was made of
 let place = ''; // the conversation to which the checkbox has narrowed it
+/** @type {WeakMap<Element, Received.Message>} by its row in hits */
+const messages = new WeakMap();
+let erasures = 0; // how many the page has heard of. Hits that have waited for their highlights meanwhile are asked for again
 
 export const lastWords = () => typed;
 
@@ -75,14 +78,16 @@ function clearResults() {
   for (const node of [status, hits, more]) fill(node);
 }
 
-/** @param {Sent.Search} query */
+/** @param {Sent.Search} query @returns {Promise<void>} */
 async function load(query) {
   newest = query;
   const { found, index } = await askNow({ search: query });
   if (query.from || query.since || query.until) needFilters(); // another server may have answered
+  const before = erasures;
   const texts = found.hits.map((hit) => hit.message?.body ?? '');
   const matches = await Promise.race([findMatches(query.words ?? '', texts), sleep(MATCHES_MS)]) ?? [];
   if (newest !== query) return;
+  if (erasures !== before) return load(query);
   hits.append(...found.hits.map((hit, i) => renderHit(hit, matches[i] ?? [])));
   fill(status, hits.firstChild ? `${count(hits.childElementCount, 'message')}, newest first.` : `No ${found.next ? 'recent ' : ''}message matches.`,
     found.indexed < index && ' The index is catching up; newer messages may be missing.');
@@ -104,9 +109,18 @@ hits.onclick = (event) => { followed = /** @type {Element} */ (event.target).clo
 on('push', (push) => {
   const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
   const link = m && hits.querySelector(`a[href="${linkToMessage(m)}"]`);
-  if (m && link) fill(link, link.firstChild, m.body ? renderFound(m, []) : el('bdi', 'This message was taken back.'));
+  if (m && link) fill(link, link.firstChild, m.body ? renderFound(m, []) : el('bdi', whyNoText(m)));
 });
 on('changed', (c) => c.gone && hits.querySelector(`a[href^="${linkTo(c.id)}/"]`) && clearResults());
+on('erased', (isErased) => {
+  erasures++;
+  const gone = [...hits.children].filter((row) => {
+    const m = messages.get(row);
+    return m && isErased(m);
+  });
+  for (const row of gone) row.remove();
+  if (gone.length > 0) fill(status, `${count(hits.childElementCount, 'message')}. Others were erased.`);
+});
 
 /**
  * findMatches asks the server where the words stand in each text, because only it has the rules. Hits are shown without, too.
@@ -124,7 +138,10 @@ async function findMatches(words, texts) {
 /** @param {Received.Hit} hit @param {[number, number][]} matches */
 function renderHit(hit, matches) {
   const m = hit.message;
-  return m ? el('li', el('a.stack', { href: linkToMessage(m) }, renderOrigin(hit, m), renderFound(m, matches))) : '';
+  if (!m) return '';
+  const row = el('li', el('a.stack', { href: linkToMessage(m) }, renderOrigin(hit, m), renderFound(m, matches)));
+  messages.set(row, { ...m, body: '', files: [] });
+  return row;
 }
 
 /** renderFound shows a part of the text, and the names of the files. @param {Received.Message} m @param {[number, number][]} matches in its body */

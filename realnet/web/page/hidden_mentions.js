@@ -59,6 +59,7 @@ async function render() {
     button('Dismiss', () => markSeen(hidden.map((mention) => mention.m)), '.quiet')));
 }
 
+on('erased', () => { asked = null; });
 on('opened', render);
 on('seen', render);
 on('changed', (c) => c === state.open && render());

@@ -124,7 +124,7 @@ async function show(isShown, kind) {
 
 /** @param {Item} item @param {string} href @param {Child} below the text @param {Child} [beside] the link */
 const renderItem = ({ hit, m }, href, below, beside) => el('li', el('a.stack', { id: `listed${m.index}`, href }, renderOrigin(hit, m),
-  el('span.excerpt', renderBrief(m.unsent ? { body: '' } : m, '…')), below), beside);
+  el('span.excerpt', renderBrief(m.unsent ? { ...m, body: '' } : m, '…')), below), beside);
 
 /** @param {KeyboardEvent} event */
 function moveFocus(event) {
@@ -149,8 +149,12 @@ on('push', (push) => {
   shown?.render();
 });
 
-on('changed', (c) => {
-  if (!c.gone || !shown?.isShown()) return;
-  shown.items = shown.items.filter(({ m }) => m.conversation !== c.id);
+/** @param {import('./state.js').IsErased} isGone */
+function drop(isGone) {
+  if (!shown) return;
+  shown.items = shown.items.filter(({ m }) => !isGone(m));
   shown.render();
-});
+}
+
+on('changed', (c) => c.gone && drop((m) => m.conversation === c.id));
+on('erased', drop);

@@ -7,7 +7,7 @@ import { loadConversations, renderList } from './conversations.js';
 import { $, closeDialog, el, fill, isolated, showError } from './dom.js';
 import { checkDrafts } from './drafts.js';
 import { listenForKeys } from './keys.js';
-import { administration, prefetch, showOnDemand, showSearch } from './on_demand.js';
+import { administration, erasing, prefetch, showOnDemand, showSearch } from './on_demand.js';
 import './pending.js';
 import { avatarOf, nameOf, showFromDirectory } from './people.js';
 import './persist.js';
@@ -71,6 +71,7 @@ async function checkRole() {
   state.me = identity;
   renderAccount();
   renderList();
+  if (state.open) emit('changed', state.open); // its messages have other actions
   if (!$('admin').hidden) await route();
 }
 
@@ -122,6 +123,7 @@ async function catchUp() {
 
 on('online', catchUp);
 on('listed', prefetch);
+on('erasing', () => erasing().then((loaded) => loaded.heard(), () => {})); // prefetch goes on trying
 
 // A failover is over before the banner appears.
 on('offline', (why) => {

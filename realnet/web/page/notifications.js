@@ -5,7 +5,9 @@
 //   notifications_messages.js  which messages the page itself notifies of, on a device without Web Push
 //   notifications_shown.js     showing a notification, and closing it when its message is read
 //   notifications_dialog.js    the dialog, the offer, and the sign of a pause
+//   notifications_refusals.js  the words for what servers refuse
 
+import './notifications_refusals.js';
 import './notifications_messages.js';
 
 export { setAlerts } from './notifications_account.js';

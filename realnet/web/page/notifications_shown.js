@@ -9,7 +9,7 @@ import { registration } from './notifications_device.js';
 import { goTo } from './places.js';
 import { aboutMessage, run } from './sender.js';
 import { rootOf } from './span.js';
-import { on, state } from './state.js';
+import { hasErasure, on, state } from './state.js';
 
 /** @typedef {{conversation?: number, seq?: number, root?: number}} Subject the newest message that a notification stands for. root: only that thread shows it */
 
@@ -63,7 +63,7 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
 export async function threadOf(conversation, root, seq) {
   if (takeActivity({ conversation, seq: root }).lastReply < seq) {
     const reply = await ask({ history: { conversation, after: root - 1, limit: 1 } }).catch(() => null);
-    reply?.thread.messages.forEach(takeActivity);
+    for (const m of reply?.thread.messages ?? []) takeActivity(m);
   }
   return takeActivity({ conversation, seq: root });
 }
@@ -93,6 +93,15 @@ async function closeAll(matches) {
   for (const [notification, subject] of await allShown()) if (matches(subject)) close(notification);
 }
 
+// closeErased asks a server: a notification does not name its author's account, and the page may have been closed when the message went.
+async function closeErased() {
+  for (const [notification, { conversation, seq }] of hasErasure() ? await allShown() : []) {
+    if (!conversation || !seq) continue;
+    const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null); // the room may be deleted
+    if (!reply?.thread.messages.some((m) => m.seq === seq && !m.unsent)) close(notification);
+  }
+}
+
 // Without a connection, pushes may have brought a newer number.
 const countOnIcon = () => state.online && showBadge(badgeCount());
 
@@ -107,11 +116,15 @@ on('seen', (replies) => {
   }
 });
 
-on('push', ({ message: m }) => m?.unsent && closeAll(({ conversation, seq }) => conversation === m.conversation && seq === m.seq));
+// An edit erases the text that a notification shows, too.
+on('push', ({ event, message: m }) => m && (m.unsent || event.kind === 'EVENT_KIND_EDIT')
+  && closeAll(({ conversation, seq }) => conversation === m.conversation && seq === m.seq));
+on('erased', closeErased);
+on('reconnected', closeErased);
 on('changed', (c) => (c.member ? closeReadSoon() : closeAll(({ conversation }) => conversation === c.id)));
 on('ended', () => closeAll(() => true));
 on('counted', countOnIcon);
 countOnIcon();
 onActivity(closeReadSoon);
 addEventListener('focus', closeReadSoon);
-navigator.serviceWorker?.ready.then(closeReadSoon);
+navigator.serviceWorker?.ready.then(closeReadSoon).then(closeErased);

@@ -1,6 +1,6 @@
 // Loads parts of the page when they are first used. admin*.js has the administration, the list of devices and the form of a reset link.
 // find*.js has the switcher, the search and the composer's lists. thread*.js has the pane of a thread. upload*.js sends files.
-// notifications*.js shows notifications, and has their settings.
+// notifications*.js shows notifications, and has their settings. erasure*.js drops what was erased, and reports and removes messages.
 // Their files are those of this page's version: files.go names them in #on-demand.
 
 import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from './dom.js';
@@ -8,7 +8,7 @@ import { remember, remembered } from './state.js';
 
 /** @type {{section: string, end: AbortController} | null} */
 let shown = null;
-let notifyingTimer = 0;
+let startTimer = 0;
 
 /** @param {HTMLLinkElement} link */
 async function fetchFile(link) {
@@ -43,20 +43,23 @@ export function loader(prefix, start) {
 }
 
 export const administration = loader('admin', () => import('./admin.js'));
+export const erasing = loader('erasure', () => import('./erasure.js'));
 export const finding = loader('find', () => import('./find.js'));
 export const notifying = loader('notifications', () => import('./notifications.js'));
 export const threading = loader('thread', () => import('./thread.js'));
 export const uploading = loader('upload', () => import('./upload.js'));
 
-// startNotifying tries until it succeeds, as no click would ask for these files again.
-function startNotifying() {
-  clearTimeout(notifyingTimer);
-  notifying().catch(() => { notifyingTimer = setTimeout(startNotifying, 10000); });
+// startListeners tries until it succeeds, as no click would ask for these files again.
+function startListeners() {
+  Promise.all([notifying(), erasing()]).catch(() => {
+    clearTimeout(startTimer);
+    startTimer = setTimeout(startListeners, 10000);
+  });
 }
 
 // prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
-// It also starts the parts that listen by themselves: upload.js for a pasted or dropped file, notifications.js for messages.
-export const prefetch = () => Promise.allSettled([uploading(), startNotifying(), ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile)]);
+// It also starts the parts that listen by themselves: upload.js for a pasted or dropped file, notifications.js for messages, and erasure.js.
+export const prefetch = () => Promise.allSettled([uploading(), startListeners(), ...['find', 'thread', 'directory', 'picker', 'lists', 'files'].flatMap(linksOf).map(fetchFile)]);
 
 // showSearch opens its field at once, so that no key is lost while the rest loads.
 export function showSearch() {

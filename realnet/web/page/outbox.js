@@ -26,6 +26,7 @@
  */
 /** @typedef {Address & WithFiles & {id: string, command?: Command, text?: string, secret?: boolean, about?: About | null, code?: string}} NewLine */
 /** @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line its first attempt sets after */
+/** @typedef {Line & Anchor & {seq?: number}} Receipt seq: the number of its message in conversation. Earlier versions have not noted it */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
 /** @typedef {ReturnType<typeof Outbox.empty>} Box */
@@ -60,7 +61,7 @@ const Outbox = (() => {
       // Messages that wait for their files, and let all other commands pass. upload_pending.js moves them on.
       held: /** @type {Line[]} */ ([]),
       failed: /** @type {Line[]} */ ([]), // texts that the user must send again or discard, each with a code
-      receipts: /** @type {(Line & Anchor)[]} */ ([]), // the last texts that were applied; a restore may take them back
+      receipts: /** @type {Receipt[]} */ ([]), // the last texts that were applied; a restore may take them back
     };
   }
 
@@ -321,7 +322,8 @@ const Outbox = (() => {
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
     if (line.text && !code && reply) {
-      box.receipts = box.receipts.concat({ ...line, epoch: box.epoch, index: reply.index, check: reply.check }).slice(-MAX_RECEIPTS);
+      const { conversation = line.conversation, seq } = reply.result ?? {};
+      box.receipts = box.receipts.concat({ ...line, conversation, seq, epoch: box.epoch, index: reply.index, check: reply.check }).slice(-MAX_RECEIPTS);
     }
     const givenUp = line.givenUp === code ? '' : line.givenUp;
     if (line.files && code.includes('FILE')) box.held.push({ ...line, dseq: 0, tries: 0, givenUp, round: (line.round ?? 0) + 1 });

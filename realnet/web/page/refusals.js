@@ -39,15 +39,12 @@ const LIMITS = {
  */
 const FIXED = {
   'reactions-in-all': 'A message may have # reactions in all.',
+  'own-reports': 'You have # open reports. An administrator must close one first.',
+  'reports': 'There are # open reports. An administrator must close one first.',
   'old-names': 'A room may keep # old names. Free one of them first.',
   'display-name': 'A name is one line of up to # visible characters.',
   'title': 'A title is one line of up to # visible characters.',
   'status': 'A status is one line of up to # visible characters.',
-};
-
-/** @type {Record<string, string | undefined>} what is wrong with a subscription, by the label of its refusal */
-const SUBSCRIPTION = {
-  'endpoint': 'address is not one of a push service', 'keys': 'keys are not valid', 'server-key': 'server key is not theirs', 'page': 'page has an address that they do not take',
 };
 
 /** @param {string} name */
@@ -65,11 +62,10 @@ const TEXTS = {
   E_BAD_EMOJI: 'A reaction is one emoji, of up to 64 bytes.',
   E_BAD_GROUP: 'A group has 3 to 9 people, counting you. For more, create a room.',
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
-  E_BAD_NOTIFY_SETTING: 'The servers do not take this time or time zone. Check the clock and the time zone of this device.',
   E_BAD_PASSWORD: 'That password is wrong.',
   E_BAD_REQUEST: (reply) => (isOlderServer() ? 'This server runs an older version of Parley. This works once it is upgraded.'
     : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`),
-  E_BAD_SUBSCRIPTION: (reply) => `The servers cannot use this browser’s subscription: its ${SUBSCRIPTION[reply.result?.label ?? ''] ?? 'form is wrong'}.`,
+  E_BAD_RETENTION: 'Messages can be kept for 1 to 36,500 days.',
   E_BAD_TEXT: limited('The text has characters that cannot be stored.'),
   E_BLOCKED: 'You have blocked this person. Unblock them under Details.',
   E_BUSY: 'The server is busy.',
@@ -84,20 +80,17 @@ const TEXTS = {
   E_NO_SPACE: 'The server’s disk is full.',
   E_NO_SUCH_INVITE: 'This invite has expired or is used up. Ask for a new one.',
   E_NO_SUCH_MESSAGE: 'That message is not there.',
+  E_NO_SUCH_REPORT: 'That report is closed already.',
   E_NO_SUCH_RESET: 'This link has expired, was used, or was replaced by a newer one.',
   E_NO_SUCH_ROOM: 'There is no such room, or it is archived.',
   E_NO_SUCH_USER: 'Nobody here has that name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
   E_NOT_ALLOWED: 'You are not allowed to do that.',
+  E_NOT_CONFIRMED: 'That is not its name. Nothing was changed.',
   E_NOT_LEADER: 'The servers are choosing a leader.',
   E_NOT_MEMBER: 'That is only for members of the room.',
-  E_NOT_SUBSCRIBED: 'The push service had dropped this device. The page has registered it anew: send the test again.',
   E_OFFLINE: 'There is no connection. Try again when it is back.',
   E_OLDER_SERVER: (reply) => `The servers are not ready for this yet. ${reply.why || 'Once all run the new version, an operator runs parleyd upgrade.'}`,
-  E_PUSH_FAILED: (reply) => `The push service has not taken the test: ${reply.why}. If that goes on, tell an operator: the servers must be able to reach it.`,
-  E_PUSH_HOST: (reply) => `The servers do not send to this browser’s push service, ${reply.result?.label}. An operator can add it to the setting push-hosts.`,
-  E_PUSH_OFF: (reply) => (reply.why ? `The servers push no notifications: ${reply.why}.`
-    : 'Push notifications are turned off here. An operator can turn them on.'),
   E_QUEUE_FULL: `Too many messages wait for this person. Try again when they have been here. ${setting('max-queue')}`,
   E_RATE: (reply) => `That is too much at once${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,
   E_RECREATED: 'That account was deleted. Somebody else has its name now.',
@@ -117,19 +110,23 @@ const TEXTS = {
   E_TOO_MANY_INVITES: 'There are too many open invites.',
   E_TOO_MANY_NAMES: limited('This room has too many old names. Free one of them first.'),
   E_TOO_MANY_REACTIONS: limited('This message has too many reactions.'),
+  E_TOO_MANY_REPORTS: limited('Too many reports are open.'),
   E_TOO_MANY_ROOMS: limited('There are too many rooms. Leave or archive one.'),
   E_TOO_MANY_OWN_INVITES: `You have as many open invites as one account may. ${setting('max-invites')}`,
   E_UNAVAILABLE: (reply) => reply.why || 'Too few servers answer.',
   E_UNKNOWN: 'It may have gone through. Look before you repeat it.',
-  E_UNSENT: 'That message was taken back.',
+  E_UNSENT: 'That message was taken back or removed.',
   E_YOURSELF: 'You cannot do that to your own account.',
 };
+
+/** addRefusals is for the codes that only a part on demand can meet. @param {typeof TEXTS} texts */
+export const addRefusals = (texts) => Object.assign(TEXTS, texts);
 
 /**
  * FIELDS names the field of a form that a refusal is about.
  * @type {Record<string, string | undefined>}
  */
-const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_BAD_PASSWORD: 'password' };
+const FIELDS = { E_BAD_NAME: 'name', E_NAME_TAKEN: 'name', E_NO_SUCH_USER: 'name', E_NOT_CONFIRMED: 'name', E_BAD_PASSWORD: 'password' };
 /** @type {Record<string, string | undefined>} the same by the limit */
 const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 'status' };
 

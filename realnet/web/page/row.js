@@ -5,14 +5,14 @@
 /** @import { Action } from './row_actions.js' */
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
-import { filesOf, renderBrief, renderFiles, textOf } from './attachments.js';
+import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { avatar, el, fill, icon } from './dom.js';
 import { avatarOf, hasProfiles, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
-import { hasBroadcasts, isRoom, state } from './state.js';
+import { hasBroadcasts, hasErasure, isRoom, state } from './state.js';
 import { broadcastIn, clock, count, dateAndTime, day, listed, mentions, renderExcerpt, renderText, when } from './text.js';
 import './typing.js';
 
@@ -30,11 +30,11 @@ export const isEditable = (m) => isMine(m) && m.body !== '' && !m.notice && Date
 
 /**
  * @param {Conversation} c @param {Message} m
- * @param {{previous?: Message, quoted?: Message, isNew: boolean, inThread?: number}} around isNew: the line "New messages" stands above m.
- *   inThread: the root, if the timeline shows a thread
+ * @param {{previous?: Message, quoted?: Message, isNew: boolean, inThread?: number, several?: boolean}} around isNew: the line "New messages" stands above m.
+ *   inThread: the root, if the timeline shows a thread. several: m stands for a run of erased messages
  */
-export function describeRow(c, m, { previous, quoted, isNew, inThread = 0 }) {
-  const { conversation, seq, index, name, date, body, notice } = m;
+export function describeRow(c, m, { previous, quoted, isNew, inThread = 0, several }) {
+  const { conversation, seq, index, author, name, date, body } = m;
   const activity = activityOf(m);
   const root = rootOf(m);
   const newDay = !previous || previous.day !== m.day;
@@ -44,7 +44,9 @@ export function describeRow(c, m, { previous, quoted, isNew, inThread = 0 }) {
   const mentionable = !isMine(m) && (isRoom(c) || c.group);
   const thread = linkToThread(conversation, root || seq);
   return {
-    conversation, seq, index, name, date, body, notice, newDay, isNew, pinnedBy, refers, thread,
+    conversation, seq, index, author, name, date, body, newDay, isNew, pinnedBy, refers, thread,
+    notice: m.notice && body !== '',
+    absent: !body && whyNoText(m, several),
     files: filesOf(m),
     fromServers: m.author === 0, // a warning, or its end
     follows: m.author > 0 && continues && !isNew && !refers && !pinnedBy,
@@ -52,7 +54,8 @@ export function describeRow(c, m, { previous, quoted, isNew, inThread = 0 }) {
     mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
     broadcasts: hasBroadcasts(),
     answersMe: mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
-    quote: quoted && { href: root ? `${thread}/${seq}` : linkToMessage(quoted), name: quoted.name, body: quoted.body, files: filesOf(quoted) },
+    quote: quoted && { href: root ? `${thread}/${seq}` : linkToMessage(quoted), name: quoted.name, body: quoted.body, files: filesOf(quoted),
+      removedBy: quoted.removedBy, authorErased: quoted.authorErased },
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
     reactions: body ? activity.reactions.map(describeReaction) : [],
     replies: !inThread && activity.replies > 0 && describeReplies(activity),
@@ -82,7 +85,12 @@ function actionsFor(c, m, inThread, isPinned) {
   if (c.member && !isMine(m) && !inThread) actions.push('markUnread');
   if (m.body) actions.push('copyLink');
   if (isWritable(c) && isEditable(m)) actions.push('edit');
-  if (c.member && isEditable(m)) actions.push('unsend');
+  const isOwn = isMine(m) && m.body && !m.notice;
+  if (c.member && (isEditable(m) || (isOwn && state.takesBackAlways))) actions.push('unsend');
+  else if (hasErasure() && m.body && m.author) {
+    if (!isMine(m)) actions.push('report');
+    if (isRoom(c) && (c.owner || state.me.admin)) actions.push('remove');
+  }
   return actions;
 }
 
@@ -95,8 +103,11 @@ export function renderRow(row, id, act) {
   message.dataset.seq = `${row.seq}`;
   if (row.notice) {
     fill(message, renderPin(row), el('p.notice', el('b', nameOf(name)), ' ', renderNotice(body), ' ', time), attached);
+    const actions = row.actions.filter((action) => action === 'report' || action === 'remove'); // a topic is somebody's text
+    if (actions.length > 0 && /^(set|renamed) /.test(body)) offerActions(message, { ...row, actions }, act);
   } else {
     const isWarning = fromServers && !body.startsWith('Resolved');
+    const section = body.startsWith('A message was reported') ? 'reports' : 'cluster';
     const showAuthor = () => showPerson(name);
     const hasCard = !follows && !fromServers && !name.endsWith(' (deleted)');
     const picture = !follows && (fromServers ? avatar('✓!'[Number(isWarning)]) : Object.assign(avatarOf(name), hasCard && { onclick: showAuthor }));
@@ -106,9 +117,9 @@ export function renderRow(row, id, act) {
     if (fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
     fill(message, renderPin(row), picture, el('header', hasCard ? el('button.author.roving', { onclick: showAuthor }, author, el('span.unseen', ', profile')) : author, ' ', time),
       row.refers && body && renderQuote(row),
-      body ? textOf(row) && renderText(textOf(row)) : el('p.notice', 'This message was taken back.'),
+      body ? textOf(row) && renderText(textOf(row)) : el('p.notice', row.absent),
       row.files.length && renderFiles(row, id),
-      isWarning && state.me.admin && el('a', { href: '#/admin/cluster' }, 'Look at the cluster'),
+      isWarning && state.me.admin && el('a', { href: `#/admin/${section}` }, `Look at the ${section}`),
       body && (row.edited || row.alsoIn) && el('small', row.edited && 'edited', row.edited && row.alsoIn && ' · ', row.alsoIn && ['Also sent to ', el('bdi', row.alsoIn)]),
       attached);
     offerActions(message, row, act);

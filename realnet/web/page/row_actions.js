@@ -4,11 +4,12 @@
 import { emojiKey, pin, react, recentEmoji } from './activity.js';
 import { renderBrief } from './attachments.js';
 import { button, closeDialog, dialog, el, fill, focusKeeper, icon, showError, theDialog } from './dom.js';
-import { loader } from './on_demand.js';
+import { erasing, loader } from './on_demand.js';
 import { labelOf } from './people.js';
 import { goTo } from './places.js';
 
 const PIN = 'M7 3h6M8 3v5l-3 4h10l-3-4V3M10 12v5';
+const BIN = 'M4 6h12M8 6V3h4v3M5.5 6l1 11h7l1-11';
 
 export const ACTIONS = {
   react: { label: 'Add a reaction', lines: 'M17 10a7 7 0 1 1-7-7M7 12a3.5 3.5 0 0 0 6 0M7.5 8v.2M12 8v.2M16 2v4M14 4h4' },
@@ -19,7 +20,9 @@ export const ACTIONS = {
   markUnread: { label: 'Mark unread', lines: 'M3 5h14v10H3zM3 6l7 5 7-5' },
   copyLink: { label: 'Copy link', lines: 'M8 12l4-4M9 6l2-2a3.5 3.5 0 0 1 5 5l-2 2M11 14l-2 2a3.5 3.5 0 0 1-5-5l2-2' },
   edit: { label: 'Edit', lines: 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3' },
-  unsend: { label: 'Take back', lines: 'M4 6h12M8 6V3h4v3M5.5 6l1 11h7l1-11' },
+  unsend: { label: 'Take back', lines: BIN },
+  report: { label: 'Report', lines: 'M5 17V3h10l-2 4 2 4H5' },
+  remove: { label: 'Remove', lines: BIN },
 };
 
 /** @typedef {keyof typeof ACTIONS} Action */
@@ -36,6 +39,7 @@ const hasKeyboard = () => document.activeElement?.localName === 'textarea' && ma
 function perform(row, action, act) {
   if (action === 'react') return pickReaction(row);
   if (action === 'thread') return goTo(row.thread);
+  if (action === 'report' || action === 'remove') return erasing().then((loaded) => loaded[action](row));
   return action === 'pin' || action === 'unpin' ? void pin(row, action === 'unpin').catch(showError) : act(action);
 }
 
@@ -98,7 +102,7 @@ function showSheet(row, act) {
     closeDialog();
     return perform(row, action, act);
   };
-  dialog(labelOf(row.name), el('div.sheet', el('p.quote', renderBrief(row)),
+  dialog(labelOf(row.name), el('div.sheet', el('p.quote', row.absent || renderBrief(row)),
     row.actions.includes('react') && el('div.quicks', quickReactions(row, 5).map((node) => {
       node.addEventListener('click', closeDialog);
       return node;

@@ -36,7 +36,7 @@ export async function fetchSpan(c, root, range) {
   const { thread } = await ask({ history: { conversation: c.id, ...range, ...(root ? { root } : knowsThreads && { withoutReplies: true }) } });
   if (knowsThreads !== (state.hello.level >= 7)) return fetchSpan(c, root, range); // a server of another version has answered
   const all = threadMessages(thread);
-  all.forEach(takeActivity);
+  for (const m of all) takeActivity(m, true);
   const page = all.filter((m) => m.seq !== root);
   const more = page.length > 0 && (!knowsThreads || thread.more);
   const isForward = range.after !== undefined;

@@ -4,6 +4,7 @@
 
 /** @typedef {Required<Received.ServerHello>} Hello */
 /** @typedef {Received.Push & {event: Received.Event}} EventPush */
+/** @typedef {(m: {conversation: number, seq: number, author?: number}) => boolean} IsErased */
 
 export const state = {
   me: /** @type {Received.Identity} */ ({}), // main.js sets me and hello before it starts the other parts
@@ -18,6 +19,7 @@ export const state = {
   /** @type {Conversation | null} the one that the address names; its id is 0 until something is said in it */
   open: null,
   thread: 0, // the root of the thread that is open in it
+  takesBackAlways: false, // the setting take-back; erasure.js asks for it
 };
 
 /**
@@ -40,13 +42,15 @@ export const state = {
  * @property {[]} counted the list of conversations was drawn anew
  * @property {[]} notifyChanged the settings for notifications, or the device's subscription, are others now
  * @property {[]} upgraded another feature level is in force
+ * @property {[]} erasing a server has erased something in bulk, or a retention has changed. erasure.js asks what
+ * @property {[isErased: IsErased, accounts: boolean]} erased whoever has copies of these messages drops them. accounts: reactions have gone too
  * @property {[]} opened state.open or state.thread names another conversation or thread
  */
 
 /** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
 const listeners = {
   online: [], offline: [], ended: [], wentBack: [], push: [], summary: [], changed: [], listed: [], reconnected: [], outbox: [],
-  activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [],
+  activity: [], typist: [], composing: [], typed: [], seen: [], upgraded: [], opened: [], counted: [], notifyChanged: [], erasing: [], erased: [],
 };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */
@@ -112,6 +116,9 @@ export const isGroup = (conversation) => conversation.name.includes(',');
 
 // hasBroadcasts says whether @channel, @here and quoted replies mention anybody. It is not enough that the server knows their level.
 export const hasBroadcasts = () => state.hello.levelInForce >= 7;
+
+// hasErasure says whether the cluster erases, and so offers reports, removals and retention.
+export const hasErasure = hasBroadcasts;
 
 /** @returns {Anchor} a position in the log that has all which this tab has shown */
 export const position = () => ({ epoch: state.hello.epoch, index: state.index, check: state.check });

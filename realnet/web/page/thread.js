@@ -2,7 +2,7 @@
 
 /** @import { Conversation } from './conversations.js' */
 import { activityOf, onActivity } from './activity.js';
-import { summaryOf } from './attachments.js';
+import { summaryOf, whyNoText } from './attachments.js';
 import { Composer } from './composer.js';
 import { NO_CONVERSATION, isNewsOf } from './conversations.js';
 import { $, button, el, fill, reconcile, speak } from './dom.js';
@@ -85,7 +85,7 @@ export class ThreadPane {
     noteRoot(m);
     fill(this.#title, 'Thread ', el('span', titleOf(c)));
     // In a long thread the root is out of sight, and this line leads to it.
-    const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), beginning(summaryOf(m)) || 'This message was taken back.']] : [];
+    const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), beginning(summaryOf(m)) || whyNoText(m)]] : [];
     reconcile(this.#subject, subject, String, ([href, name, text]) => el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)));
     const label = this.#isFollowing() ? 'Unfollow' : 'Follow';
     if (this.#follow.textContent !== label) fill(this.#follow, label);

@@ -4,12 +4,12 @@
 /** @import { Place } from './places.js' */
 /** @import { TimelineAction } from './row.js' */
 /** @import { Range, Span } from './span.js' */
-/** @import { EventPush } from './state.js' */
+/** @import { EventPush, IsErased } from './state.js' */
 import { activityOf, onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached } from './cache.js';
 import { ask } from './connection.js';
-import { NO_CONVERSATION, findConversation, isNewsOf, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
+import { NO_CONVERSATION, findConversation, isNewsOf, keptFor, linkTo, pushedMessage, threadMessages, unreadIn } from './conversations.js';
 import { copyLink } from './copy_link.js';
 import { confirm, el, fill, reconcile, speak, theDialog, toast } from './dom.js';
 import { hiddenMentions, markSeen } from './hidden_mentions.js';
@@ -18,7 +18,7 @@ import { goTo, keepPlace, linkToThread, placeFor } from './places.js';
 import { describeRow, isEditable, isMine, renderRow } from './row.js';
 import { aboutMessage, run, runNow } from './sender.js';
 import { emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
-import { isRoom, on, sleep, state } from './state.js';
+import { hasErasure, isRoom, on, sleep, state } from './state.js';
 import { renderPlain } from './text.js';
 import { View } from './view.js';
 
@@ -58,6 +58,7 @@ export class Timeline {
     on('push', (push, live) => this.#pushed(push, live));
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
     on('reconnected', () => this.#refresh());
+    on('erased', (isErased, accounts) => accounts && this.#blank(isErased));
     on('offline', () => this.#openFromCache());
     on('opened', () => this.#cameBack()); // a thread may have covered it
     onActivity((id, seq) => id === this.#conversation.id && this.#activityChanged(seq));
@@ -160,7 +161,7 @@ export class Timeline {
     else this.#followEnd();
     if (!this.#view.waited) node?.focus({ preventScroll: true });
     if (node || !seq || seq === Infinity) return;
-    toast(state.online ? 'That message does not exist, or is from before you joined.' : 'That message cannot be loaded without a connection.');
+    toast(state.online ? 'That message does not exist, was erased, or is from before you joined.' : 'That message cannot be loaded without a connection.');
   }
 
   /** @param {Place} place */
@@ -251,7 +252,7 @@ export class Timeline {
   #merge(page) {
     const v = this.#view;
     const span = join(v.span, page);
-    v.span = { ...span, messages: span.messages.map((m) => v.newest(m)), root: span.root && v.newest(span.root) };
+    v.span = { ...span, messages: v.fold(span.messages.map((m) => v.newest(m))), root: span.root && v.newest(span.root) };
     this.#render();
   }
 
@@ -326,7 +327,8 @@ export class Timeline {
     const root = this.#root;
     const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && !isMine(m));
     return messages.flatMap((m, i) => {
-      const row = describeRow(this.#conversation, m, { previous: messages[i - 1], quoted: this.#quotedBy(m), isNew: m === firstNew, inThread: root });
+      const row = describeRow(this.#conversation, m, { previous: messages[i - 1], quoted: this.#quotedBy(m), isNew: m === firstNew, inThread: root,
+        several: this.#view.runs.has(m.seq) });
       if (m.seq !== root) return [row];
       const replies = Math.max(this.#activity().replies, messages.length - 1);
       return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
@@ -356,12 +358,14 @@ export class Timeline {
   #renderBeginning() {
     const c = this.#conversation;
     if (this.#view.span.from > this.#first() || c.gone || this.#root >= c.first) return fill(this.#beginning);
+    const kept = c.retentionSec ? `Messages here are kept for ${keptFor(c.retentionSec)}.` : '';
+    if (c.erased >= (this.#root || c.first - 1 || 1)) return this.showHeading(this.#root ? 'The beginning of this thread was erased' : 'Older messages were erased', kept);
     if (this.#root) return this.showHeading('This thread began before you joined', 'You see only the replies that were written since.');
     let text = isRoom(c) ? 'This is the beginning of the room.' : 'This is the beginning of your conversation.';
     if (c.last === 0) text = 'Nothing has been said here yet. Say hello!';
     if (c.sharedHistory) text = 'This room is private. Its members can read all of it, also those who join later.';
     if (c.first > 1) text = 'This room is private. You see what was said since you joined.';
-    this.showHeading(isRoom(c) ? `Welcome to ${titleOf(c)}` : titleOf(c), text);
+    this.showHeading(isRoom(c) ? `Welcome to ${titleOf(c)}` : titleOf(c), `${text} ${kept}`.trim());
   }
 
   /** @param {TimelineAction} action @param {number} seq */
@@ -371,7 +375,7 @@ export class Timeline {
     if (action === 'markUnread') return this.#markUnread(m);
     if (action === 'copyLink') return copyLink(this.#root ? linkToThread(m.conversation, this.#root, seq) : linkTo(m.conversation, seq));
     if (action !== 'unsend') return this.composer?.compose(action, m);
-    confirm('Take this message back?', 'It is removed for everybody, with any files. It may remain in the servers’ logs and backups.',
+    confirm('Take this message back?', `It is removed for everybody, with any files. That cannot be undone. It may remain in ${hasErasure() ? '' : 'the servers’ logs and '}backups.`,
       'Take back', () => runNow({ unsend: { in: { id: m.conversation }, seq } }, null, aboutMessage(m)));
   }
 
@@ -522,10 +526,31 @@ export class Timeline {
     if (unread > was.unread && !this.#isLooking()) v.missed = true;
   }
 
+  /** blank is for erased accounts, whose messages get no events. @param {IsErased} isErased */
+  #blank(isErased) {
+    const v = this.#view;
+    if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place); // an older answer may wait
+    for (const m of [...v.span.messages, ...v.edits.values(), v.span.root]) {
+      if (m && isErased(m)) v.edits.set(m.seq, { ...m, body: '', files: [], authorErased: true, edited: m.edited + 1 }); // until refresh has it
+    }
+    v.quotes.clear();
+    this.#merge(v.span);
+    return this.#refresh();
+  }
+
   /** @param {Conversation} c */
   #changed(c) {
-    if (c.first !== this.#conversation.first) return this.#open(c); // a private room was left or joined again, or shares its history
+    const v = this.#view;
+    const was = this.#conversation;
+    const hasExpired = c.first > was.first && c.first === c.erased + 1; // the user goes on reading
+    if (c.first !== was.first && !hasExpired) return this.#open(c); // a private room was left or joined again, or shares its history
     this.#conversation = c;
+    if (hasExpired) {
+      if (v.opening) return this.#open(c, v.opening.seq, v.opening.place);
+      v.span = { ...within(v.span, c.first, Infinity), root: this.#root < c.first ? undefined : v.span.root };
+      for (const map of [v.edits, v.quotes]) for (const seq of map.keys()) if (seq < c.first) map.delete(seq);
+      this.#renderSoon();
+    }
     this.#markChanged();
     if (this.#changeTimer) return;
     this.#changeTimer = setTimeout(() => { // the feed usually brings the message first

@@ -2,6 +2,7 @@
 
 /** @import { Message } from './conversations.js' */
 /** @import { Place } from './places.js' */
+import { activityOf } from './activity.js';
 import { emptySpan } from './span.js';
 
 export class View {
@@ -10,6 +11,8 @@ export class View {
   edits = new Map();
   /** @type {Map<number, Message | undefined>} by number: messages outside the span that others reply to */
   quotes = new Map();
+  /** @type {Set<number>} the numbers of the messages that fold has left in place of several */
+  runs = new Set();
   readUpTo = Infinity; // the line "New" stands behind it
   /** @type {{seq?: number, place?: Place | null} | null} where the view is to open, until it has its first messages */
   opening = {};
@@ -27,5 +30,11 @@ export class View {
   newest(m) {
     const edit = this.edits.get(m.seq);
     return edit && edit.edited > m.edited ? edit : m;
+  }
+
+  /** fold keeps only the last of an author's messages in a row that were erased, or removed by one person. Threads stay. @param {Message[]} messages */
+  fold(messages) {
+    const keys = messages.map((m) => (m.authorErased || m.removedBy) && !activityOf(m).replies && `${m.author} ${m.removedBy}`);
+    return messages.filter((_, i) => !(keys[i] && keys[i] === keys[i + 1] && this.runs.add(messages[i + 1].seq)));
   }
 }
