@@ -20,6 +20,7 @@ var everyCall = map[string]struct {
 	command chat.Command
 	query   replica.Query
 	admin   bool
+	code    string // that an administrator gets, because the command needs an id
 }{
 	"signup":         {command: chat.Signup{Name: "new"}},
 	"login":          {command: chat.Login{Name: "victim", Takeover: true}},
@@ -81,6 +82,18 @@ var everyCall = map[string]struct {
 	"unsubscribe":      {command: chat.Unsubscribe{}},
 	"show_notify":      {query: replica.ShowNotify{}},
 	"try_notify":       {query: replica.TryNotify{}},
+
+	"remove_message":  {command: chat.RemoveMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
+	"report_message":  {command: chat.ReportMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
+	"erase_account":   {command: chat.DeleteAccount{Erase: true}},
+	"list_erased":     {query: replica.ListErased{}},
+	"dismiss_report":  {command: chat.DismissReport{In: chat.Where{ID: 1}, Seq: 1}, admin: true, code: "E_NO_SUCH_REPORT"},
+	"delete_room":     {command: chat.DeleteRoom{Room: 1, Name: "#none"}, admin: true, code: "E_NO_SUCH_ROOM"},
+	"erase_user":      {command: chat.EraseUser{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
+	"set_retention":   {command: chat.SetRetention{Cluster: true, Seconds: 86400}, admin: true},
+	"preview_erasure": {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
+	"list_reports":    {query: replica.ListReports{}, admin: true},
+	"list_actions":    {query: replica.ListActions{}, admin: true},
 }
 
 // A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is Status without its details.
@@ -184,7 +197,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 		default:
 			for _, stale := range []bool{false, true} {
 				r, _, err := stream.Ask(g.ctx, replica.Call{Device: p.Device, Query: c.query, Stale: stale}, p.Secrets)
-				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil || r.People != nil || r.Notify != nil || hasAdminList(r) {
+				if err != nil || r.Code != code || r.Page != nil || r.Thread != nil || r.Identity != nil || r.Listing != nil || r.Found != nil || r.People != nil || r.Notify != nil || r.Erased != nil || hasAdminList(r) {
 					g.t.Fatalf("%s: %s: %+v, %v; want %s", p.Name, kind, r, err, code)
 				}
 			}
@@ -193,7 +206,8 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 }
 
 func hasAdminList(r replica.Reply) bool {
-	return r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Rooms != nil || r.Settings != nil
+	return r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Rooms != nil || r.Settings != nil ||
+		r.Preview != nil || r.Reports != nil || r.Actions != nil
 }
 
 // wantList demands that a query of administrators has this code, and a list only without one.
@@ -242,6 +256,7 @@ func TestCallsOfAClosedDevice(t *testing.T) {
 	for name, end := range map[string]func(*realnettest.Person){
 		"logout":   func(p *realnettest.Person) { g.want(p, chat.Logout{}, "") },
 		"deletion": func(p *realnettest.Person) { g.want(p, chat.DeleteAccount{}, "") },
+		"erasure":  func(p *realnettest.Person) { g.want(p, chat.DeleteAccount{Erase: true}, "") },
 		"reset":    func(p *realnettest.Person) { g.want(g.root, chat.ResetPassword{Name: p.Name}, "") },
 		"suspension": func(p *realnettest.Person) {
 			g.want(g.root, chat.Suspend{Name: p.Name}, "")
@@ -275,7 +290,7 @@ func TestAdministratorsCallsByAMember(t *testing.T) {
 		} else if c.admin {
 			g.want(member, c.command, "E_NOT_ADMIN")
 			g.want(former, c.command, "E_NOT_ADMIN")
-			g.want(g.root, c.command, "")
+			g.want(g.root, c.command, c.code)
 		}
 	}
 }

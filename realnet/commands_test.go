@@ -73,7 +73,7 @@ func typeName(v any) string { return reflect.TypeOf(v).Name() }
 // clientQueries gives an example of each query but those that only the server's shell asks.
 func clientQueries() []replica.Query {
 	return slices.DeleteFunc(examples(replica.Queries()), func(q replica.Query) bool {
-		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile", "SurveyFiles"}, typeName(q))
+		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile", "SurveyFiles", "PreviewForOperator"}, typeName(q))
 	})
 }
 
@@ -115,7 +115,7 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 		t.Errorf("Info.Kind is %d: kinds from 64 on are the leader's, and only these", info.Kind)
 	}
 	for _, field := range reflect.ValueOf(cmd).Fields() {
-		if where, ok := field.Interface().(chat.Where); ok && info.In != where {
+		if where, ok := field.Interface().(chat.Where); ok && info.In != where && typeName(cmd) != "DismissReport" { // that makes no events
 			t.Error("Info.In is not set, so the events that it makes in a room would not be counted")
 		}
 	}
@@ -302,6 +302,11 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.Send:
 			c.Placement, c.Files = chat.InConversation, ""
 			older = append(older, c)
+		case chat.DeleteAccount:
+			older = append(older, chat.DeleteAccount{})
+		case chat.ByOperator:
+			c.Date = 0
+			older = append(older, c)
 		case chat.SetRole:
 			c.Guest = false
 			older = append(older, c)
@@ -333,6 +338,8 @@ func fill(v reflect.Value, n *int) {
 		v.SetString(string(chat.FileIDsOf(chat.FileID(*n))))
 	case v.Type() == reflect.TypeFor[chat.Placement](): // a counted value would be unknown
 		v.Set(reflect.ValueOf(chat.InBoth))
+	case v.Type() == reflect.TypeFor[chat.Message](): // as evidence, which has no text
+		v.Set(reflect.ValueOf(chat.Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: 6, ReplyTo: 7, Chain: chat.Chain{8}, Placement: chat.InBoth}))
 	case v.Kind() == reflect.Struct:
 		for _, field := range v.Fields() {
 			fill(field, n)

@@ -9,7 +9,30 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/filelock"
 )
+
+// The copy that a killed recovery has left is removed, unless a recovery is at work or has begun to move files.
+func TestAbandonedRecoveryIsRemoved(t *testing.T) {
+	for _, state := range []string{"abandoned", "at work", "half done"} {
+		dir := t.TempDir()
+		old := filepath.Join(dir, replacingName, "old")
+		err := errors.Join(os.MkdirAll(old, 0o700), os.WriteFile(filepath.Join(dir, homeName), nil, 0o600))
+		switch state {
+		case "at work":
+			lock, err := filelock.LockDir(dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer lock.Close()
+		case "half done":
+			err = errors.Join(err, os.Rename(filepath.Join(dir, homeName), filepath.Join(old, homeName)))
+		}
+		if err := errors.Join(err, removeAbandonedRecovery(dir)); err != nil || lacks(old) != (state == "abandoned") {
+			t.Errorf("%s: removed: %t, %v", state, lacks(old), err)
+		}
+	}
+}
 
 // Wherever ReplaceHome is interrupted, no server starts with half of its files, and the same call finishes the work. People's files stay.
 func TestReplaceHomeAfterCrash(t *testing.T) {
