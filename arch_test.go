@@ -164,13 +164,13 @@ var rooms = []room{
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica"},
 	{name: "cmd/parley/internal/markup", tests: "core/chat " + examples + " " + goja + " " + goCmp},
-	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "core/chat core/replica realnet/emoji linearizability realnet/client",
+	{name: "cmd/parley/internal/render", ours: inParley("event format markup problem safe") + "cmd/internal/overview core/chat core/replica realnet/emoji linearizability realnet/client",
 		tests: "core/session " + examples},
-	{name: "cmd/parley/internal/profile", ours: inParley("event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
+	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") + "cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") +
+	{name: "cmd/parley/internal/cluster", ours: inParley("app event exit format problem profile render safe") + "cmd/internal/overview cmd/internal/shell " +
 		"core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability realnet realnet/client realnet/loopback realnet/recording"},
@@ -181,7 +181,7 @@ var rooms = []room{
 		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/hinttest golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
-		"cmd/internal/hinttest core/chat core/raft core/replica linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
+		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
 	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 cmd/internal/hinttest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},

@@ -32,14 +32,16 @@ func TestInboxShowsPresentTexts(t *testing.T) {
 	} {
 		p.as(step[0], 0, step[1])
 	}
-	want := "R[#ops ada] (taken back)\nR[#ops ada] (re ada, taken back) reply\nR[#ops ada] right (edited)\nR[ada] (taken back)\nR[eve] polite\nR[eve] (taken back)\n"
+	const replaced = "R[eve] " + chat.ReplacedBody + "\n"
+	want := "R[#ops ada] (taken back)\nR[#ops ada] (re ada, taken back) reply\nR[#ops ada] right (edited)\nR[ada] (taken back)\n" +
+		replaced + "R[eve] (taken back)\n"
 	if got, _ := p.as("bob", 0, "read --peek"); !strings.Contains(got, want) {
 		t.Errorf("read printed\n%.400s\nwant\n%s", got, want)
 	}
-	if got, _ := p.as("bob", 0, "read eve --limit 1 --peek"); got != "R[eve] polite\n" {
+	if got, _ := p.as("bob", 0, "read eve --limit 1 --peek"); got != replaced {
 		t.Errorf("read eve printed %q", got)
 	}
-	if got := p.watchUntil("bob", "R[eve] (taken back)\n", "watch eve --text"); got != "R[eve] polite\nR[eve] (taken back)\n" {
+	if got := p.watchUntil("bob", "R[eve] (taken back)\n", "watch eve --text"); got != replaced+"R[eve] (taken back)\n" {
 		t.Errorf("watch printed %q", got)
 	}
 	want, _, _ = strings.Cut(want, "R[eve]")
@@ -57,7 +59,7 @@ func TestBlockHoldsForEditsAndMentions(t *testing.T) {
 	} {
 		p.as(step[0], 0, step[1])
 	}
-	if got, _ := p.as("bob", 0, "read --peek"); got != "R[ada] first\nR[#ops ada] @bob\n" {
+	if got, _ := p.as("bob", 0, "read --peek"); got != "R[ada] "+chat.ReplacedBody+"\nR[#ops ada] @bob\n" {
 		t.Errorf("read printed %q", got)
 	}
 	if got, _ := p.as("bob", 0, "read --json"); strings.Contains(got, "mention") || strings.Contains(got, "rude") {

@@ -33,9 +33,12 @@ type Reader struct {
 	caughtUp       bool   // a room's catch-up has come; receive resets it
 	Crossings      int    // how often a restore or a rollback has given the feed other numbers
 
-	Live  bool           // ask for live changes too: see live.go
+	Live  bool           // keep live changes too: see live.go
 	live  []replica.Push // that nobody has taken yet
 	names map[chat.ConversationID]string
+
+	erased    event.Erased // what it has heard of: see erased.go
+	erasedDue bool         // the feed has said that there is more
 
 	notify        NotifyRules // see PrepareAlerts
 	notifyCurrent bool        // no change has been announced since they were asked for
@@ -56,7 +59,7 @@ func (s *Session) OpenReader() (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	mine, err := lock.TryLock()
+	mine, err := s.Profile.TakeFeed(lock)
 	if err != nil || !mine {
 		lock.Close()
 		if err == nil {
@@ -71,6 +74,7 @@ func (s *Session) OpenReader() (*Reader, error) {
 		lock.Close()
 		return nil, err
 	}
+	s.heardErased.Store(true)
 	return &Reader{session: s, lock: lock, Inbox: in, names: map[chat.ConversationID]string{}}, nil
 }
 
@@ -95,16 +99,23 @@ type Grant struct {
 	app.Feed
 	from     client.WatchFrom
 	wentBack bool // the cluster lacks the end of the inbox, so the feed begins at the cluster's cursor
+	erased   erasedNews
+	unheard  bool // no server has said what is erased
 }
 
 // Open asks for the feed.
 func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
-	link := r.session.Link
+	link, uid := r.session.Link, r.session.Profile.Device.UID
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
-	g.from.Level, g.from.Live = chat.NewestLevel, r.Live
+	g.from.Level, g.from.Live = chat.NewestLevel, true // a live change tells of erasures
 	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
-		g.from, g.wentBack = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: r.Live}, true
+		g.from, g.wentBack = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true}, true
 		g.Feed, err = link.Watch(ctx, g.from)
+	}
+	if err == nil {
+		var failed error
+		g.erased, failed = r.session.askErased(ctx, link, uid, false)
+		g.unheard = failed != nil
 	}
 	return g, err
 }
@@ -131,6 +142,8 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 		return err
 	}
 	r.Feed, r.Pushes, r.notifyCurrent = g.Feed, make(chan Push, batchSize), false
+	r.erasedDue = g.unheard
+	r.dropErased(g.erased)
 	go pump(ctx, g.Feed, r.Pushes)
 	return nil
 }
@@ -143,6 +156,7 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 	r.decided = after
 	r.Crossings++
 	clear(r.names)
+	r.erased = event.Erased{}
 	return r.Inbox.EnterEpoch(r.session.Profile.Device, epoch, after, r.session.Link.Kept)
 }
 
@@ -157,6 +171,7 @@ func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
 	r.decided = after
 	r.Crossings++
 	clear(r.names)
+	r.erased = event.Erased{}
 	return r.Inbox.GoBack(after, anchor)
 }
 
@@ -229,6 +244,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 				return nil, r.Attach(ctx)
 			}
 			if ack.N == 0 {
+				r.ended(p.err)
 				return nil, p.err
 			}
 			r.Pushes <- p // for the next time; there is room, since we took something out
@@ -236,7 +252,11 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		}
 		if !p.push.IsEvent() {
 			r.notifyCurrent = r.notifyCurrent && !p.push.NotifyChanged
-			if r.live = append(r.live, p.push); len(r.live) >= batchSize || len(r.Pushes) == 0 {
+			r.erasedDue = r.erasedDue || p.push.Erased
+			if r.Live {
+				r.live = append(r.live, p.push)
+			}
+			if len(r.live) >= batchSize || len(r.Pushes) == 0 {
 				break
 			}
 			p = <-r.Pushes
@@ -268,15 +288,23 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		}
 		p = <-r.Pushes
 	}
-	if ack.N == 0 {
+	r.complete(ctx, events[stored:])
+	if r.followErasures(ctx, events[stored:]); ack.N == 0 {
 		return nil, nil
 	}
-	r.complete(ctx, events[stored:])
 	if err := r.Inbox.Store(events[stored:], ack.N, r.Feed.Anchor()); err != nil {
 		return nil, err
 	}
 	r.Feed.Ack(ack.N, listMarks(marks)...)
 	return events, nil
+}
+
+// ended drops the copies of what the account wrote, if the feed has ended with it. Nothing tells whether it was erased, too.
+func (r *Reader) ended(err error) {
+	var ended *client.FeedEndedError
+	if d := r.session.Profile.Device; errors.As(err, &ended) && ended.Why == replica.AccountDeleted && d.Known() {
+		r.session.DropAccount(d.UID, r.Inbox)
+	}
 }
 
 func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {
@@ -305,12 +333,16 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 			e.Kind, e.Pos, e.Recreated = event.KindEdit, p.Event.Index, 0
 		}
 		return []event.Event{e}, nil
+	case kind == chat.ErasedEvent:
+		return []event.Event{r.erasedEvent(p, p.Event.To)}, nil
 	case kind == chat.CatchUpEvent && p.Room != "":
 		return r.catchUpRoom(ctx, p)
 	case kind == chat.CatchUpEvent:
 		return r.catchUp(ctx, p)
 	case p.Room != "":
-		return []event.Event{r.roomEvent(event.KindMembership, p)}, nil
+		e := r.roomEvent(event.KindMembership, p)
+		e.Erased = kind == chat.RemovedEvent && r.wasDeleted(ctx, p.Event)
+		return []event.Event{e}, nil
 	}
 	return r.undeliverable(ctx, p)
 }
@@ -320,6 +352,15 @@ func (r *Reader) roomEvent(kind string, p *replica.Push) event.Event {
 	id := p.Event.Conversation
 	return event.Event{N: p.Event.N, Epoch: p.Pos.Epoch, Pos: p.Event.Index, Kind: kind, Me: uint64(r.session.Profile.Device.UID),
 		Members: event.MembersOf(p.Members, id), Names: [2]string{p.Room}, Conversation: id, Seq: p.Event.From, Change: p.Event.Kind}
+}
+
+// erasedEvent says that the messages which p names are erased, up to a number.
+func (r *Reader) erasedEvent(p *replica.Push, to uint64) event.Event {
+	e := r.roomEvent(event.KindSkipped, p)
+	if p.Room == "" {
+		e.Names = p.Names
+	}
+	return e.AsErased(p.Event.From, to)
 }
 
 // catchUpRoom fetches what a room did not write into a long queue. Who has left a private room since gets none of it.
@@ -355,6 +396,10 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 		e.N, e.More = p.Event.N, m.Seq < p.Event.To
 		events = append(events, e)
 	})
+	if erased := p.Event.To - uint64(len(events)); err == nil && erased >= p.Event.From {
+		events = slices.Insert(events, 0, r.erasedEvent(p, erased))
+		events[0].More = len(events) > 1
+	}
 	return events, err
 }
 
@@ -382,7 +427,7 @@ func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Ev
 	return events, err
 }
 
-// messages fetches those that an event names.
+// messages fetches those that an event names, as far as they are not erased.
 func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.Message)) error {
 	for after := p.Event.From - 1; after < p.Event.To; {
 		q := replica.History{Members: p.Members, After: after, Limit: min(int(p.Event.To-after), 100)}
@@ -390,14 +435,18 @@ func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.
 		if err != nil {
 			return err
 		}
+		if reply.Thread != nil && reply.Thread.First > p.Event.To {
+			return nil
+		}
 		if reply.Thread == nil || len(reply.Thread.Messages) == 0 {
 			return &problem.Error{Exit: exit.Bug, Text: fmt.Sprintf("event %d names messages %d to %d, which are not there",
 				p.Event.N, p.Event.From, p.Event.To)}
 		}
 		for i := range reply.Thread.Messages {
 			m := &reply.Thread.Messages[i]
-			take(m)
-			after = m.Seq
+			if after = m.Seq; after <= p.Event.To { // a page that begins later ends later
+				take(m)
+			}
 		}
 	}
 	return nil

@@ -46,6 +46,7 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 	if c.Label == "" {
 		c.Label = profile.DefaultLabel()
 	}
+	before := s.Profile.Device
 	for range 3 {
 		reply, done, err := s.PrepareLogin(ctx, c)
 		if !done && err == nil {
@@ -54,6 +55,9 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 		again, err := s.entered(c, reply, err)
 		if !again {
 			s.tellWhomToAsk(ctx, err)
+			if before.Known() && format.SameName(before.Account, c.Name) && problem.HasCode(err, string(chat.NoSuchUser)) {
+				s.DropAccount(before.UID, nil) // nothing tells whether it was erased, too
+			}
 			if err == nil && c.DisplayName != "" {
 				s.setDisplayName(ctx, c.DisplayName)
 			}
@@ -175,6 +179,7 @@ func keepUnless(drop bool, err error) error {
 
 // Forget removes the device from the profile: it is closed, or was never opened.
 func (s *Session) Forget() error {
+	s.heardErased.Store(true) // it can ask nothing
 	s.Close()
 	return s.Profile.Forget()
 }
@@ -197,10 +202,10 @@ func (s *Session) ForgetClosed() {
 	s.Warn("this device is logged out, but its files stay", s.Forget())
 }
 
-// DeleteAccount ends the account. gone: there was none any more.
-func (s *Session) DeleteAccount(ctx context.Context, password string) (reply replica.Reply, gone bool, err error) {
+// DeleteAccount ends the account, and may erase it. gone: there was none any more.
+func (s *Session) DeleteAccount(ctx context.Context, erase bool, password string) (reply replica.Reply, gone bool, err error) {
 	for range 3 {
-		reply, err = s.Decide(ctx, chat.DeleteAccount{}, problem.Details{Name: s.Profile.Device.Account}, password)
+		reply, err = s.Decide(ctx, chat.DeleteAccount{Erase: erase}, problem.Details{Name: s.Profile.Device.Account}, password)
 		var p *problem.Error
 		switch {
 		case err == nil:

@@ -29,14 +29,15 @@ type mentionRules struct {
 // dropNewerMentions takes back the mentions that the cluster does not know yet. It asks the servers only if there is such a mention.
 func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	for i := range events {
-		if e := &events[i]; e.Mention && !chat.Mentions(e.Body, s.Profile.Device.Account) && s.onlyNamesMention(ctx) {
+		if e := &events[i]; e.Mention && !chat.Mentions(e.Body, s.Profile.Device.Account) && s.belowTeams(ctx) {
 			e.Mention, e.QuotesMe = false, false
 		}
 	}
 }
 
-// onlyNamesMention goes by the highest level that a server reports. If none answers, what was known before holds.
-func (s *Session) onlyNamesMention(ctx context.Context) bool {
+// belowTeams reports whether the cluster is below feature level 7. It goes by the highest level that a server reports.
+// If none answers, what was known before holds.
+func (s *Session) belowTeams(ctx context.Context) bool {
 	r := &s.mentionRules
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,10 +20,29 @@ const HistoryPage = 100
 
 // Messages collects pages, in the direction of q, and returns them in order. The root of a thread comes first, and does not count.
 func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([]event.Event, error) {
+	list, _, err := s.pages(ctx, q, limit)
+	return list, err
+}
+
+// History is Messages for somebody who reads them. If q asks for messages that are erased, begins says so.
+func (s *Session) History(ctx context.Context, q replica.History, limit int) (list []event.Event, begins string, err error) {
+	list, last, err := s.pages(ctx, q, limit)
+	reached := q.After+1 < last.First
+	if q.Before != 0 || q.Latest {
+		reached = last.First > 1 && (limit == 0 || len(list) < limit || list[0].Seq == last.First)
+	}
+	if err == nil && reached {
+		begins, _ = s.erasedPart(ctx, chat.Where{ID: last.Conversation})
+	}
+	return list, begins, err
+}
+
+// pages is Messages, and also gives the last answer.
+func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []event.Event, last replica.Thread, _ error) {
 	if format.HasMembers(q.With) { // by its id, so that all pages are of one room
 		room, err := s.Summary(ctx, q.With)
 		if err != nil || room.ID == 0 { // a group that has said nothing yet
-			return nil, err
+			return nil, last, err
 		}
 		q.With, q.Conversation = "", room.ID
 	}
@@ -40,7 +59,10 @@ func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return nil, last, err
+		}
+		if reply.Thread != nil {
+			last = *reply.Thread
 		}
 		page := s.PageEvents(reply)
 		if len(page) > 0 && page[0].Seq == q.Root {
@@ -56,7 +78,7 @@ func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([
 	}
 	list := slices.Concat(root, slices.Concat(pages...))
 	s.AddQuotes(ctx, list)
-	return list, nil
+	return list, last, nil
 }
 
 // turn makes q ask for the page after this one, if there can be one.

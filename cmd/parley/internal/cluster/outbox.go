@@ -54,7 +54,10 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 		s.Warn("the files of this device stay", s.Profile.Forget())
 	case chat.DeleteAccount:
 		s.ShowDone(s.AccountObject("deleted", 0), render.AccountDeleted)
-		s.Warn("the files of this device stay", s.Profile.Forget())
+		uid := s.Profile.Device.UID
+		if s.Warn("the files of this device stay", s.Profile.Forget()); c.Erase {
+			s.DropAccount(uid, nil)
+		}
 	default:
 		s.ShowDone(render.PendingObject(line, "settled"), fmt.Sprintf("%4d  %s  done", line.DSeq, safe.Text(render.Describe(line.Command))))
 	}

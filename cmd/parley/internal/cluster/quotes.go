@@ -5,6 +5,7 @@ import (
 
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
@@ -49,16 +50,23 @@ func (s *Session) MessageToAnswer(ctx context.Context, name string, seq uint64) 
 	if seq == LastMessage {
 		return s.LastReceived(ctx, name)
 	}
-	list, err := s.Messages(ctx, replica.History{With: name, After: seq - 1}, 1)
+	list, last, err := s.pages(ctx, replica.History{With: name, After: seq - 1}, 1)
 	switch {
 	case err != nil:
 		return event.Event{}, err
 	case len(list) == 0 || list[0].Seq != seq:
-		return event.Event{}, noSuchMessage(name, seq)
+		return event.Event{}, s.noSuchMessage(ctx, &last, name, seq)
 	}
 	return list[0], nil
 }
 
-func noSuchMessage(name string, seq uint64) error {
-	return problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: seq}).Local()
+// noSuchMessage is the refusal for a number that a page lacks.
+func (s *Session) noSuchMessage(ctx context.Context, t *replica.Thread, name string, seq uint64) error {
+	p := problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: seq}).Local()
+	if seq < t.First {
+		if words, through := s.erasedPart(ctx, chat.Where{ID: t.Conversation}); seq <= through {
+			p.Text += ": " + words
+		}
+	}
+	return p
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
@@ -25,7 +26,7 @@ const AuditHint = "parley audit --resend sends them again, parley audit --dismis
 type Audit struct {
 	Epoch     uint64
 	standing  int
-	unchecked int // in rooms that the account cannot read, or on torn lines
+	unchecked int // in rooms that the account cannot read, erased just now, or on torn lines
 	Missing   []profile.Receipt
 }
 
@@ -37,27 +38,38 @@ func (f Audit) String() string {
 	return text
 }
 
-// CompareReceipts looks for the chain of each receipt under its number.
+// CompareReceipts looks for the chain of each receipt under its number. The receipts of erased messages are dropped first.
 func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, err error) {
 	me, err := askFresh(ctx, link, replica.Whoami{})
 	if err != nil {
 		return f, err
 	}
+	erased, err := s.askErased(ctx, link, me.Identity.UID, true)
+	if err != nil {
+		return f, err
+	}
+	s.heardErased.Store(true)
+	s.Warn(copiesStay, s.dropCopies(link, me.Identity.UID, erased, nil))
 	list, torn, err := s.Profile.Receipts(me.Identity.UID)
 	if err != nil {
 		return f, fmt.Errorf("read the receipts: %w", err)
 	}
 	f.Epoch, f.unchecked = me.Pos.Epoch, torn
-	pages := auditPages{}
+	pages, stands := auditPages{}, inHistory(link, f.Epoch)
+	var edited []event.Event
 	for _, r := range list {
 		t, err := pages.of(ctx, link, r)
 		if err != nil {
 			return f, err
 		}
+		i := slices.IndexFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain })
 		switch {
-		case slices.ContainsFunc(t.Messages, func(m chat.Message) bool { return m.Seq == r.Seq && hex.EncodeToString(m.Chain[:]) == r.Chain }):
+		case i >= 0:
+			if m := t.Messages[i]; m.Edited != 0 && m.Body != r.Body { // a long queue gets no event of that
+				edited = append(edited, event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
+			}
 			f.standing++
-		case r.InRoom() && (t.Room == "" || r.Seq < t.First) && (r.Epoch == f.Epoch || r.Pos <= link.Kept(r.Epoch)):
+		case (r.InRoom() && t.Room == "" || r.Seq < t.First) && stands(r.Epoch, r.Pos):
 			f.unchecked++
 		default:
 			if i := slices.Index(t.Members[:], me.Identity.UID); i >= 0 {
@@ -66,6 +78,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 			f.Missing = append(f.Missing, r)
 		}
 	}
+	s.Warn("a receipt keeps an older text", s.Profile.FollowEdits(edited))
 	return f, nil
 }
 
@@ -111,6 +124,7 @@ func (s *Session) WentBack() {
 	s.Warn("the cluster went back in time", errors.New("its servers were put back to an older copy, and recent messages may be gone"))
 	s.Note("parley audit lists those that this profile has sent; tell whoever runs the servers")
 	s.Warn("the receipts will not be compared unasked", s.Profile.SetAudited(profile.AuditIsDue))
+	s.Warn("erasures may be missed", s.Profile.SetErasedMark(profile.ErasedMark{})) // positions are used again
 }
 
 // RestoreNews says what was lost in a restore or a rollback, once. If that cannot be found out now, the next command tries.

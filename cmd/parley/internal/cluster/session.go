@@ -41,6 +41,8 @@ type Session struct {
 	auditing         sync.Mutex   // held by RestoreNews
 	toldOfRollback   atomic.Int64 // when, in Unix seconds
 
+	heardErased atomic.Bool // somebody asks what was erased, so Close need not
+
 	displayNames displayNames
 	mentionRules mentionRules
 
@@ -175,6 +177,9 @@ func (s *Session) Close() {
 	if s.Link != nil {
 		if s.served.Load() {
 			s.tellOfRestore()
+		}
+		if s.served.Load() && !s.HoldOutbox && !s.heardErased.Load() {
+			s.DropErased(context.Background())
 		}
 		s.Link.Close()
 		if s.served.Load() {

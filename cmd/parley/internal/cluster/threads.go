@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -15,20 +16,31 @@ import (
 // Thread is a message and some of its replies.
 type Thread struct {
 	Root     uint64
-	Messages []event.Event // the root comes first, unless it was said before the account joined a private room
+	Messages []event.Event // the root comes first, unless it is erased or was said before the account joined a private room
+	Erased   bool          // the root is
+}
+
+// RootErased is what to say of a thread that is Erased.
+func (t Thread) RootErased() string {
+	return fmt.Sprintf("message %d is erased, so its thread takes no more replies", t.Root)
 }
 
 // Thread reads the thread that begins with message q.Root, or that this message is a reply in. limit counts the replies; 0 is all.
 func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thread, error) {
-	list, err := s.Messages(ctx, q, limit)
+	list, last, err := s.pages(ctx, q, limit)
 	switch {
 	case problem.HasCode(err, string(chat.NoSuchMessage)), err == nil && len(list) == 0:
-		return Thread{}, noSuchMessage(q.With, q.Root)
+		return Thread{}, s.noSuchMessage(ctx, &last, q.With, q.Root)
 	case err == nil && list[0].Seq == q.Root && list[0].Root() != 0:
 		q.Root = list[0].Root()
 		list, err = s.Messages(ctx, q, limit)
 	}
-	return Thread{q.Root, list}, err
+	t := Thread{Root: q.Root, Messages: list}
+	if err == nil && q.Root < last.First {
+		_, through := s.erasedPart(ctx, chat.Where{ID: last.Conversation})
+		t.Erased = q.Root <= through
+	}
+	return t, err
 }
 
 // InThread has a command about a thread decided. If root turns out to be a reply, it gives the command again for that reply's thread.

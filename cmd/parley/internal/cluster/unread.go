@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
 	"parley/core/replica"
 )
 
@@ -40,7 +41,7 @@ func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
 func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 	var wanted wantedMessages
 	for i := range events {
-		if e := &events[i]; e.HasText() && !e.Notice {
+		if e := &events[i]; e.HasText() {
 			if wanted.add(e, e.Seq); e.Quote != nil {
 				wanted.add(e, e.ReplyTo)
 			}
@@ -62,14 +63,19 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 			e.Names[0] = now.Names[0] // it may have been renamed
 		}
 		for _, now := range []event.Event{now, present[event.Place{Members: e.Members, Seq: e.ReplyTo}]} {
-			if now.Edited && !blocks.hideEdit(ctx, &now) {
-				now.Epoch, now.Former = e.Epoch, e.Former
+			if now.Epoch, now.Former = e.Epoch, e.Former; !blocks.hideEdit(ctx, &now) {
+				if now.Edited {
+					e.Follow(&now)
+				}
+			} else if had := *e; had.Follow(&now) && blocks.err == nil && !r.session.belowTeams(ctx) { // its text is erased, as in a feed
+				now.Body, now.Files = chat.ReplacedBody, nil
 				e.Follow(&now)
 			}
 		}
 		blocks.dropMention(ctx, e)
 	}
 	r.session.dropNewerMentions(ctx, events)
+	r.Inbox.Revise(events)
 	return blocks.err
 }
 
@@ -78,16 +84,18 @@ func (r *Reader) complete(ctx context.Context, events []event.Event) {
 	s, blocks := r.session, blockList{session: r.session}
 	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.hideEdit(ctx, quoted) })
 	event.DropUnsent(events)
+	var edited []event.Event // perhaps on another device
 	for i := range events {
 		e := &events[i]
 		blocks.dropMention(ctx, e)
 		if r.Live && e.Conversation != 0 {
 			r.names[e.Conversation] = e.Peer()
 		}
-		if e.Own() && e.Edited { // perhaps on another device
-			s.Warn("a receipt keeps an older text", s.Profile.FollowEdit(e))
+		if e.Own() && e.Edited {
+			edited = append(edited, *e)
 		}
 	}
+	s.Warn("a receipt keeps an older text", s.Profile.FollowEdits(edited))
 }
 
 // blockList asks whom the account blocks when that first matters. Most events need no answer.

@@ -1,6 +1,8 @@
 package editor
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"strings"
 )
@@ -59,4 +61,22 @@ func (h *History) Len() int { return len(h.lines) }
 // At gives the line idx before the last.
 func (h *History) At(idx int) string {
 	return strings.ReplaceAll(h.lines[len(h.lines)-1-idx], string(LineMark), "\n")
+}
+
+// DropHistory takes lines out of the file. An editor that is open still recalls them.
+func DropHistory(path string, replace func(path string, data []byte) error, drop func(line string) bool) error {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var kept []byte
+	for text := range strings.Lines(string(data)) {
+		if !drop(strings.ReplaceAll(strings.TrimSuffix(text, "\n"), string(LineMark), "\n")) {
+			kept = append(kept, text...)
+		}
+	}
+	if err != nil || len(kept) == len(data) {
+		return err
+	}
+	return replace(path, kept)
 }

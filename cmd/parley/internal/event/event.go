@@ -36,6 +36,11 @@ type Event struct {
 	QuotesMe     bool                `json:"quotes_me,omitempty"` // so it is a mention, whatever an edit makes of its text
 	Files        []File              `json:"files,omitempty"`
 
+	RemovedBy    string `json:"removed_by,omitempty"`    // it has lost its text to this owner or administrator …
+	AuthorErased bool   `json:"author_erased,omitempty"` // … or with its author's account
+	QuotedUID    uint64 `json:"quoted_uid,omitempty"`    // the author of Quote
+	Erased       bool   `json:"erased,omitempty"`        // skipped: the messages are erased. membership: the room is deleted
+
 	// These are true only for a while, so the inbox does not store them.
 	Activity    *chat.Activity `json:"-"` // only messages of a history or a list have one
 	DisplayName string         `json:"-"` // of the author, for people
@@ -52,7 +57,7 @@ const (
 	KindUndeliverable = "undeliverable"
 	KindEdit          = "edit"
 	KindMembership    = "membership"
-	KindSkipped       = "skipped" // messages of a room that are too many for a terminal
+	KindSkipped       = "skipped" // messages of a room that are too many for a terminal, or any that are erased
 )
 
 // MembersOf is event.Members, which tells conversations apart.
@@ -77,7 +82,7 @@ func (e *Event) IsIn(name string) bool {
 // HasText reports whether the event shows a message: as it was said, or as an edit left it.
 func (e *Event) HasText() bool { return e.Kind == KindMessage || e.Kind == KindEdit }
 
-// Unsent reports whether the message was taken back.
+// Unsent reports whether the message has lost its text: it was taken back or removed, or its author was erased.
 func (e *Event) Unsent() bool { return e.Edited && e.Body == "" }
 
 // Peer is the name of whom the conversation is with: one's own, of a note to oneself.
@@ -111,11 +116,14 @@ type Place struct {
 // Quote is the message that a reply answers. A reply holds only its number, so the quote follows edits and the reader's rights.
 type Quote struct {
 	From string `json:"from"`
-	Body string `json:"body"` // empty: it was taken back
+	Body string `json:"body"` // empty: it has lost its text
+
+	RemovedBy    string `json:"removed_by,omitempty"`
+	AuthorErased bool   `json:"author_erased,omitempty"`
 }
 
 // AsQuote is the message as a reply quotes it.
-func (e *Event) AsQuote() *Quote { return &Quote{e.Author(), e.Body} }
+func (e *Event) AsQuote() *Quote { return &Quote{e.Author(), e.Body, e.RemovedBy, e.AuthorErased} }
 
 // HistoryQuery asks for the event's conversation. Older servers know a direct one only by its members.
 func (e *Event) HistoryQuery() replica.History {
@@ -125,15 +133,18 @@ func (e *Event) HistoryQuery() replica.History {
 	return replica.History{Members: [2]chat.UID{chat.UID(e.Members[0]), chat.UID(e.Members[1])}}
 }
 
-// Follow takes the newer text of a message, if the event shows or quotes it.
-func (e *Event) Follow(edit *Event) {
+// Follow takes the newer text of a message, if the event shows or quotes it. It says whether that replaces another text.
+func (e *Event) Follow(edit *Event) (replaced bool) {
 	switch {
 	case e.Members != edit.Members, e.Epoch != edit.Epoch, e.Former != edit.Former:
 	case e.Seq == edit.Seq && e.HasText():
+		replaced = e.Body != edit.Body
 		e.Body, e.Files, e.Edited, e.Mention = edit.Body, edit.Files, true, edit.Mention || e.QuotesMe
+		e.RemovedBy, e.AuthorErased = edit.RemovedBy, edit.AuthorErased
 	case e.ReplyTo == edit.Seq && e.Quote != nil:
-		e.Quote = edit.AsQuote()
+		replaced, e.Quote = e.Quote.Body != edit.Body, edit.AsQuote()
 	}
+	return replaced
 }
 
 // DropUnsent takes the text out of the events that show or quote a message which a later one of them takes back.
@@ -152,7 +163,7 @@ func DropUnsent(events []Event) {
 	}
 }
 
-// WithoutSeenEdits leaves out the edits whose text an earlier one of the events shows already.
+// WithoutSeenEdits leaves out the edits whose text an earlier one of the events shows already, and joins those of erased messages.
 func WithoutSeenEdits(events []Event) []Event {
 	seen := map[Place]bool{}
 	var list []Event
@@ -161,11 +172,11 @@ func WithoutSeenEdits(events []Event) []Event {
 		if e.Kind != KindEdit || !seen[at] {
 			list = append(list, e)
 		}
-		if e.Edited {
+		if e.Edited && !(e.Mine() && e.RemovedBy != "") { // one's own message may not be shown, and its removal is news
 			seen[at] = true
 		}
 	}
-	return list
+	return JoinErased(list)
 }
 
 // ReadMarks holds the last message of each conversation that somebody was shown.

@@ -31,7 +31,7 @@ func (d *Dialogue) Logout(Call) []Action { return d.work(logout{}) }
 
 // Delete is \delete. It asks first.
 func (d *Dialogue) Delete(Call) []Action {
-	d.mode = atConfirm
+	d.mode, d.erases = atConfirm, false
 	return nil
 }
 

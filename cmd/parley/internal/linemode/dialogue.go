@@ -44,6 +44,9 @@ type Dialogue struct {
 	draftFor cluster.Person // who was found under that name for \send
 	question *question      // atNamesake
 
+	confirming *confirmation // atPlan
+	erases     bool          // the last \delete had --erase
+
 	// terminal: somebody reads along, and gets times, counts and hints. Without it all texts are those
 	// of the released version, which scripts may compare.
 	terminal bool
@@ -80,6 +83,7 @@ const (
 	atSecret               // \delete: password
 	atPaste                // several lines: y
 	atNamesake             // a new account with an old name, or @channel in a large room: y
+	atPlan                 // what cannot be undone: y, or a name
 	atPresent              // \passwd: the present password
 	atNew                  // \passwd: the new one
 	atNewAgain             // \passwd: again
@@ -245,6 +249,8 @@ func (d *Dialogue) prompt() (text string, secret bool) {
 		return render.AskDelete, false
 	case atNamesake:
 		return d.question.text + " [y]: ", false
+	case atPlan:
+		return d.confirming.plan.Prompt(), false
 	case atPaste:
 		return d.pasted() + fmt.Sprintf("Send these %d lines as one message? [y]: ", 1+strings.Count(d.draft, "\n")), false
 	}
@@ -375,6 +381,8 @@ func (d *Dialogue) interrupt() []Action {
 		return d.keepPaste()
 	case atNamesake:
 		return d.answerQuestion("")
+	case atPlan:
+		return d.answerPlan("")
 	case atPresent, atNew, atNewAgain:
 		return d.unchanged("interrupted")
 	}
@@ -395,6 +403,8 @@ func (d *Dialogue) typed(line string) []Action {
 		return d.writeOnce(d.draftTo, line)
 	case atNamesake:
 		return d.answerQuestion(line)
+	case atPlan:
+		return d.answerPlan(line)
 	case atQuery:
 		return d.work(showNames{strings.TrimSpace(line)})
 	case atConfirm:
@@ -445,6 +455,8 @@ func (d *Dialogue) deleted(in deleteDone) []Action {
 	text, state := render.AccountDeleted, "deleted"
 	if in.gone {
 		text, state = render.NoUser, "gone"
+	} else if d.erases {
+		text, state = render.AccountErased, "erased"
 	}
 	object := account(d.me, state)
 	d.door()

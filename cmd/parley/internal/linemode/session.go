@@ -173,7 +173,7 @@ func (m *shell) comeBack(late bool) error {
 func (m *shell) show(events []event.Event) error {
 	events = append([]event.Event(nil), events...)
 	m.prepareAlerts(events)
-	for _, e := range m.notReadBefore(events) {
+	for _, e := range event.JoinErased(m.notReadBefore(events)) {
 		if e.Kind == event.KindMessage {
 			m.typists = m.typists.without(e.Author())
 		}

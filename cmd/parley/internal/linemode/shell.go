@@ -303,8 +303,12 @@ func (m *shell) act(a Action) error {
 	case logout:
 		m.leaving(func(ctx context.Context) input { return leftDone{m.Logout(ctx)} })
 	case remove:
+		erase, uid := m.dialogue.erases, m.Profile.Device.UID
 		m.leaving(func(ctx context.Context) input {
-			_, gone, err := m.DeleteAccount(ctx, a.password)
+			_, gone, err := m.DeleteAccount(ctx, erase, a.password)
+			if erase && err == nil {
+				m.tasks.post(func() { m.DropAccount(uid, m.reader.Inbox) })
+			}
 			return deleteDone{gone, err}
 		})
 	case change:
@@ -442,7 +446,11 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 		})
 	case showPast:
 		var list []event.Event
-		if list, err = m.Messages(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().Quotes}, a.limit); err == nil {
+		var begins string
+		if list, begins, err = m.History(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().Quotes}, a.limit); begins != "" {
+			acts = append(acts, note{begins})
+		}
+		if err == nil && (len(list) > 0 || begins == "") {
 			told = &past{a.with, list}
 		}
 	case showOutbox:

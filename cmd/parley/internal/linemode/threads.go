@@ -7,6 +7,7 @@ import (
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
@@ -52,12 +53,18 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 			if q.Root, err = find(ctx, s); err == nil {
 				t, err = s.Thread(ctx, q, shownReplies)
 			}
-			if err == nil && t.Messages[0].Seq != t.Root { // it was said before the account joined
+			if err == nil && t.Erased && text != "" {
+				err = &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Text: t.RootErased()}
+			}
+			if err == nil && t.Messages[0].Seq != t.Root && !t.Erased { // it was said before the account joined
 				err = problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: t.Root}).Local()
 			}
 			return cluster.JobResult{}, err
 		},
 		func(d *Dialogue) []Action {
+			if t.Erased {
+				return append([]Action{note{t.RootErased()}}, d.pastLines(t.Messages)...)
+			}
 			root := &t.Messages[0]
 			to, uid := root.Peer(), recipient(root)
 			if format.SameName(to, d.to) && d.toUID != 0 {

@@ -52,7 +52,7 @@ func (list Verbs) find(name string) Verb {
 
 func (list Verbs) names() (names []string) {
 	for _, v := range list {
-		if name := v.name(); name != "" {
+		if name := v.name(); name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

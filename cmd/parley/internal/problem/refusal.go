@@ -30,6 +30,7 @@ type Details struct {
 	File    string // the name of the file that was to be uploaded or downloaded
 	Setting string // the cluster's setting that was to be changed
 	Notify  bool   // the notifications of Name were to be changed
+	Removes bool   // the message was to be removed
 	root    uint64 // E_IS_REPLY: the first message of its thread
 }
 
@@ -114,7 +115,7 @@ var sentences = map[string]sentence{
 	"E_TOO_MANY_ROOMS": {exit.Refused, "the account or the cluster has too many rooms or memberships", "leave a room first; the limits are the settings max-joined, cluster-rooms and cluster-memberships"},
 	"E_DAILY_LIMIT":    {exit.Refused, "this account has written as much as it may in a day", "it can write again within 24 hours; the limit is the setting daily-bytes"},
 	"E_TOO_LATE":       {exit.Refused, "a message can be changed or taken back only for a day", "send a correction as a reply"},
-	"E_UNSENT":         {exit.Refused, "that message was taken back", "it cannot be changed any more; send a new one"},
+	"E_UNSENT":         {exit.Refused, "that message was taken back, removed or erased", "it has no text, and cannot be changed any more"},
 	"E_BAD_SEARCH":     {exit.Data, "cannot search for that: {why}", `give words, "a phrase", dep* for a beginning, or from:@NAME in:#ROOM before:DAY after:DAY`},
 	"E_NO_SEARCH":      {exit.NotApplied, "the server cannot search now: {why}", "if it stays so, ask whoever runs the servers"},
 
@@ -130,6 +131,11 @@ var sentences = map[string]sentence{
 	"E_FILE_LOST":    {exit.NoSuch, "a file of the message is lost: no server has it", "send the files again"},
 	"E_BAD_FILE":     {exit.Data, "the message does not fit its files", "send the files again"},
 	"E_BUCKET":       {exit.NotApplied, "the bucket that holds the files cannot be used: {why}", "try again later, or tell whoever runs the servers"},
+
+	"E_TOO_MANY_REPORTS": {exit.Refused, "too many reports are open", "administrators must settle some first"},
+	"E_NO_SUCH_REPORT":   {exit.NoSuch, "there is no such open report", "another administrator may have settled it; the open ones: parley reports"},
+	"E_NOT_CONFIRMED":    {exit.Data, "the room has another name now: nothing was changed", "parley room list --all shows the names"},
+	"E_BAD_RETENTION":    {exit.Data, "the cluster does not take that retention", "give 1 to 36500 days, or off"},
 
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
 
@@ -191,6 +197,8 @@ var limitSentences = map[string]struct{ text, remedy string }{
 var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_TOO_MANY_REACTIONS", "reactions-in-all"}: {"a message may have {n} reactions in all", "somebody must take one back first"},
 	{"E_TOO_MANY_NAMES", "old-names"}:            {"a room may have {n} old names", ""},
+	{"E_TOO_MANY_REPORTS", "own-reports"}:        {"one account may have {n} open reports", ""},
+	{"E_TOO_MANY_REPORTS", "reports"}:            {"the cluster may have {n} open reports", ""},
 
 	{"E_TOO_LARGE", "display-name"}: {"a display name may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "title"}:        {"a title may have {n} characters", "shorten it"},
@@ -264,6 +272,10 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if d.Seq != 0 {
 		s = cmp.Or(messageSentences[code], s)
+	}
+	if code == "E_NOT_ALLOWED" && d.Removes {
+		s.text = "only a room's owners and administrators may remove its messages"
+		s.hint = "you can report the message to the administrators: parley report {conv} {seq}. Your own ones you take back with parley unsend {conv} {seq}"
 	}
 	if code == "E_NOT_ALLOWED" && d.Setting != "" {
 		s.text = "only whoever runs the servers may change " + d.Setting

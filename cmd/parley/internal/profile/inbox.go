@@ -34,6 +34,7 @@ type folder struct {
 
 	entries []*entry            // in order, with those that were shown since the last rewrite
 	about   map[uint64][]*entry // by the number of a message: its events, and the replies to it
+	stale   bool                // the file has a text that entries have not
 }
 
 type entry struct {
@@ -48,6 +49,9 @@ func OpenInbox(path string) (*Inbox, error) {
 	err := in.read()
 	if errors.Is(err, os.ErrNotExist) {
 		err = in.rewrite()
+	}
+	if err == nil {
+		in.dropReplaced()
 	}
 	if err != nil {
 		in.closeFile()
@@ -105,7 +109,88 @@ func (in *Inbox) Store(events []event.Event, end uint64, anchor session.Anchor) 
 	if err := in.append(lines...); err != nil {
 		return err
 	}
-	return in.file.Sync()
+	if err := in.file.Sync(); err != nil {
+		return err
+	}
+	in.dropReplaced()
+	return nil
+}
+
+// dropReplaced writes the file anew if it has a text that an edit has replaced. The file is whole without that, so after a failure
+// or a crash the next Store or OpenInbox tries again.
+func (in *Inbox) dropReplaced() {
+	stale := false
+	for _, f := range in.folders {
+		if slices.ContainsFunc(f.later, func(l inboxLine) bool { return l.Event != nil && l.Event.Kind == event.KindEdit }) {
+			_ = in.load(f) // whoever asks for its events is told
+		}
+		stale = stale || f.stale
+	}
+	if stale {
+		_ = in.rewrite()
+	}
+}
+
+// Drop takes what is erased out of the file.
+func (in *Inbox) Drop(x *event.Erased) error {
+	stale := false
+	for _, f := range in.folders {
+		if err := in.load(f); err != nil {
+			return err
+		}
+		for _, e := range f.entries {
+			f.stale = x.Blank(&e.Event) || f.stale
+		}
+		stale = stale || f.stale
+	}
+	if !stale {
+		return nil
+	}
+	return in.rewrite()
+}
+
+// Replace gives a message its new text wherever the inbox shows or quotes it, before the feed tells of that.
+func (in *Inbox) Replace(epoch uint64, id event.MessageID, body, removedBy string) error {
+	for _, f := range in.folders {
+		if f.Members[0] == 0 && f.Members[1] != uint64(id.Conversation) { // another room
+			continue
+		}
+		if err := in.load(f); err != nil {
+			return err
+		}
+		for _, e := range f.about[id.Seq] {
+			if e.Conversation != id.Conversation || e.Epoch != epoch || e.Former {
+				continue
+			}
+			if e.Seq != id.Seq && e.Quote != nil {
+				e.Quote, f.stale = &event.Quote{From: e.Quote.From, Body: body, RemovedBy: removedBy}, true
+			} else if e.Seq == id.Seq && e.HasText() {
+				if e.Body, e.Edited, e.RemovedBy, f.stale = body, true, removedBy, true; body == "" {
+					e.Files = nil
+				}
+			}
+		}
+	}
+	in.dropReplaced()
+	return nil
+}
+
+// Revise gives unread events the texts that these copies of them have.
+func (in *Inbox) Revise(events []event.Event) {
+	for _, now := range events {
+		f := in.folders[now.Members]
+		if f == nil {
+			continue
+		}
+		for _, e := range f.about[now.Seq] {
+			same := e.N == now.N && e.Seq == now.Seq && e.Kind == now.Kind && e.Epoch == now.Epoch && e.Former == now.Former
+			if same && (e.Body != now.Body || e.Quote != nil && now.Quote != nil && *e.Quote != *now.Quote) {
+				now.Names = e.Names // the index has them
+				e.Event, f.stale = now, true
+			}
+		}
+	}
+	in.dropReplaced()
 }
 
 // Unread gives the events that are stored and not shown, in their order: those of the conversations that are named, or else all.
@@ -219,7 +304,7 @@ func (f *folder) apply(l inboxLine) {
 	e := &entry{Event: *l.Event, order: l.Order}
 	if e.Kind == event.KindEdit {
 		for _, before := range f.about[e.Seq] {
-			before.Follow(&e.Event)
+			f.stale = before.Follow(&e.Event) || f.stale
 		}
 	}
 	f.add(e)

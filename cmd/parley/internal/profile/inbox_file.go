@@ -240,14 +240,12 @@ func (in *Inbox) rewrite() error {
 		}
 		if size := int64(sections.Len() - before); size > 0 {
 			index.Sections = append(index.Sections, section{f.Members, f.Names, size, int64(before)})
-		} else {
-			delete(in.folders, f.Members)
 		}
 	}
 	first, err := json.Marshal(inboxLine{Base: in.base(), Index: &index})
 	data := slices.Concat(first, []byte("\n"), sections.Bytes())
 	if err == nil {
-		err = ReplaceFile(in.path, data)
+		err = replaceCopies(in.path, data)
 	}
 	if err != nil && !in.isReplaced() {
 		return fmt.Errorf("write inbox: %w", err)
@@ -255,6 +253,11 @@ func (in *Inbox) rewrite() error {
 	for _, s := range index.Sections {
 		if f := in.folders[s.Members]; f.Bytes > 0 {
 			f.offset, f.Bytes, f.later = int64(len(first))+1+s.offset, s.Bytes, nil
+		}
+	}
+	for _, f := range folders {
+		if f.stale = false; f.Bytes == 0 && len(f.entries) == 0 {
+			delete(in.folders, f.Members)
 		}
 	}
 	in.packed, in.shown = int64(len(data)), 0

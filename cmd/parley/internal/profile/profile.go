@@ -29,6 +29,7 @@ import (
 //	receipts  where every acknowledged message stands, and its text
 //	uploads   the files of messages that have a key
 //	audited   the epoch in which the receipts were compared last
+//	erased    how far the copies of erased messages are dropped
 //	notify    how line mode tells of new messages
 type Profile struct {
 	dirs   Dirs
@@ -147,7 +148,7 @@ func (p *Profile) NewDevice(account, label string) error {
 // Forget removes the device: it is closed, or was never opened. What was received stays.
 func (p *Profile) Forget() error {
 	if p.Device.Known() { // a key given to send --id counts for the account's next device too
-		if err := os.Rename(p.Path("outbox"), p.keys()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := client.RetireOutbox(p.Path("outbox"), p.keys()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("forget the device: %w", err)
 		}
 	}
@@ -225,7 +226,7 @@ func (d *Device) Event(members [2]chat.UID, names [2]string, pos replica.Pos, m 
 		Members: event.MembersOf(members, m.Conversation), Names: names,
 		Seq: m.Seq, From: uint64(m.Author), Date: m.Date, Body: m.Body, ReplyTo: m.ReplyTo, Files: files,
 		Conversation: m.Conversation, Notice: m.Notice, Edited: m.Edited != 0,
-		Placement: m.Placement, Activity: m.Activity,
+		Placement: m.Placement, Activity: m.Activity, RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased,
 		Mention: fromOthers && format.HasMembers(names[0]) && (chat.Mentions(m.Body, d.Account) || chat.ReachOf(m.Body) != chat.ReachesNamed),
 	}
 }

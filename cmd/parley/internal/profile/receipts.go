@@ -1,7 +1,7 @@
 package profile
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,6 +42,7 @@ type Receipt struct {
 
 	// Revises says that the line is no receipt, but gives the last one of Conversation and Seq another Body. An empty one closes
 	// it. If the line has a Date, it must be that of the message: a restore gives numbers to other messages.
+	// With a Pos it is an edit that was made here. It stays if the message was sent elsewhere, so that its text can be erased.
 	Revises bool `json:"revises,omitempty"`
 
 	// These are for a reply in a thread.
@@ -67,57 +69,130 @@ func (p *Profile) KeepReceipt(sent chat.Send, r replica.Reply) error {
 	return p.AppendReceipt(kept)
 }
 
-// AppendReceipt writes one line with one call, so processes may share the file.
+// AppendReceipt writes one line with one call, so processes may share the file. The lock keeps it from one that is being replaced.
 func (p *Profile) AppendReceipt(r Receipt) error {
 	line, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
+	return p.locked("receipts", func() error { return p.appendReceipts(append(line, '\n')) })
+}
+
+func (p *Profile) appendReceipts(lines []byte) error {
 	f, err := os.OpenFile(p.Path("receipts"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(append(line, '\n'))
+	_, err = f.Write(lines)
 	return errors.Join(err, f.Close())
 }
 
 // Receipts gives those of an account that are not closed, each once, oldest first. torn counts lines that cannot be read.
 func (p *Profile) Receipts(me chat.UID) (list []Receipt, torn int, err error) {
-	f, err := os.Open(p.Path("receipts"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, nil
-	} else if err != nil {
+	data, err := os.ReadFile(p.Path("receipts"))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, err
 	}
-	defer f.Close()
-	places := map[Receipt]int{} // two processes may get one answer, even in two epochs
-	last := map[[2]uint64]int{} // by conversation and number
-	for in := bufio.NewReader(f); err == nil; {
-		var line []byte
+	lines, torn := parseReceipts(data)
+	return slices.DeleteFunc(foldReceipts(lines), func(r Receipt) bool {
+		return r.Closed || r.Revises || r.From != uint64(me) && (r.From != 0 || !slices.Contains(r.Members[:], uint64(me)))
+	}), torn, nil
+}
+
+func parseReceipts(data []byte) (lines []Receipt, torn int) {
+	for line := range bytes.Lines(data) {
 		var r Receipt
-		line, err = in.ReadBytes('\n')
-		switch {
-		case len(line) == 0:
-		case json.Unmarshal(line, &r) != nil || r.Seq == 0:
+		if json.Unmarshal(line, &r) != nil || r.Seq == 0 {
 			torn++
-		case r.Revises:
-			if i, ok := last[[2]uint64{r.Conversation, r.Seq}]; ok && (r.Date == 0 || r.Date == list[i].Date) {
-				list[i].Closed, list[i].Body = list[i].Closed || r.Body == "", r.Body
-			}
-		case r.From == uint64(me) || r.From == 0 && slices.Contains(r.Members[:], uint64(me)):
-			message := Receipt{Pos: r.Pos, Chain: r.Chain, Date: r.Date}
-			if i, ok := places[message]; ok {
-				list[i].Closed, list[i].Body = list[i].Closed || r.Closed, cmp.Or(r.Body, list[i].Body)
-			} else {
-				last[[2]uint64{r.Conversation, r.Seq}] = len(list)
-				places[message], list = len(list), append(list, r)
-			}
+		} else {
+			lines = append(lines, r)
 		}
 	}
-	if err != io.EOF {
-		return nil, 0, err
+	return lines, torn
+}
+
+// foldReceipts makes one of the lines that are about the same message.
+func foldReceipts(lines []Receipt) (list []Receipt) {
+	places := map[Receipt]int{} // two processes may get one answer, even in two epochs
+	last := map[[2]uint64]int{} // by conversation and number
+	for _, r := range lines {
+		number, message := [2]uint64{r.Conversation, r.Seq}, Receipt{Pos: r.Pos, Chain: r.Chain, Date: r.Date}
+		if i, ok := last[number]; r.Revises && ok && (r.Date == 0 || list[i].Revises || r.Date == list[i].Date) {
+			list[i].Closed, list[i].Body = list[i].Closed || r.Body == "", r.Body
+		} else if i, ok := places[message]; !r.Revises && ok {
+			list[i].Closed, list[i].Body = list[i].Closed || r.Closed, cmp.Or(r.Body, list[i].Body)
+		} else if !r.Revises || r.Pos != 0 {
+			places[message], last[number], list = len(list), len(list), append(list, r)
+		}
 	}
-	return slices.DeleteFunc(list, func(r Receipt) bool { return r.Closed }), torn, nil
+	return list
+}
+
+// tornLine stands for a line that could not be read, and may have had a text.
+const tornLine = "torn\n"
+
+// rewriteReceipts applies revisions, drops the receipts that are erased, and leaves no text but the present ones. The texts that go
+// also leave the typed lines. Those come first, because only the receipts say which texts they are.
+func (p *Profile) rewriteReceipts(revisions []Receipt, erased func(Receipt) bool) error {
+	return p.locked("receipts", func() error {
+		f, err := os.Open(p.Path("receipts"))
+		var before []byte
+		if err == nil {
+			defer f.Close()
+			before, err = io.ReadAll(f)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		after, gone, err := reviseLines(before, revisions, erased)
+		if err != nil || bytes.Equal(before, after) {
+			return err
+		}
+		if err := errors.Join(p.dropTyped(gone), replaceCopies(p.Path("receipts"), after)); err != nil || f == nil {
+			return err
+		}
+		late, err := io.ReadAll(f) // released versions append without the lock
+		if len(late) == 0 {
+			return err
+		}
+		return p.appendReceipts(late)
+	})
+}
+
+// reviseLines gives the new contents of the file, and the texts that it no longer has.
+func reviseLines(data []byte, revisions []Receipt, erased func(Receipt) bool) (_ []byte, gone map[string]bool, _ error) {
+	lines, torn := parseReceipts(data)
+	gone = map[string]bool{}
+	for _, r := range lines {
+		gone[r.typed()] = true
+	}
+	out := bytes.NewBufferString(strings.Repeat(tornLine, torn))
+	enc := json.NewEncoder(out)
+	for _, r := range foldReceipts(append(lines, revisions...)) {
+		if r.Closed { // it stays, so that a repeated answer does not open it again
+			r.Body = ""
+		}
+		if erased(r) || r.Revises && r.Body == "" {
+			continue
+		}
+		delete(gone, r.typed())
+		if err := enc.Encode(r); err != nil {
+			return nil, nil, err
+		}
+	}
+	delete(gone, "")
+	return out.Bytes(), gone, nil
+}
+
+// fileLines matches the end of a body that names files.
+var fileLines = regexp.MustCompile(`(\n\[file: [^\n]*\])+$`)
+
+// typed is the text as its author has typed it.
+func (r Receipt) typed() string {
+	if !strings.HasSuffix(r.Body, "]") {
+		return r.Body
+	}
+	return fileLines.ReplaceAllString(r.Body, "")
 }
 
 func (r Receipt) String() string {
@@ -134,17 +209,25 @@ func (r Receipt) String() string {
 // InRoom reports whether the message went to a room or a group.
 func (r Receipt) InRoom() bool { return format.HasMembers(r.To) }
 
-// ReviseReceipt keeps parley audit --resend from sending a text that was changed or taken back on this profile.
-func (p *Profile) ReviseReceipt(of chat.Result, body string) error {
-	return p.AppendReceipt(Receipt{Revises: true, Conversation: uint64(of.Conversation), Seq: of.Seq, Body: body})
+// ReviseReceipt drops the earlier text of a message that this profile has changed or taken back. So parley audit --resend never sends it.
+func (p *Profile) ReviseReceipt(of replica.Reply, body string) error {
+	r := Receipt{Revises: true, Epoch: of.Pos.Epoch, Pos: uint64(of.Pos.Index), Conversation: uint64(of.Result.Conversation), Seq: of.Result.Seq, Body: body}
+	if d := p.Device; d != nil {
+		r.From = uint64(d.UID)
+	}
+	return p.rewriteReceipts([]Receipt{r}, func(Receipt) bool { return false })
 }
 
-// FollowEdit is ReviseReceipt for what the feed tells of an own message.
-func (p *Profile) FollowEdit(e *event.Event) error {
-	if _, err := os.Stat(p.Path("receipts")); errors.Is(err, fs.ErrNotExist) {
-		return nil // nothing was sent from here
+// FollowEdits is ReviseReceipt for what the feed or the history tells of own messages.
+func (p *Profile) FollowEdits(events []event.Event) error {
+	if len(events) == 0 {
+		return nil
 	}
-	return p.AppendReceipt(Receipt{Revises: true, Conversation: uint64(e.Conversation), Seq: e.Seq, Date: e.Date, Body: e.Body})
+	revisions := make([]Receipt, len(events))
+	for i, e := range events {
+		revisions[i] = Receipt{Revises: true, Conversation: uint64(e.Conversation), Seq: e.Seq, Date: e.Date, Body: e.Body}
+	}
+	return p.rewriteReceipts(revisions, func(Receipt) bool { return false })
 }
 
 // AuditIsDue stands in the place of an epoch after a rollback.

@@ -21,7 +21,7 @@ import (
 //
 // It is a file in the profile's folder uploads. One process at a time has it open, so runs with the same key take turns.
 type UploadRecord struct {
-	Files []event.File `json:"files"` // without ids until all are uploaded
+	Files []event.File `json:"files"` // without ids until all are uploaded. The file has hashes in place of their names: see Holds
 	Keys  []uint64     `json:"keys"`  // of their uploads
 
 	path string
@@ -68,10 +68,31 @@ func (r *UploadRecord) load(ctx context.Context) error {
 	return err
 }
 
+// hashName stands for the name of a file, which must not outlive its message.
+func hashName(name string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(name))) }
+
+// Holds reports whether a record that was just opened is of these files. If so, its files get their names back.
+func (r *UploadRecord) Holds(files []event.File) bool {
+	same := func(kept, f event.File) bool {
+		return kept.SHA256 == f.SHA256 && (kept.Name == hashName(f.Name) || kept.Name == f.Name)
+	}
+	if !slices.EqualFunc(r.Files, files, same) {
+		return false
+	}
+	for i, f := range files {
+		r.Files[i].Name = f.Name
+	}
+	return true
+}
+
 // Save puts the record on the disk. It writes in place, because the file is also the lock. A crash may tear it, so save only
 // while the key is free: then nothing depends on it.
 func (r *UploadRecord) Save() error {
-	data, err := json.Marshal(r)
+	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys}
+	for i, f := range stored.Files {
+		stored.Files[i].Name = hashName(f.Name)
+	}
+	data, err := json.Marshal(stored)
 	if err != nil {
 		return err
 	}

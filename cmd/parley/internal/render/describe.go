@@ -33,7 +33,7 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.Login:
 		return "login " + c.Name, problem.Details{Name: c.Name}
 	case chat.DeleteAccount:
-		return "delete-account", problem.Details{}
+		return "delete-account" + word(c.Erase, " --erase", ""), problem.Details{}
 	case chat.Send:
 		if c.Placement != chat.InConversation {
 			return fmt.Sprintf("send %s --thread %d%s", c.To, c.ReplyTo, word(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
@@ -87,6 +87,18 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return describeNotify(c), problem.Details{}
 	case chat.SetNotifyLevel:
 		return "notifications " + c.In.Name + " " + NotifyLevel(c.Level), problem.Details{Name: c.In.Name, Notify: true}
+	case chat.RemoveMessage:
+		return fmt.Sprintf("remove %s %d", cmp.Or(c.In.Name, "message"), c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq, Removes: true}
+	case chat.ReportMessage:
+		return fmt.Sprintf("report %s %d", c.In.Name, c.Seq), problem.Details{Name: c.In.Name, Seq: c.Seq}
+	case chat.DismissReport:
+		return "reports dismiss", problem.Details{}
+	case chat.DeleteRoom:
+		return "room delete " + c.Name, problem.Details{Room: c.Name}
+	case chat.EraseUser:
+		return "user erase " + c.Name, problem.Details{Name: c.Name}
+	case chat.SetRetention:
+		return "retention", problem.Details{}
 	case chat.DropFile:
 		return "remove an upload that was not sent", problem.Details{}
 	case chat.ConfigureRoom:

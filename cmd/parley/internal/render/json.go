@@ -36,7 +36,7 @@ type MessageJSON struct {
 	Mine      bool   `json:"mine,omitempty"`      // this account wrote it, on whichever device
 
 	Edited  bool         `json:"edited,omitempty"`
-	Unsent  bool         `json:"unsent,omitempty"`  // taken back: the body is empty
+	Unsent  bool         `json:"unsent,omitempty"`  // it has lost its text: the body is empty
 	Mention bool         `json:"mention,omitempty"` // of this account, in a room
 	Quote   *event.Quote `json:"quote,omitempty"`   // of message reply, in a room, if it can be read
 
@@ -45,6 +45,10 @@ type MessageJSON struct {
 	ActivityFields
 
 	Files []event.File `json:"files,omitempty"` // the body ends with a line for each
+
+	// Why it is unsent, unless its author took it back.
+	RemovedBy    string `json:"removed_by,omitempty"`
+	AuthorErased bool   `json:"author_erased,omitempty"`
 }
 
 // RoomJSON is a room in a list, or with a state what happened to it or to a member.
@@ -63,12 +67,15 @@ type RoomJSON struct {
 	Archived bool   `json:"archived,omitempty"`
 
 	SharedHistory bool `json:"shared_history,omitempty"`
+
+	RetentionSec int64 `json:"retention_sec,omitempty"` // in force
+	Deleted      bool  `json:"deleted,omitempty"`       // with the state removed: that is why
 }
 
 // RoomObject is a room in a list.
 func RoomObject(c chat.Summary) RoomJSON {
 	r := RoomJSON{V: 1, T: "room", Conv: c.FullName(), ID: uint64(c.ID), Topic: c.Topic, Members: c.Members, Private: c.Private, Archived: c.Archived,
-		SharedHistory: c.SharedHistory}
+		SharedHistory: c.SharedHistory, RetentionSec: c.RetentionSec}
 	if c.Member {
 		r.Role = format.Role(c.Owner)
 	}
@@ -197,18 +204,21 @@ func TimeJSON(ms int64) string {
 func EventObject(e *event.Event) any {
 	conv, t := format.Address(e.Peer()), e.Kind
 	switch {
+	case e.Kind == event.KindSkipped && e.Erased:
+		return ReceiptJSON{V: 1, T: "receipt", State: "erased", Pos: e.Pos, Conv: conv, Seq: e.Seq, To: e.To}
 	case e.Kind == event.KindUndeliverable, e.Kind == event.KindSkipped:
 		return ReceiptJSON{V: 1, T: "receipt", State: e.Kind, Pos: e.Pos, Conv: conv, Seq: e.Seq, To: e.To}
 	case e.Kind == event.KindMembership:
 		change := membershipChanges[e.Change]
-		return RoomJSON{V: 1, T: "room", Conv: conv, ID: uint64(e.Conversation), State: change.state, Pos: e.Pos, Role: change.role}
-	case e.Notice:
+		return RoomJSON{V: 1, T: "room", Conv: conv, ID: uint64(e.Conversation), State: change.state, Pos: e.Pos, Role: change.role, Deleted: e.Erased}
+	case e.Notice && e.Kind != event.KindEdit:
 		t = "notice"
 	}
 	m := MessageJSON{V: 1, T: t, Pos: e.Pos, Conv: conv, Seq: e.Seq, From: e.Author(),
 		At: TimeJSON(e.Date), Body: e.Body, Reply: e.ReplyTo, Mine: e.Own(),
 		Edited: e.Edited && !e.Unsent(), Unsent: e.Unsent(), Mention: e.Mention && !e.Unsent(), Quote: e.Quote,
-		Thread: e.Root(), Also: e.Placement == chat.InBoth, ActivityFields: activityFields(e.Activity), Files: e.Files}
+		Thread: e.Root(), Also: e.Placement == chat.InBoth, ActivityFields: activityFields(e.Activity), Files: e.Files,
+		RemovedBy: e.RemovedBy, AuthorErased: e.AuthorErased}
 	if e.Recreated != 0 {
 		m.Recreated = TimeJSON(e.Recreated)
 	}

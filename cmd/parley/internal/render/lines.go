@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
@@ -23,6 +24,16 @@ func (p Painter) Line(e *event.Event) string {
 		return fmt.Sprintf("-- not delivered to %s: message %d; the account was deleted", p.Name(e.Peer()), e.Seq)
 	case e.Kind == event.KindUndeliverable:
 		return fmt.Sprintf("-- not delivered to %s: messages %d to %d; the account was deleted", p.Name(e.Peer()), e.Seq, e.To)
+	case e.Kind == event.KindMembership && e.Erased:
+		return "-- " + p.Conversation(e.Peer()) + " was deleted, with all its messages"
+	case e.Erased && e.Seq == e.To:
+		return fmt.Sprintf("-- %s: message %d is erased", p.Address(e.Peer()), e.Seq)
+	case e.Erased:
+		return fmt.Sprintf("-- %s: messages %d to %d are erased", p.Address(e.Peer()), e.Seq, e.To)
+	case e.Kind == event.KindEdit && e.RemovedBy != "":
+		return fmt.Sprintf("-- %s: %s removed message %d of %s", p.Address(e.Peer()), p.Name(e.RemovedBy), e.Seq, p.author(e))
+	case e.Kind == event.KindEdit && e.AuthorErased:
+		return fmt.Sprintf("-- %s: message %d of %s is erased", p.Address(e.Peer()), e.Seq, p.author(e))
 	case e.Kind == event.KindMembership:
 		return "-- " + membershipChanges[e.Change].text + " " + p.Conversation(e.Peer())
 	case e.Kind == event.KindSkipped:
@@ -31,6 +42,8 @@ func (p Painter) Line(e *event.Event) string {
 		return fmt.Sprintf("-- %s: %s took back message %d", p.Address(e.Peer()), p.author(e), e.Seq)
 	case e.Kind == event.KindEdit:
 		return fmt.Sprintf("-- %s: %s edited message %d: %s", p.Address(e.Peer()), p.author(e), e.Seq, p.Body(e.Body, e.Files))
+	case e.Notice && e.Unsent():
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.author(e), p.body(e))
 	case e.Notice:
 		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.author(e), safe.Text(e.Body))
 	case e.Mine():
@@ -44,16 +57,27 @@ func (p Painter) Line(e *event.Event) string {
 // body is the text of a message, with what it answers and what became of it.
 func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
-		return "(taken back)"
+		return "(" + Fate(e.AsQuote()) + ")"
 	}
 	text := p.withFiles(e.Body, e.Files, e.Mention)
 	if p.Quotes || e.InRoom() {
 		text = p.InReplyTo(e.ReplyTo, e.Placement, e.Quote) + text
 	}
-	if e.Edited {
+	if e.Edited && e.Body != chat.ReplacedBody {
 		text += " (edited)"
 	}
 	return text
+}
+
+// Fate says how a message has lost its text.
+func Fate(q *event.Quote) string {
+	switch {
+	case q.AuthorErased:
+		return "erased"
+	case q.RemovedBy != "":
+		return "removed by " + safe.Text(q.RemovedBy)
+	}
+	return "taken back"
 }
 
 // OneLine is Line for programs that read lines: a body is as typed, and its newlines are shown as \n.
@@ -136,7 +160,7 @@ func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote)
 
 func (p Painter) quote(q *event.Quote) string {
 	if q.Body == "" {
-		return safe.Text(q.From) + ", taken back"
+		return safe.Text(q.From) + ", " + Fate(q)
 	}
 	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.excerpt(q.Body), quoteRunes))
 }
@@ -159,6 +183,9 @@ func RoomLine(c chat.Summary) string {
 		if fact.holds {
 			text += ", " + fact.word
 		}
+	}
+	if c.RetentionSec > 0 {
+		text += ", messages are kept for " + overview.Retention(c.RetentionSec)
 	}
 	if c.Topic != "" {
 		text += "; topic: " + safe.Line(c.Topic, chat.MaxTopic)
@@ -201,6 +228,7 @@ const (
 	ResetDone      = "The password is set. You are logged in here, and nowhere else."
 	LogoutDone     = "Logout successful!"
 	AccountDeleted = "Account deleted."
+	AccountErased  = "Account deleted, and its messages erased."
 	NoUser         = "No user found."
 )
 

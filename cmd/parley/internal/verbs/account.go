@@ -241,41 +241,59 @@ func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, clos
 
 func deleteCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
-	var yes bool
+	var yes, erase bool
+	var name string
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
+		Long: `Delete the account, for good. What you wrote stays, unless you give --erase: then your profile, messages,
+reactions and files are erased for everybody. That asks for your name; a script gives it with --confirm.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if name != "" && !erase {
+				return problem.Usage("--confirm goes with --erase")
+			}
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
 				return err
 			}
 			defer s.Close()
-			return deleteOwnAccount(cmd.Context(), s, pw, yes)
+			if erase {
+				_, err = confirmed(cmd.Context(), s, planOwnErasure, cluster.Consent{Name: name})
+			} else if !yes {
+				err = confirmDelete(s)
+			}
+			if err != nil {
+				return err
+			}
+			return deleteOwnAccount(cmd.Context(), s, pw, erase)
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask; --erase needs --confirm instead")
+	cmd.Flags().BoolVar(&erase, "erase", false, "also erase your profile, messages, reactions and files")
+	cmd.Flags().StringVar(&name, "confirm", "", "with --erase: the account's `NAME`, in place of the question")
 	return cmd
 }
 
-func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, yes bool) error {
-	if !yes {
-		if err := confirmDelete(s); err != nil {
-			return err
-		}
-	}
+func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, erase bool) error {
 	password, err := pw.ifNeeded(ctx, s, "Password: ", false)
 	if err != nil {
 		return err
 	}
 	was := s.AccountObject("deleted", 0)
-	_, gone, err := s.DeleteAccount(ctx, password)
+	_, gone, err := s.DeleteAccount(ctx, erase, password)
 	if err != nil {
 		return err
 	}
-	if gone {
+	if erase {
+		s.DropAccount(chat.UID(was.UID), nil)
+	}
+	switch {
+	case gone:
 		s.ShowDone(was, render.NoUser)
-	} else {
+	case erase:
+		was.State = "erased"
+		s.ShowDone(was, render.AccountErased)
+	default:
 		s.ShowDone(was, render.AccountDeleted)
 	}
 	return nil

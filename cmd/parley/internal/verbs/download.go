@@ -148,7 +148,7 @@ func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e 
 		return e, err
 	}
 	if none.Text = fmt.Sprintf("message %d has no files", m.seq); e.Unsent() {
-		none.Text = fmt.Sprintf("message %d was taken back", m.seq)
+		none.Text = fmt.Sprintf("message %d was %s", m.seq, render.Fate(e.AsQuote()))
 	}
 	return e, none
 }

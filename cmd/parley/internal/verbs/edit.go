@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
@@ -50,8 +51,9 @@ The message keeps its files.`,
 func unsendCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(2)),
-		Long: `Take a message of yours back, within a day. It keeps its number and loses its text. Others may have read
-it already, and the text stays in the servers' logs and in backups until those are gone.`,
+		Long: `Take a message of yours back, within a day; at any age if the cluster's setting take-back is always.
+It keeps its number, and its text, files and reactions are erased. Others may have read it already, and
+backups keep it until they are pruned.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			seq, err := parseSeq(list[1])
 			if err != nil {
@@ -164,9 +166,26 @@ func revise(m messageRef, body string) cluster.Job {
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: seq})
 		if err == nil {
-			s.Warn("the receipt keeps the older text", s.Profile.ReviseReceipt(reply.Result, body))
+			s.DropReplaced(reply, body, "")
+		} else if problem.HasCode(err, string(chat.TooLate)) {
+			explainTooLate(ctx, s, problem.From(err), messageRef{name: name, seq: seq}, body == "")
 		}
 		return cluster.Decided(reply, render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq},
 			fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text)), err
+	}
+}
+
+// explainTooLate says what else can be done about a message that is older than a day.
+func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m messageRef, unsend bool) {
+	const always = "; the setting take-back, which operators change, can allow it at any age"
+	switch rules, err := erasureRules(ctx, s); {
+	case err != nil: // an older cluster
+	case !unsend && rules.UnsendAlways:
+		p.Text = "a message can be changed only for a day"
+		p.Hint = fmt.Sprintf("send a correction as a reply, or take it back: parley unsend %s %d", shell.Word(m.name), m.seq)
+	case unsend && chat.IsRoom(m.name):
+		p.Hint = fmt.Sprintf("an owner of the room or an administrator can remove it: parley remove %s %d", shell.Word(m.name), m.seq) + always
+	case unsend:
+		p.Hint = "ask a recipient to report it, so that an administrator can remove it" + always
 	}
 }

@@ -56,10 +56,15 @@ its reactions. A pipe and --json get every message, with the replies.`,
 func printHistory(ctx context.Context, s *cluster.Session, q replica.History, limit int) (list []event.Event, err error) {
 	p := s.Painter()
 	if q.Root == 0 {
-		list, err = s.Messages(ctx, q, limit)
+		var begins string
+		if list, begins, err = s.History(ctx, q, limit); begins != "" {
+			s.Note("%s", begins)
+		}
 	} else {
 		var t cluster.Thread
-		t, err = s.Thread(ctx, q, limit)
+		if t, err = s.Thread(ctx, q, limit); t.Erased {
+			s.Note("%s", t.RootErased())
+		}
 		list, p.Thread = t.Messages, t.Root
 	}
 	if err != nil {

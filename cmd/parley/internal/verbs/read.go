@@ -75,7 +75,7 @@ func readNew(ctx context.Context, s *cluster.Session, o reading) error {
 		return nothingNew(ctx, s, o.with)
 	}
 	for _, e := range event.WithoutSeenEdits(list) {
-		if !e.Mine() {
+		if !e.Mine() || e.Kind == event.KindEdit && e.RemovedBy != "" {
 			if err := showEvent(s, &e, false); err != nil {
 				return err
 			}

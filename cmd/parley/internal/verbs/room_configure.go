@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
@@ -119,8 +120,8 @@ func describeRoom(where chat.Where) cluster.Job {
 			}
 		}
 		list := func(names []string) string { return safe.Text(cmp.Or(strings.Join(names, ", "), "none")) }
-		r.Add(info, fmt.Sprintf("%s: %s\nowners:    %s\nold names: %s\nhistory:   %s",
-			safe.Text(room.FullName()), render.RoomLine(room), list(info.Owners), list(info.OldNames), sentence))
+		r.Add(info, fmt.Sprintf("%s: %s\nowners:    %s\nold names: %s\nhistory:   %s\nretention: %s",
+			safe.Text(room.FullName()), render.RoomLine(room), list(info.Owners), list(info.OldNames), sentence, overview.Retention(room.RetentionSec)))
 		return r, nil
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // table has every verb. The single commands, line mode, both kinds of help and both kinds of completion are made from it.
 // Rows stand in the order in which \help and Tab show them; parley --help sorts by name.
-var table = slices.Concat(mainVerbs, peopleVerbs, notifyVerbs)
+var table = slices.Concat(mainVerbs, peopleVerbs, notifyVerbs, erasureVerbs)
 
 // The arguments of the commands that are about a message.
 var (
@@ -19,7 +19,7 @@ var (
 	messageAndEmoji = []argument{argConversation, argNumber, argEmoji}
 )
 
-// mainVerbs are the rows that people.go and notify.go do not have.
+// mainVerbs are the rows that people.go, notify.go and erase.go do not have.
 var mainVerbs = []verb{
 	{use: "send TO [TEXT…]", short: "Send a message, or files", group: groupMessages, arguments: []argument{argConversation, argText}, command: sendCommand,
 		line: `\send [NAME [TEXT]]`, help: "send a message; asks for what is missing", section: linemode.InPipes, typed: (*linemode.Dialogue).Send, multiline: true},
@@ -35,7 +35,7 @@ var mainVerbs = []verb{
 	{use: "logout", short: "Close this device", group: groupAccount, command: logoutCommand,
 		line: `\logout`, help: "log out", section: linemode.InPipes, typed: (*linemode.Dialogue).Logout},
 	{use: "delete-account", short: "Delete the account, for good", group: groupAccount, command: deleteCommand,
-		line: `\delete`, help: "delete the account", section: linemode.InPipes, typed: (*linemode.Dialogue).Delete},
+		line: `\delete`, help: "delete the account", section: linemode.InPipes, typed: typedDelete},
 	{line: `\help`, help: "this", section: linemode.InPipes, typed: (*linemode.Dialogue).Help},
 	{line: `\quit`, help: "leave, and stay logged in", section: linemode.InPipes, typed: (*linemode.Dialogue).Quit},
 
@@ -72,7 +72,7 @@ var mainVerbs = []verb{
 	{line: `\reply [N] TEXT`, help: "answer with a quote; alone, show the numbers", section: linemode.InConversation, typed: typedAboutMessage},
 	{use: "edit CONV SEQ|last TEXT…", short: "Change a message of yours, within a day", group: groupMessages, arguments: []argument{argConversation}, command: editCommand,
 		line: `\edit [N] TEXT`, help: "change your message", section: linemode.InConversation, typed: typedAboutMessage},
-	{use: "unsend CONV SEQ|last", short: "Take a message of yours back, within a day", group: groupMessages, arguments: []argument{argConversation}, command: unsendCommand,
+	{use: "unsend CONV SEQ|last", short: "Take a message of yours back, and erase its text", group: groupMessages, arguments: []argument{argConversation}, command: unsendCommand,
 		line: `\unsend N`, help: "take your message back", section: linemode.InConversation, typed: typedAboutMessage},
 	{use: "mark", short: "Mark messages as read or unread, on all your devices", group: groupMessages, command: parentCommand,
 		line: `\mark unread [N]`, help: `mark as unread; also \mark read`, section: linemode.InConversation, typed: typedMark},
@@ -152,7 +152,7 @@ var mainVerbs = []verb{
 	{use: "invite", short: "Print a string with which somebody can join", group: groupAdministration, command: inviteCommand},
 	{use: "invite list", short: "Print the invites with which people can still sign up", command: listInvitesCommand},
 	{use: "invite revoke ID", short: "End an invite", command: revokeInviteCommand},
-	{use: "user", short: "For administrators: list, suspend and resume people, reset passwords, give roles", group: groupAdministration, command: userCommand},
+	{use: "user", short: "For administrators: list, suspend, resume and erase people, reset passwords, give roles", group: groupAdministration, command: userCommand},
 	{use: "user devices NAME", short: "Print the devices on which NAME is logged in", arguments: []argument{argPerson}, command: userDevicesCommand},
 	{use: "user suspend NAME", short: "Log NAME out everywhere, and refuse new logins", command: suspendCommand},
 	{use: "user resume NAME", short: "Let NAME log in again", command: resumeCommand},

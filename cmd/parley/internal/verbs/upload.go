@@ -259,7 +259,7 @@ func repeatMessage(ctx context.Context, s *cluster.Session, o sending, text stri
 	if err != nil {
 		return err
 	}
-	if !slices.EqualFunc(files, record.Files, sameFile) {
+	if !record.Holds(files) {
 		return keyUsed(o.id)
 	}
 	o.files = record.Files
@@ -274,7 +274,7 @@ func uploadAndSend(ctx context.Context, s *cluster.Session, o sending, text stri
 	if err != nil {
 		return err
 	}
-	if !slices.EqualFunc(files, record.Files, sameFile) {
+	if !record.Holds(files) {
 		record.Files, record.Keys = files, nil
 		for range files {
 			record.Keys = append(record.Keys, rand.Uint64()|1)

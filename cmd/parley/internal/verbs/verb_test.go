@@ -21,7 +21,7 @@ func lacks(v verb, rows []verb) (faults []string) {
 	count := func(fits func(verb) bool) int {
 		return len(slices.DeleteFunc(slices.Clone(rows), func(row verb) bool { return !fits(row) }))
 	}
-	word := func(v verb) string { return strings.Split(v.line, " ")[0] }
+	word := func(v verb) string { return strings.Split(strings.Replace(v.line, " --", "--", 1), " ")[0] } // a flag may have a row of its own
 
 	want(v.use != "" || v.line != "", "use (for a single command) and line (for line mode) are both missing")
 	want(v.use != "" || v.short == "" && v.group == "" && v.command == nil, "use is missing")

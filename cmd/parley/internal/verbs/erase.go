@@ -1,0 +1,276 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// erasureVerbs are the rows of the table for erasure, moderation (moderate.go) and retention (retention.go).
+var erasureVerbs = []verb{
+	{line: `\delete --erase`, help: "delete the account, and erase all that you wrote", section: linemode.ForAccount, typed: typedDelete},
+	{use: "retention [ROOM] [DAYS|off|cluster]", short: "Print for how long messages are kept; administrators set it", group: groupMessages,
+		arguments: []argument{argRoom, argWord}, words: []string{"off", "cluster"}, command: retentionCommand,
+		line: `\retention [#ROOM]`, help: "for how long messages are kept; DAYS or off sets it", section: linemode.Anywhere, typed: typedRetention},
+	{use: "report CONV NUMBER [REASON…]", short: "Show a message to the administrators, who can remove it", group: groupMessages,
+		arguments: oneMessage, command: reportCommand,
+		line: `\report N [REASON]`, help: "show a message to the administrators", section: linemode.InConversation, typed: typedReport},
+	{use: "remove CONV NUMBER", short: "For owners and administrators: remove anybody's message from a room", group: groupMessages,
+		arguments: oneMessage, command: removeCommand,
+		line: `\remove-message N`, help: "erase anybody's message, as an owner", section: linemode.InRoom, typed: typedRemove},
+
+	{use: "reports", short: "For administrators: print the reported messages", group: groupAdministration, command: reportsCommand,
+		line: `\reports [HOW ID]`, help: "reported messages; HOW is remove or dismiss", section: linemode.ForAdministrators,
+		words: []string{"remove", "dismiss"}, typed: typedReports},
+	{use: "reports remove ID", short: "Remove the message of a report", command: settleCommand(true)},
+	{use: "reports dismiss ID", short: "Close the reports on a message, and leave it", command: settleCommand(false)},
+	{use: "room delete ROOM", short: "For administrators: delete a room, and erase its messages and files", arguments: []argument{argRoom}, command: deleteRoomCommand,
+		line: `\delete-room #ROOM`, help: "delete a room, and erase all of it", section: linemode.ForAdministrators, typed: typedDeleteRoom},
+	{use: "user erase NAME", short: "Delete NAME, and erase its messages, reactions and files", arguments: []argument{argPerson}, command: eraseUserCommand,
+		line: `\erase NAME`, help: "delete an account, and erase all that it wrote", section: linemode.ForAdministrators, typed: typedEraseUser},
+	{use: "actions", short: "For administrators: print the record of what administrators and operators did", group: groupAdministration, command: actionsCommand,
+		line: `\actions [N]`, help: "what administrators and operators did last", section: linemode.ForAdministrators, typed: typedActions},
+}
+
+// confirmed makes a plan, says what it erases, and asks if the flags do not answer.
+func confirmed(ctx context.Context, s *cluster.Session, planner cluster.Planner, given cluster.Consent) (cluster.Plan, error) {
+	p, err := planner(ctx, s)
+	if err != nil {
+		return p, err
+	}
+	canAsk := s.StdinIsTerminal() && (!p.Scripted || s.CanAsk())
+	ask, refusal := p.Check(given, canAsk)
+	if s.Settings.JSON && p.Object != nil && len(p.Warning) > 0 {
+		if err := s.Show(p.Object, ""); err != nil {
+			return p, err
+		}
+	}
+	if ask || !p.Scripted && !s.Settings.JSON && (refusal != nil || !s.Settings.Quiet) {
+		for _, line := range p.Warning {
+			fmt.Fprintln(s.Stderr, line)
+		}
+	}
+	if !ask {
+		return p, refusal
+	}
+	line, err := s.Prompt(ctx, p.Prompt())
+	if err != nil {
+		return p, err
+	}
+	return p, p.Answer(line)
+}
+
+// runPlan does a plan as a single command.
+func runPlan(ctx context.Context, a *app.App, planner cluster.Planner, given cluster.Consent) error {
+	return runSingle(ctx, a, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		p, err := confirmed(ctx, s, planner, given)
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		return p.Do(ctx, s)
+	})
+}
+
+// cutFlag takes a flag without a value out of the words of a typed line.
+func cutFlag(words []string, flag string) (rest []string, found bool) {
+	rest = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return word == flag })
+	return rest, len(rest) < len(words)
+}
+
+// cutConsent takes --yes and --confirm NAME out of a typed line, and gives its other words.
+func cutConsent(line string) (words []string, given cluster.Consent) {
+	words, given.Yes = cutFlag(strings.Fields(line), "--yes")
+	if i := slices.Index(words, "--confirm"); i >= 0 && i+1 < len(words) {
+		given.Name = strings.Trim(words[i+1], "'")
+		words = slices.Delete(words, i, i+2)
+	}
+	return words, given
+}
+
+// previewJSON says what a command is about to erase.
+type previewJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"`
+	Conv string `json:"conv,omitempty"`
+	Name string `json:"name,omitempty"` // of an account
+	overview.Preview
+}
+
+// preview asks what a command would erase.
+func preview(ctx context.Context, s *cluster.Session, q replica.PreviewErasure) (chat.Preview, previewJSON, error) {
+	reply, err := s.Query(ctx, q, problem.Details{Name: q.Name})
+	p, err := listOf(reply.Preview, err)
+	if err != nil {
+		if p := problem.From(err); p.Code == string(chat.NoSuchRoom) {
+			p.Hint = "parley room list --all shows all rooms; an archived one needs its id"
+		}
+		return chat.Preview{}, previewJSON{}, err
+	}
+	object := previewJSON{V: 1, T: "preview", Conv: p.Name, Preview: overview.PreviewOf(*p)}
+	if q.Kind == replica.PreviewAccount {
+		object.Conv, object.Name = "", p.Name
+	}
+	return *p, object, nil
+}
+
+// warningLines makes cluster.Plan.Warning.
+func warningLines(text string) (lines []string) {
+	for line := range strings.Lines(text) {
+		lines = append(lines, safe.Text(strings.TrimSuffix(line, "\n")))
+	}
+	return lines
+}
+
+func deleteRoomCommand(a *app.App) *cobra.Command {
+	var given cluster.Consent
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Delete a room for all its members, and erase its messages and files. It cannot be undone. The command says
+how much will go, and asks for the room's name; a script gives that with --confirm. An archived room is
+named with its id, as parley room list --all shows it.`,
+		Example: "  parley room delete ops\n  parley room delete '#ops:12' --confirm ops",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runPlan(cmd.Context(), a, planRoomDeletion(list[0]), given)
+		},
+	}
+	cmd.Flags().StringVar(&given.Name, "confirm", "", "the room's `NAME` again, in place of the question")
+	return cmd
+}
+
+func typedDeleteRoom(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	words, given := cutConsent(c.Rest)
+	if len(words) != 1 {
+		return d.Invalid(c.Line, `it is \delete-room #ROOM`)
+	}
+	return d.RunPlanAndLeave(planRoomDeletion(words[0]), given)
+}
+
+func planRoomDeletion(room string) cluster.Planner {
+	room = format.NormalRoom(format.Room(room))
+	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		if err := checkRoomName(chat.ParseWhere(room).Name); err != nil {
+			return cluster.Plan{}, err
+		}
+		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: room})
+		if problem.HasCode(err, string(chat.NotAllowed)) {
+			refusal := problem.From(err)
+			refusal.Text, refusal.Hint = chat.General+" cannot be deleted: new accounts begin there", "a retention erases its old messages: parley retention --help"
+		}
+		return cluster.Plan{Warning: warningLines(overview.RoomWarning(p)), Object: object, Name: p.Name, Do: deleteRoom(p)}, err
+	}
+}
+
+// roomDeletedJSON says what a DeleteRoom has done.
+type roomDeletedJSON struct {
+	render.RoomJSON
+	Messages uint64 `json:"messages"`
+}
+
+func deleteRoom(p chat.Preview) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := s.Decide(ctx, chat.DeleteRoom{Room: p.Room, Name: p.Name}, problem.Details{Room: p.Name})
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		s.DropErased(ctx)
+		out := roomDeletedJSON{render.RoomJSON{V: 1, T: "room", Conv: p.Name, ID: uint64(p.Room), State: "deleted", Pos: uint64(reply.Pos.Index)}, reply.Result.Discarded}
+		return cluster.Decided(reply, out, fmt.Sprintf("%s is deleted, with %s.", safe.Text(p.Name), overview.Count(out.Messages, "message"))), nil
+	}
+}
+
+func eraseUserCommand(a *app.App) *cobra.Command {
+	var given cluster.Consent
+	var deleted bool
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Delete the account NAME, unless it is deleted already, and erase its profile, messages, reactions and files for
+everybody. It cannot be undone. Its messages keep their numbers, and its name stays beside them. The command
+asks for the name again; a script gives it with --confirm.`,
+		RunE: func(cmd *cobra.Command, list []string) error {
+			return runPlan(cmd.Context(), a, planErasure(list[0], deleted), given)
+		},
+	}
+	cmd.Flags().StringVar(&given.Name, "confirm", "", "the account's `NAME` again, in place of the question")
+	cmd.Flags().BoolVar(&deleted, "deleted", false, "mean the deleted account called NAME, though somebody has taken the name again")
+	return cmd
+}
+
+func typedEraseUser(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	words, given := cutConsent(c.Rest)
+	words, deleted := cutFlag(words, "--deleted")
+	if len(words) != 1 {
+		return d.Invalid(c.Line, `it is \erase NAME; with --deleted it means an earlier account of that name`)
+	}
+	return d.RunPlan(planErasure(words[0], deleted), given)
+}
+
+func planErasure(name string, deleted bool) cluster.Planner {
+	name = strings.TrimPrefix(name, "@")
+	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		if !format.ValidName(name) {
+			return cluster.Plan{}, problem.Refusal(0, string(chat.BadName), problem.Details{Name: name}).Local()
+		}
+		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: deleted})
+		if err != nil {
+			switch refusal := problem.From(err); chat.Code(refusal.Code) {
+			case chat.Yourself:
+				refusal.Hint = "you erase your own account with parley delete-account --erase"
+			case chat.NoSuchUser:
+				refusal.Text += ", or it is erased already"
+			}
+			return cluster.Plan{}, err
+		}
+		warning := warningLines(overview.AccountWarning(p))
+		if !p.Deleted {
+			if _, _, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true}); err == nil {
+				warning = append(warning, "An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
+			}
+		}
+		return cluster.Plan{Warning: warning, Object: object, Name: p.Name, Do: eraseUser(p)}, nil
+	}
+}
+
+func eraseUser(p chat.Preview) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := s.Decide(ctx, chat.EraseUser{Name: p.Name, UID: p.UID}, problem.Details{Name: p.Name})
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		s.DropErased(ctx)
+		return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID), State: "erased"}, safe.Text(p.Name)+" is erased."), nil
+	}
+}
+
+// typedDelete is \delete. A line that may mean --erase is never taken for a plain deletion, after which only an administrator could erase.
+func typedDelete(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	if !strings.Contains(c.Rest, "--") && !strings.Contains(c.Rest, "erase") {
+		return d.Delete(c)
+	}
+	words, given := cutConsent(c.Rest)
+	if !slices.Equal(words, []string{"--erase"}) {
+		return d.Invalid(c.Line, `it is \delete, or \delete --erase to erase all that you wrote, too`)
+	}
+	return d.DeleteAndErase(planOwnErasure, given)
+}
+
+// planOwnErasure has no job: the password is asked for next.
+func planOwnErasure(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+	_, err := erasureRules(ctx, s) // an older server says so before anything is asked
+	name := s.Profile.Device.Account
+	return cluster.Plan{Name: name, Warning: []string{fmt.Sprintf(
+		"This deletes your account %s, and erases its profile and all its messages, reactions and files for everybody. It cannot be undone.", safe.Text(name))}}, err
+}

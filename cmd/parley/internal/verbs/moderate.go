@@ -1,0 +1,368 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+)
+
+// Removing and reporting messages, and the record of actions.
+
+func removeCommand(a *app.App) *cobra.Command {
+	var given cluster.Consent
+	cmd := &cobra.Command{
+		Args: args(cobra.ExactArgs(2)),
+		Long: `Remove anybody's message from a room, at any age. The room's owners may, and administrators who can read it.
+Its text, files and reactions are erased, and the room shows who removed it. It cannot be undone, so a
+terminal shows the message and asks. For a direct message or one in a group, see parley report.`,
+		Example: "  parley remove '#ops' 12",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			m, err := parseMessage(list)
+			if err != nil {
+				return err
+			}
+			return runPlan(cmd.Context(), a, planRemoval(m), given)
+		},
+	}
+	cmd.Flags().BoolVar(&given.Yes, "yes", false, "do not ask")
+	return cmd
+}
+
+func typedRemove(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	const how = `\remove-message N; with . for N the last message is meant`
+	words, given := cutConsent(c.Rest)
+	switch m, _, ok := typedMessage(d, words, 0); {
+	case m.name == "":
+		return d.Invalid(c.Line, whichConversation)
+	case len(words) == 0:
+		return d.Run(showNumbers(d, how))
+	case !ok, len(words) == 1 && strings.ContainsAny(words[0][:1], "#@"):
+		return d.Invalid(c.Line, how)
+	case m.seq == cluster.LastMessage && d.Unanswered():
+		return d.Refuse(errStillOnItsWay)
+	default:
+		return d.RunPlan(planRemoval(m), given)
+	}
+}
+
+func planRemoval(m messageRef) cluster.Planner {
+	return func(ctx context.Context, s *cluster.Session) (_ cluster.Plan, err error) {
+		var e event.Event
+		if m.seq == cluster.LastMessage { // also one that has lost its text: a second run must not remove another
+			e, err = s.LastOf(ctx, m.name, m.root, "to remove", func(*event.Event) bool { return true })
+		} else {
+			e, err = s.MessageToAnswer(ctx, m.name, m.seq)
+		}
+		if err != nil {
+			return cluster.Plan{}, err
+		}
+		return removal(s, &e, s.WholeName(m.name))
+	}
+}
+
+// removal is the plan for a message of the conversation that has this name.
+func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, error) {
+	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
+	if e.Unsent() {
+		p := problem.Refusal(session.Rejected, string(chat.Unsent), d)
+		p.Text, p.Hint = fmt.Sprintf("message %d was %s already", e.Seq, render.Fate(e.AsQuote())), ""
+		return cluster.Plan{}, p
+	}
+	do := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := s.Decide(ctx, chat.RemoveMessage{In: chat.Where{ID: e.Conversation}, Seq: e.Seq}, d)
+		if err == nil {
+			s.DropReplaced(reply, "", s.Profile.Device.Account)
+		}
+		return settled(s, reply, "removed", name, e.Seq, "is removed"), err
+	}
+	return cluster.Plan{Question: "Remove it?", Scripted: true, Do: do, Warning: []string{
+		fmt.Sprintf(`Message %d of %s in %s: "%s"`, e.Seq, safe.Text(e.Author()), s.Painter().Address(name), safe.Line(e.Body, 200)),
+		"Removing it erases its text, files and reactions for everybody. It cannot be undone.",
+	}}, nil
+}
+
+// settled is the result of a command about a message.
+func settled(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
+	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: format.Address(name), Seq: seq}
+	return cluster.Decided(reply, receipt, fmt.Sprintf("Message %d in %s %s.", seq, s.Painter().Address(name), words))
+}
+
+func reportCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.MinimumNArgs(2)),
+		Long: `Report a message of somebody else, a direct one too. Administrators then see that message, your name and
+the reason, and can remove it. They see nothing else of the conversation. Its author is not told.
+NUMBER may be last: the last message that you received there.`,
+		Example:     "  parley report eve last threatens me",
+		Annotations: map[string]string{takesText: "CONV NUMBER"},
+		RunE: func(cmd *cobra.Command, list []string) error {
+			m, err := parseMessage(list)
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, report(m, strings.Join(list[2:], " ")))
+		},
+	}
+}
+
+func typedReport(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	const how = `\report N REASON; with . for N the last message from others is meant`
+	words := strings.Fields(c.Rest)
+	n := 1
+	if name, _ := cutConversation(words); name != "" {
+		n = 2
+	}
+	switch m, _, ok := typedMessage(d, words[:min(n, len(words))], 0); {
+	case m.name == "":
+		return d.Invalid(c.Line, whichConversation)
+	case len(words) == 0:
+		return d.Run(showNumbers(d, how))
+	case !ok, len(words) < n:
+		return d.Invalid(c.Line, how)
+	default:
+		return d.Run(report(m, strings.Join(words[n:], " ")))
+	}
+}
+
+func report(m messageRef, reason string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		name := s.WholeName(m.name)
+		cmd := chat.ReportMessage{In: chat.ParseWhere(name), Seq: m.seq, Reason: reason}
+		if err := cluster.CheckConversation(name); err != nil {
+			return r, err
+		}
+		if m.seq == cluster.LastMessage {
+			e, err := s.LastOf(ctx, name, m.root, "from others", func(e *event.Event) bool { return !e.Own() && !e.Unsent() })
+			if err != nil {
+				return r, err
+			}
+			cmd.In.ID, cmd.Seq = e.Conversation, e.Seq
+		}
+		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: cmd.Seq})
+		if err != nil {
+			switch p := problem.From(err); chat.Code(p.Code) {
+			case chat.Yourself:
+				p.Text, p.Hint = fmt.Sprintf("message %d is your own", cmd.Seq), "you can take it back: parley unsend --help"
+			case chat.TooLarge, chat.BadText:
+				p.Text, p.Hint = fmt.Sprintf("a reason is one line of up to %d bytes", chat.MaxReason), "shorten it, or leave it out"
+			}
+		}
+		return settled(s, reply, "reported", name, cmd.Seq, "is reported: the administrators can now read it"), err
+	}
+}
+
+// reportJSON is one person's report.
+type reportJSON struct {
+	V       int    `json:"v"`
+	T       string `json:"t"`
+	ID      uint64 `json:"id"`
+	By      string `json:"by"`
+	At      string `json:"at"`
+	Reason  string `json:"reason"`
+	Message any    `json:"message"`
+}
+
+func reportsCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: noArgs,
+		Long: `Print the open reports, the oldest first, each with its id and its message as that is now. Removing the
+message or dismissing a report closes all reports on that message.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return runSingle(cmd.Context(), a, listReports(a.Complete("parley reports remove ID")+" removes a message, "+a.Complete("parley reports dismiss ID")+" leaves it"))
+		},
+	}
+}
+
+func settleCommand(remove bool) func(*app.App) *cobra.Command {
+	return func(a *app.App) *cobra.Command {
+		var given cluster.Consent
+		cmd := &cobra.Command{
+			Args: args(cobra.ExactArgs(1)),
+			RunE: func(cmd *cobra.Command, list []string) error {
+				id, err := strconv.ParseUint(list[0], 10, 63)
+				if err != nil {
+					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the id of a report", list[0]), Hint: "the open reports have their ids: parley reports"}
+				}
+				return runPlan(cmd.Context(), a, planSettling(id, remove), given)
+			},
+		}
+		if remove {
+			cmd.Flags().BoolVar(&given.Yes, "yes", false, "do not ask")
+		}
+		return cmd
+	}
+}
+
+func typedReports(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	const how = `\reports remove ID removes a message, \reports dismiss ID leaves it`
+	words, given := cutConsent(c.Rest)
+	if len(words) == 0 {
+		return d.Run(listReports(how))
+	}
+	id, err := strconv.ParseUint(words[len(words)-1], 10, 63)
+	if err != nil || len(words) != 2 || words[0] != "remove" && words[0] != "dismiss" {
+		return d.Invalid(c.Line, how)
+	}
+	return d.RunPlan(planSettling(id, words[0] == "remove"), given)
+}
+
+func reportsAfter(ctx context.Context, s *cluster.Session, id uint64) (*replica.ReportList, error) {
+	reply, err := s.Query(ctx, replica.ListReports{After: id}, problem.Details{})
+	return listOf(reply.Reports, err)
+}
+
+func listReports(how string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		for page := (&replica.ReportList{}); len(r.Lines) == 0 || page.Next != 0; {
+			var err error
+			if page, err = reportsAfter(ctx, s, page.Next); err != nil {
+				return r, err
+			}
+			for _, one := range page.Reports {
+				addReport(&r, s, one)
+			}
+			if len(r.Lines) == 0 {
+				return cluster.JobResult{Notes: []string{"no reports are open"}}, nil
+			}
+		}
+		if !s.Settings.JSON {
+			r.Notes = []string{how}
+		}
+		return r, nil
+	}
+}
+
+func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
+	e := s.HitEvent(one.Hit, replica.Pos{})
+	e.Mention = false
+	text := fmt.Sprintf("report %d by %s, %s", one.ID, safe.Text(one.By), format.Clock(one.Date))
+	if one.Reason != "" {
+		text += ": " + safe.Line(one.Reason, chat.MaxReason)
+	}
+	body := s.Painter().Body(e.Body, e.Files)
+	if e.Unsent() {
+		body = "(" + render.Fate(e.AsQuote()) + ")"
+	}
+	text += fmt.Sprintf("\n  message %d of %s in %s, %s: %s", e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
+	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e)}, text)
+}
+
+// planSettling removes the message of a report, or dismisses the report.
+func planSettling(id uint64, remove bool) cluster.Planner {
+	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		page, err := reportsAfter(ctx, s, max(id, 1)-1)
+		if err != nil {
+			return cluster.Plan{}, err
+		}
+		i := slices.IndexFunc(page.Reports, func(r replica.Report) bool { return r.ID == id })
+		if i < 0 {
+			return cluster.Plan{}, problem.Refusal(session.Rejected, string(chat.NoSuchReport), problem.Details{})
+		}
+		e, name := s.HitEvent(page.Reports[i].Hit, replica.Pos{}), page.Reports[i].In
+		if remove {
+			p, err := removal(s, &e, name)
+			if err != nil {
+				problem.From(err).Hint = fmt.Sprintf("parley reports dismiss %d closes the report", id)
+			}
+			return p, err
+		}
+		return cluster.Plan{Do: func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+			reply, err := s.Decide(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq}, problem.Details{})
+			return settled(s, reply, "dismissed", name, e.Seq, "stays, and the reports on it are closed"), err
+		}}, nil
+	}
+}
+
+// actionJSON is a line of the record of actions.
+type actionJSON struct {
+	V        int    `json:"v"`
+	T        string `json:"t"`
+	Pos      uint64 `json:"pos"`
+	At       string `json:"at"`
+	By       string `json:"by,omitempty"`
+	Operator bool   `json:"operator,omitempty"` // in place of by
+	Kind     string `json:"kind"`
+	Text     string `json:"text"`
+}
+
+// usualActions is how many actions are listed unless more are asked for.
+const usualActions = 50
+
+func actionsCommand(a *app.App) *cobra.Command {
+	cmd := withLimit(usualActions, &cobra.Command{
+		Args: args(cobra.NoArgs),
+		Long: `Print what administrators and operators did, the newest first: when, who and what. The record never has
+the text of a message, and no erasure removes it.`,
+	}, func(cmd *cobra.Command, _ []string, limit int) error {
+		return runSingle(cmd.Context(), a, listActions(limit, a.Complete("parley actions --limit 0")))
+	})
+	cmd.Flags().Lookup("limit").Usage = "at most `N` actions (0: all)"
+	return cmd
+}
+
+func typedActions(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	limit, word := usualActions, strings.TrimSpace(c.Rest)
+	if word != "" {
+		var err error
+		if limit, err = strconv.Atoi(word); err != nil || limit < 0 {
+			return d.Invalid(c.Line, `\actions 100 shows the last 100, \actions 0 all`)
+		}
+	}
+	return d.Run(listActions(limit, `\actions 0`))
+}
+
+// listActions gives the last actions; limit 0 is all. all is the command for that.
+func listActions(limit int, all string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		var rows [][]string
+		for q := (replica.ListActions{}); ; {
+			q.Limit = max(limit-len(rows), 0)
+			reply, err := s.Query(ctx, q, problem.Details{})
+			page, err := listOf(reply.Actions, err)
+			if err != nil {
+				return r, err
+			}
+			for _, one := range page.Actions {
+				by := safe.Text(one.By)
+				if by == "" {
+					by = "an operator" // no account's name has a space
+				}
+				r.Add(actionJSON{1, "action", one.Index, render.TimeJSON(one.Date), one.By, one.By == "", one.Kind, one.Text}, "")
+				rows = append(rows, []string{time.UnixMilli(one.Date).Format("2006-01-02 15:04"), by, safe.Text(one.Text)})
+			}
+			if q.Before = page.Next; q.Before == 0 {
+				break
+			}
+			if len(rows) == limit {
+				r.Notes = []string{"there are older ones: " + all}
+				break
+			}
+		}
+		for i, line := range overview.Table(rows) {
+			r.Lines[i].Text = line
+		}
+		if len(rows) == 0 {
+			r.Notes = []string{"the record is empty"}
+		}
+		return r, nil
+	}
+}

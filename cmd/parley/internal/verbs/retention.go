@@ -1,0 +1,151 @@
+package verbs
+
+import (
+	"context"
+	"math"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// retentionJSON is the retention that is in force in a room, or without conv that of the cluster.
+type retentionJSON struct {
+	V       int    `json:"v"`
+	T       string `json:"t"`
+	Conv    string `json:"conv,omitempty"`
+	Seconds int64  `json:"retention_sec"` // 0: everything is kept
+	Pos     uint64 `json:"pos,omitempty"`
+}
+
+func retentionCommand(a *app.App) *cobra.Command {
+	var given cluster.Consent
+	cmd := &cobra.Command{
+		Args: args(cobra.MaximumNArgs(2)),
+		Long: `Print for how long messages and files are kept: in the cluster and in those of your rooms that differ, or in
+one room. The cluster's retention also holds for direct conversations and groups.
+
+Administrators set it: to a number of days, or to off, which keeps everything. A room can also have cluster,
+which follows the cluster's retention. If messages will go sooner than before, the command says how much
+goes now, and asks; a script needs --yes. Erasing cannot be undone.`,
+		Example:     "  parley retention\n  parley retention 90\n  parley retention '#legal' off\n  parley retention '#ops' 7 --yes",
+		Annotations: map[string]string{takesText: "ROOM"}, // so that -1 is refused as a retention, and not as a flag
+		RunE: func(cmd *cobra.Command, list []string) error {
+			planner, err := planRetention(list)
+			if err != nil {
+				return err
+			}
+			return runPlan(cmd.Context(), a, planner, given)
+		},
+	}
+	cmd.Flags().BoolVar(&given.Yes, "yes", false, "do not ask")
+	return cmd
+}
+
+// typedRetention never means the room of the prompt: a number alone is for the cluster, as in a shell.
+func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	words, given := cutConsent(c.Rest)
+	if len(words) > 2 {
+		return d.Invalid(c.Line, `it is \retention [#ROOM] [DAYS|off|cluster]`)
+	}
+	planner, err := planRetention(words)
+	if err != nil {
+		return d.Refuse(err)
+	}
+	return d.RunPlan(planner, given)
+}
+
+// planRetention reads [ROOM] [VALUE]. A room needs its # only if its name could be a value.
+func planRetention(words []string) (cluster.Planner, error) {
+	var room string
+	if len(words) > 0 && !isRetention(words[0]) {
+		room, words = format.NormalRoom(format.Room(words[0])), words[1:]
+		if err := checkRoomName(chat.ParseWhere(room).Name); err != nil {
+			return nil, err
+		}
+	}
+	if len(words) == 0 {
+		return func(context.Context, *cluster.Session) (cluster.Plan, error) {
+			return cluster.Plan{Do: showRetention(room)}, nil
+		}, nil
+	}
+	seconds, err := overview.ParseRetention(strings.Join(words, " "), room != "")
+	if err != nil {
+		return nil, &problem.Error{Exit: exit.Data, Code: string(chat.BadRetention), Text: err.Error(), Hint: "parley retention --help"}
+	}
+	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		p, object, err := preview(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds})
+		if err != nil {
+			return cluster.Plan{}, err
+		}
+		rules, err := erasureRules(ctx, s)
+		return cluster.Plan{Warning: warningLines(overview.RetentionWarning(p, seconds, rules.RetentionSec)), Object: object,
+			Question: "Set this retention?", Do: setRetention(p, seconds, rules.RetentionSec)}, err
+	}, nil
+}
+
+// isRetention reports whether a word is meant as one, be it wrong.
+func isRetention(word string) bool {
+	return word == "" || strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") || strings.Contains("-+.0123456789", word[:1])
+}
+
+// erasureRules asks for the settings of the cluster that everybody may know.
+func erasureRules(ctx context.Context, s *cluster.Session) (replica.ErasedList, error) {
+	reply, err := s.Query(ctx, replica.ListErased{After: math.MaxInt64}, problem.Details{})
+	rules, err := listOf(reply.Erased, err)
+	if err != nil {
+		return replica.ErasedList{}, err
+	}
+	return *rules, nil
+}
+
+func showRetention(room string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		add := func(name string, seconds int64) {
+			own := seconds
+			if own == 0 {
+				own = chat.KeepForever
+			}
+			r.Add(retentionJSON{V: 1, T: "retention", Conv: name, Seconds: seconds}, safe.Text(overview.RetentionIs(name, own)))
+		}
+		if room != "" {
+			c, err := s.Summary(ctx, room)
+			add(c.FullName(), c.RetentionSec)
+			return r, err
+		}
+		rules, err := erasureRules(ctx, s)
+		if err != nil {
+			return r, err
+		}
+		add("", rules.RetentionSec)
+		list, err := s.Conversations(ctx)
+		for _, c := range list {
+			if chat.IsRoom(c.Name) && c.RetentionSec != rules.RetentionSec {
+				add(c.FullName(), c.RetentionSec)
+			}
+		}
+		return r, err
+	}
+}
+
+func setRetention(p chat.Preview, seconds, clusterSec int64) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := s.Decide(ctx, chat.SetRetention{Cluster: p.Room == 0, Room: p.Room, Seconds: seconds}, problem.Details{Room: p.Name})
+		out := retentionJSON{V: 1, T: "retention", Conv: p.Name, Seconds: max(seconds, 0), Pos: uint64(reply.Pos.Index)}
+		text := safe.Text(overview.RetentionIs(p.Name, seconds))
+		if p.Room != 0 && seconds == 0 {
+			out.Seconds, text = clusterSec, text+", which is "+overview.Retention(clusterSec)
+		}
+		return cluster.Decided(reply, out, "From now on "+text+"."), err
+	}
+}
