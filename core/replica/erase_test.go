@@ -176,6 +176,7 @@ func TestDeletedRoomLeavesNoRows(t *testing.T) {
 		t.Errorf("the preview has %d messages, the result %d, want 302", p.Messages, r.Discarded)
 	}
 	a.want(a.ask(ada, replica.History{With: ops.Name}), session.Rejected, "E_NO_SUCH_ROOM")
+	a.wantBodies(a.ask(ada, replica.History{Conversation: p.Room, WithoutReplies: true}).Thread.Messages, "") // as a catch-up that comes too late
 	if hits := a.ask(bob, replica.ListMessages{Kind: replica.Mentions}).Found.Hits; len(hits) > 0 {
 		t.Errorf("bob's mentions still have %d messages", len(hits))
 	}
