@@ -173,7 +173,7 @@ func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 
 // refuseUnsent checks that the message of the evidence had its text when the leader read it, and has not lost it since.
 func (s *State) refuseUnsent(ev Evidence) Code {
-	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.isErased(ev.Message.Author) {
+	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.IsErased(ev.Message.Author) {
 		return Unsent
 	}
 	return OK
@@ -293,6 +293,9 @@ func (m *mender) revisions(rows []row.Row) {
 		rev, err := RevisionOf(r)
 		if err != nil || m.s.threadOf(rev.Conversation) == nil || m.isSwept(rev.Conversation, rev.Seq) {
 			continue
+		}
+		if msg := m.messages[rev.Message]; msg != nil && msg.Body == lostBody && rev.Body != "" && m.mayHoldErasedAuthors() {
+			continue // nothing says who wrote it, so it may be an erased account
 		}
 		m.s.threadOf(rev.Conversation).edited = true
 		m.cold = append(m.cold, r)

@@ -307,6 +307,12 @@ func (m *mender) erasure(rows []row.Row) {
 	}
 }
 
+// mayHoldErasedAuthors says that the rows of an erased account may not all be blanked yet.
+func (m *mender) mayHoldErasedAuthors() bool {
+	rows := m.by[erasureTable]
+	return len(m.by[erasedAccountTable]) > 0 && (len(rows) == 0 || rows[0].Values[2].Int != 0)
+}
+
 func (s *State) anyEdited() bool {
 	return slices.ContainsFunc(s.conversations, func(c *conversation) bool { return c.edited }) ||
 		slices.ContainsFunc(s.rooms.all, func(r *room) bool { return r.thread.edited })

@@ -69,8 +69,6 @@ func (s *State) erasedAt(uid UID) uint64 {
 	return 0
 }
 
-func (s *State) isErased(uid UID) bool { return s.erasedAt(uid) != 0 }
-
 func (s *State) eraseAccount(at Stamp, a *account, out *Outcome) {
 	s.erasure.accounts = insert(s.erasure.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
 	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
@@ -89,7 +87,7 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 	}
 	var list []Revision
 	for _, r := range messages {
-		if msg, err := MessageOf(r); err == nil && s.isErased(msg.Author) {
+		if msg, err := MessageOf(r); err == nil && s.IsErased(msg.Author) {
 			list = append(list, Revision{Index: s.erasedAt(msg.Author), Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, AuthorErased: true})
 		}
 	}
@@ -98,13 +96,16 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 	return slices.CompactFunc(list, func(a, b Revision) bool { return a.Message == b.Message })
 }
 
+// IsErased says whether the messages of an account are erased.
+func (s *State) IsErased(uid UID) bool { return s.erasedAt(uid) != 0 }
+
 // withoutErased gives reactions without those of erased accounts. It does not change its argument.
 func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 	if len(s.erasure.accounts) == 0 {
 		return reactions
 	}
 	for _, r := range reactions {
-		if r.by = slices.DeleteFunc(slices.Clone(r.by), s.isErased); len(r.by) > 0 {
+		if r.by = slices.DeleteFunc(slices.Clone(r.by), s.IsErased); len(r.by) > 0 {
 			left = append(left, r)
 		}
 	}
@@ -113,7 +114,7 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 
 // pruned is the activity of a message as the sweep leaves it. Commands begin with that, so it makes no difference how far the sweep is.
 func (s *State) pruned(a activity, author UID) activity {
-	if a.reactions = s.withoutErased(a.reactions); s.isErased(author) {
+	if a.reactions = s.withoutErased(a.reactions); s.IsErased(author) {
 		a.reactions, a.pinnedBy = nil, 0
 	}
 	return a

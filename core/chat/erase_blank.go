@@ -73,7 +73,7 @@ func (s *State) mayNeedBlanking(c *conversation) bool {
 	if c.members[0] == nil { // nobody knows who has been in a room
 		return c.edited || len(s.erasure.accounts) > 0
 	}
-	return c.edited || s.isErased(c.members[0].uid) || s.isErased(c.members[1].uid)
+	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)
 }
 
 // BlankErased is the leader's: one step of a walk. It carries rows as the leader has read them, because Apply reads none.
@@ -144,7 +144,7 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 	}
 	switch {
 	case !b.Text:
-	case s.isErased(msg.Author):
+	case s.IsErased(msg.Author):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		if c.edited {
@@ -172,7 +172,7 @@ func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankEras
 			c.Done = Cursor{p.Conversation, msg.Seq - 1}
 			break
 		}
-		b := Blanked{Text: msg.Body != "" && (s.isErased(msg.Author) || edited[msg.Seq] && msg.Body != ReplacedBody)}
+		b := Blanked{Text: msg.Body != "" && (s.IsErased(msg.Author) || edited[msg.Seq] && msg.Body != ReplacedBody)}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
 			if left := s.pruned(activities[0].activity, msg.Author); string(left.appendTo(nil)) != activities[0].Bytes {
 				b.Activity = activities[0].Bytes

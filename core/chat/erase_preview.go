@@ -31,8 +31,8 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 // PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the last account that has or had it, so a
 // script that runs twice meets nobody else. With deleted it means the last deleted one that is not erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
-	bearers := slices.DeleteFunc(s.bearers(name), func(a *account) bool { return deleted && (a.ended == 0 || s.isErased(a.uid)) })
-	if len(bearers) == 0 || s.isErased(bearers[len(bearers)-1].uid) {
+	bearers := slices.DeleteFunc(s.bearers(name), func(a *account) bool { return deleted && (a.ended == 0 || s.IsErased(a.uid)) })
+	if len(bearers) == 0 || s.IsErased(bearers[len(bearers)-1].uid) {
 		return Preview{}, NoSuchUser
 	}
 	a := bearers[len(bearers)-1]
@@ -90,5 +90,5 @@ func (s *State) CountExpiries(p *Preview, list []Expiry) {
 
 // isErasedFile says that the row of a file only waits for the sweep.
 func (s *State) isErasedFile(f *file) bool {
-	return f.use == inMessage && (f.seq <= s.ErasedThrough(f.conversation) || s.isErased(f.owner))
+	return f.use == inMessage && (f.seq <= s.ErasedThrough(f.conversation) || s.IsErased(f.owner))
 }

@@ -154,6 +154,9 @@ func (s *State) firstFollowers(x execution, root *subject) []UID {
 		return []UID{root.thread.members[0].uid, root.thread.members[1].uid}
 	}
 	list := []UID{root.message.Author}
+	if s.IsErased(root.message.Author) { // its row may still have the text
+		return list
+	}
 	for _, m := range s.named(x.at, root.room, nil, x.evidence.Named) {
 		if !s.Blocks(m.account.uid, root.message.Author) {
 			list = append(list, m.account.uid)

@@ -197,14 +197,14 @@ func (m *Machine) lookedUp(w *waiting, rows []row.Row) {
 	l := w.lookup
 	if l.seq <= m.chat.ErasedThrough(l.conversation) { // its rows may be gone, and Apply will not ask for it
 		w.lookup = lookup{}
-	} else if err := w.takeRows(rows, m.chat.Level()); err != nil {
+	} else if err := w.takeRows(rows, m.chat); err != nil {
 		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
 	}
 }
 
 var errRowMissing = errors.New("its row is missing")
 
-func (w *waiting) takeRows(rows []row.Row, level uint8) error {
+func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 	l := &w.lookup
 	if l.fetch = 0; l.index == 0 {
 		places, err := chat.PlacesOf(rows, l.conversation, l.seq, l.seq)
@@ -222,14 +222,14 @@ func (w *waiting) takeRows(rows []row.Row, level uint8) error {
 		msg := *l.replaced
 		revisions, err := chat.RevisionsOf(rows)
 		msg.Body = append(revisions, chat.Revision{})[0].Body
-		w.takeMessage(msg, level)
+		w.takeMessage(msg, s)
 		return err
 	}
 	msg, err := messageIn(rows, l.conversation, l.seq)
 	if w.isReply() && msg.Body == chat.ReplacedBody {
 		l.replaced = &msg
 	} else {
-		w.takeMessage(msg, level)
+		w.takeMessage(msg, s)
 	}
 	return err
 }
@@ -239,11 +239,11 @@ func (w *waiting) isReply() bool {
 	return ok && send.Placement != chat.InConversation
 }
 
-func (w *waiting) takeMessage(msg chat.Message, level uint8) {
-	if w.isReply() {
+func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {
+	if w.isReply() && !s.IsErased(msg.Author) {
 		w.evidence.Named = chat.NamedIn(msg.Body)
 	}
-	w.evidence.Unsent, msg.Body = level >= chat.Teams && msg.Unsent(), ""
+	w.evidence.Unsent, msg.Body = s.Level() >= chat.Teams && msg.Unsent(), ""
 	if w.evidence.Message = &msg; !w.lookup.activity {
 		w.lookup = lookup{}
 	}
