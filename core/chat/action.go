@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// Action is a line in the record of what administrators and operators did. It never has what a message said, and no erasure removes it.
+// Action is a line in the record of what administrators and operators did. It never has what somebody wrote in a message, and no erasure removes it.
 type Action struct {
 	Index uint64 `json:"position"`
 	Date  int64  `json:"date_ms"`

@@ -199,7 +199,7 @@ func (s *State) tellEdit(v view, msg *Message, out *Outcome) {
 	if v.viewer.ended == 0 && s.feedOpen(v.viewer) {
 		s.tell(v.viewer, e, out)
 	}
-	if p := v.thread.partner(v.viewer); p != v.viewer && p.ended == 0 && !p.blocks(v.viewer) && s.feedOpen(p) {
+	if p := v.thread.partner(v.viewer); p != v.viewer && p.ended == 0 && s.feedOpen(p) && (!p.blocks(v.viewer) || msg.RemovedBy != "") {
 		s.tell(p, e, out)
 	}
 }

@@ -118,8 +118,8 @@ func (s *State) ErasedThrough(id ConversationID) uint64 {
 	return 0
 }
 
-// LacksMessages says whether the rows of some messages may be missing by right.
-func (s *State) LacksMessages() bool { return len(s.erasure.conversations) > 0 }
+// ErasedCount is how many conversations have lost their first messages.
+func (s *State) ErasedCount() int { return len(s.erasure.conversations) }
 
 // ErasedEvent stands in a feed in place of an event whose message is erased with all before it. From and To are the number of that
 // message. A server makes it when it reads the feed, and never stores it.
@@ -150,7 +150,10 @@ func (e *Erasures) add(id ConversationID, p erasedPart) {
 func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
 	a := s.byUID(uid)
 	for _, c := range s.erasure.conversations {
-		if _, code := s.view(a, Where{ID: c.id}); c.erased.changed > after && (code == OK || c.erased.deleted) {
+		if c.erased.changed <= after {
+			continue
+		}
+		if _, code := s.view(a, Where{ID: c.id}); code == OK || c.erased.deleted {
 			list.add(c.id, *c.erased)
 		}
 	}
@@ -301,7 +304,7 @@ func (s *State) loadErasure(v []row.Value) error {
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)
-	needed := len(s.erasure.accounts) > 0 || s.LacksMessages() || s.level >= Teams && s.anyEdited()
+	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || s.level >= Teams && s.anyEdited()
 	if needed && (m.remade || s.erasure.last == 0) {
 		s.beginWalk(Stamp{Index: max(m.left.Applied, 1)})
 	}

@@ -34,6 +34,11 @@ func (s *State) NextPiece(walked Piece, n uint64) Piece {
 	return s.nextWalked(walked, n)
 }
 
+// Outdated says that rows of a piece may be gone: an earlier step was still under way when it was made.
+func (s *State) Outdated(p Piece) bool {
+	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
+}
+
 // SweepRanges asks for what a step needs beside the messages of its piece.
 func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	c := s.threadOf(p.Conversation)
@@ -46,12 +51,13 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	if p.Walk == 0 {
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
-			row.Range{Table: referenceTable, Eq: int64(c.id), To: maxKey, Limit: stepRows})
+			row.Range{Table: referenceTable, Eq: int64(c.id), To: maxKey, Limit: p.references()})
 	}
 	return ranges
 }
 
 // DeleteErased is the leader's: it deletes the rows of the erased messages From…To, which must be the first that still have theirs.
+// With To = From-1 it deletes only rows that refer to erased messages.
 type DeleteErased struct {
 	Conversation ConversationID
 	From, To     uint64
@@ -93,7 +99,7 @@ func (DeleteErased) decode(r *reader) Command {
 
 func (c DeleteErased) apply(s *State, x execution) {
 	t := s.threadOf(c.Conversation)
-	if t == nil || c.From != t.erasedPart().swept+1 || c.To < c.From || c.To > t.erasedPart().through {
+	if t == nil || c.From != t.erasedPart().swept+1 || c.To < c.From-1 || c.To > t.erasedPart().through {
 		return
 	}
 	for _, k := range c.Rows {
@@ -121,27 +127,56 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 }
 
 // Deletion makes the step for a piece out of its messages and the rows of its SweepRanges. The step may end before the piece does.
+// References go first, in steps of their own if need be, because one message can have any number of them.
 func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
-	d := doomed{messages: messages}
+	c, d, references := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}, doomed{messages: messages}, 0
+	var err error
+	for _, r := range rows {
+		if r.Table != referenceTable {
+			err = cmp.Or(err, d.addOthers(r))
+		} else if references++; len(c.Rows) < stepRows && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
+			err = cmp.Or(err, c.addReferred(r))
+		}
+	}
+	if err != nil || references == p.references() && len(c.Rows) > 0 {
+		return c, err
+	}
 	for i := range messages {
 		msg := &messages[i]
 		if d.add(msg.Index, messageTable, rowKey{msg.id()}); msg.Placement != InConversation {
 			d.addRow(msg.Index, replyRow(msg, 0))
 		}
 	}
-	for _, r := range rows {
-		if err := d.addOthers(r); err != nil {
-			return DeleteErased{}, err
-		}
-	}
 	slices.SortStableFunc(d.rows, func(a, b doomedRow) int { return cmp.Compare(a.message, b.message) })
-	c, rest := DeleteErased{Conversation: p.Conversation, From: p.From}, d.rows
-	for i := 0; i < len(messages) && len(c.Rows) < stepRows; i++ {
+	for i, rest := 0, d.rows; i < len(messages) && len(c.Rows) < stepRows; i++ {
 		for c.To = messages[i].Seq; len(rest) > 0 && rest[0].message <= messages[i].Index; rest = rest[1:] {
 			c.Rows = append(c.Rows, rest[0].RowKey)
 		}
 	}
 	return c, nil
+}
+
+// references is how many of them are read with a piece.
+func (p Piece) references() int { return int(max(p.To+1-p.From, threadBlock)) }
+
+func sweptKey(t *row.Table, key rowKey) RowKey {
+	return RowKey{uint8(slices.Index(sweptTables, t)), key}
+}
+
+// addReferred adds a reference, and the rows that it leads to.
+func (c *DeleteErased) addReferred(r row.Row) error {
+	entry, message := uint64(r.Values[1].Int), uint64(r.Values[2].Int)
+	if c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r))); entry != message {
+		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{entry}))
+	}
+	accounts := reader{rest: []byte(r.Values[3].Str)}
+	for len(accounts.rest) > 0 {
+		c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{accounts.number(), message}))
+	}
+	if err := accounts.end(); err != nil {
+		return fmt.Errorf("the accounts that entry %d has mentioned: %w", entry, err)
+	}
+	return nil
 }
 
 // doomed gathers the rows that go with some consecutive messages.
@@ -156,7 +191,7 @@ type doomedRow struct {
 }
 
 func (d *doomed) add(message uint64, t *row.Table, key rowKey) {
-	d.rows = append(d.rows, doomedRow{message, RowKey{uint8(slices.Index(sweptTables, t)), key}})
+	d.rows = append(d.rows, doomedRow{message, sweptKey(t, key)})
 }
 
 func (d *doomed) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
@@ -183,26 +218,6 @@ func (d *doomed) addOthers(r row.Row) error {
 		if last := max(uint64(r.Values[2].Int), first) - first; last < uint64(len(d.messages)) {
 			d.addRow(d.messages[last].Index, r)
 		}
-	case referenceTable:
-		return d.addReferred(r)
-	}
-	return nil
-}
-
-func (d *doomed) addReferred(r row.Row) error {
-	entry, message := uint64(r.Values[1].Int), uint64(r.Values[2].Int)
-	if message > d.messages[len(d.messages)-1].Index {
-		return nil
-	}
-	if d.addRow(message, r); entry != message {
-		d.add(message, editLogTable, rowKey{entry})
-	}
-	accounts := reader{rest: []byte(r.Values[3].Str)}
-	for len(accounts.rest) > 0 {
-		d.add(message, mentionTable, rowKey{accounts.number(), message})
-	}
-	if err := accounts.end(); err != nil {
-		return fmt.Errorf("the accounts that entry %d has mentioned: %w", entry, err)
 	}
 	return nil
 }

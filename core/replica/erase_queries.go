@@ -23,6 +23,7 @@ func (ListErased) level() uint8                         { return chat.FirstLevel
 func (ListErased) price(*Machine) (messages, bytes int) { return 0, longestListing }
 
 func (q ListErased) answer(m *Machine, a asking) {
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName) // it looks at all of them
 	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(), m.chat.Settings().UnsendAlways}})
 }
 

@@ -105,11 +105,13 @@ func (m *Machine) readPiece(out *Output) {
 	m.fetchOwn(&w.read, append(ranges, m.chat.SweepRanges(w.piece)...), out)
 }
 
-// pieceFetched goes on with the places of a piece, or with its rows. Only this sweeper deletes rows, so none may be missing.
+// pieceFetched goes on with the places of a piece, or with its rows.
 func (m *Machine) pieceFetched(ranges []row.Range, answer Rows, out *Output) {
 	w, p := &m.sweeper, m.sweeper.piece
 	var err error
-	if w.unplaced() < p.From {
+	if m.chat.Outdated(p) {
+		w.rest(m.now)
+	} else if w.unplaced() < p.From {
 		err = m.stepFor(ranges, answer, out)
 	} else if stored, bad := chat.PlacesOf(m.overlay.merge(ranges[0], answer.Index, answer.Sets[0]), p.Conversation, p.From, w.unplaced()); bad != nil {
 		err = bad
@@ -135,7 +137,7 @@ func (m *Machine) stepFor(ranges []row.Range, answer Rows, out *Output) (err err
 		}
 		bytes += perMessage + len(messages[i].Body)
 	}
-	w.size = uint64(min(max(pieceBytes*len(messages)/bytes, rangesAtLeast), largestPiece))
+	w.size = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.size, firstPiece), largestPiece), rangesAtLeast)
 	var others []row.Row
 	for i := len(messages); i < len(ranges); i++ {
 		others = append(others, m.overlay.merge(ranges[i], answer.Index, answer.Sets[i])...)
@@ -144,6 +146,9 @@ func (m *Machine) stepFor(ranges []row.Range, answer Rows, out *Output) (err err
 		return m.blankingFor(messages, others, out)
 	}
 	step, err := chat.Deletion(p, messages, others)
+	if step.To < p.To { // the rest was read for nothing
+		w.size = max(uint64(len(messages))/2, rangesAtLeast)
+	}
 	if err == nil {
 		m.takeStep(step, out)
 	}

@@ -193,6 +193,27 @@ func TestDeletedRoomLeavesNoRows(t *testing.T) {
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops})
 }
 
+// One message can have more references than a step reads or deletes. They all go, in steps of bounded size.
+func TestSweepOfAMessageWithManyEdits(t *testing.T) {
+	a, ada, _, cat := withAdmin(t)
+	sent := a.apply(ada, toOps("x"))
+	for i := range 600 {
+		a.apply(ada, chat.Edit{In: ops, Seq: sent.Seq, Body: []string{"@channel", "x"}[i%2]})
+	}
+	a.apply(cat, chat.DeleteRoom{Room: sent.Conversation, Name: ops.Name})
+	a.wantRows(noMessageRows)
+}
+
+// Who has reported a message and blocked its author still hears that it is removed.
+func TestRemovalPassesABlock(t *testing.T) {
+	a, ada, bob, cat := withAdmin(t)
+	direct := chat.Where{ID: a.apply(ada, chat.Send{To: "bob", Body: "threat"}).Conversation}
+	a.apply(bob, chat.ReportMessage{In: direct, Seq: 1}, chat.Block{Name: "ada"})
+	a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok, Level: chat.Teams})
+	a.apply(cat, chat.RemoveMessage{In: direct, Seq: 1})
+	a.wantBodies(a.pushedMessages(), "threat|")
+}
+
 // Retention erases exactly what is too old, as its preview says, and spares a room that keeps everything.
 func TestRetentionErasesWhatIsTooOld(t *testing.T) {
 	a, ada, bob, cat := withAdmin(t)

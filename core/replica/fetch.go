@@ -196,7 +196,7 @@ func (m *Machine) fetched(now time.Duration, in Fetched, out *Output) {
 
 // wasErased says that a History has lost some of its messages since it began. Their rows may be gone, so it begins anew.
 func (m *Machine) wasErased(f *fetch) bool {
-	return f.reply != nil && f.reply.Thread != nil && m.chat.ErasedThrough(f.reply.Thread.Conversation) >= max(f.reply.Thread.First, 1)
+	return f.reply != nil && f.reply.Thread != nil && f.reply.Thread.Last > 0 && m.chat.ErasedThrough(f.reply.Thread.Conversation) >= max(f.reply.Thread.First, 1)
 }
 
 // found goes on with the rows that were asked for.

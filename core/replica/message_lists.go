@@ -111,7 +111,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		m.await(f.call) // and is refused as any read
 		return
 	}
-	if len(rows) != len(f.places) && !m.chat.LacksMessages() { // a list does not say in which conversation a missing one was
+	if len(rows) != len(f.places) && !m.mayLack(f.call.Query.(ListMessages), uid) {
 		m.stop("read a list of messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
@@ -131,6 +131,14 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	})
 	r.Found = &found
 	m.reply(f.call, r, out)
+}
+
+// mayLack says whether the sweep may have deleted a message of a list. An account's own lists do not say in which conversation it was.
+func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
+	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
+		return in.Erased > 0
+	}
+	return m.chat.ErasedCount() > 0
 }
 
 // lists says whether a message that stands in a list is shown there.

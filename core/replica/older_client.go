@@ -103,7 +103,7 @@ func (m *Machine) inWords(p *Push) string {
 		return "a message of " + author + " was erased"
 	case msg.Unsent():
 		return author + " took back a message"
-	case p.Event.Kind == chat.EditEvent && msg.Edited == 0: // see shown
+	case p.Event.Kind == chat.EditEvent && (msg.Edited == 0 || msg.Body == chat.ReplacedBody): // see shown
 		return author + " edited a message"
 	case p.Event.Kind == chat.EditEvent:
 		return author + " edited a message: " + msg.Body
