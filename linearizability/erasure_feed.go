@@ -89,3 +89,44 @@ func (w *follower) passErased(f *feed, e *push) {
 		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq)}
 	}
 }
+
+// mayBeLeftOut says that a direct message may have expired, and may thus be missing from the feed of a client below feature level 7.
+// Such a client gets words in place of an erased message, and a catch-up without the erased ones.
+func (w *follower) mayBeLeftOut(o *operation) bool {
+	mayBeOlder := w.upgraded || len(w.deferred) > 0 && w.deviceUID[o.device] == w.uid
+	return mayBeOlder && w.anyErasure(forever, func(set *operation) bool { return set.adminKind() == AdminRetention && set.seconds != 0 })
+}
+
+// seenErased is what one stream has shown to be erased. It has one server, whose state only moves on.
+type seenErased struct {
+	texts   map[streamPlace]bool   // messages without text
+	through map[streamPlace]uint64 // by conversation, with a seq of 0
+	authors map[uint64]bool
+}
+
+// A streamPlace names a message by the id of its conversation, or by the number of a direct one's members.
+type streamPlace struct {
+	roomPlace
+	conv uint32
+}
+
+// staysErased demands that a stream shows no text after it has shown that the text is erased.
+func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
+	if e.From == 0 && !e.isErased() {
+		return
+	}
+	at := streamPlace{roomPlace{e.Room, e.Seq}, e.conv}
+	if first := w.rooms.began[e.Room]; first != nil && first.op == opSend {
+		at.room, at.conv = 0, first.ans.conv
+	}
+	in := streamPlace{roomPlace{room: at.room}, at.conv}
+	switch {
+	case e.isErased():
+		seen.through[in] = max(seen.through[in], e.Seq)
+	case e.Edited && e.body == 0:
+		seen.texts[at] = true
+		seen.authors[e.From] = seen.authors[e.From] || len(w.commands.edits[e.Seq]) == 0
+	case seen.texts[at] || seen.authors[e.From] || e.Seq <= seen.through[in]:
+		w.wrong(RuleFeedErased, f, e, nil, "event %d shows %s as message %d, after this feed has shown that it is erased", e.N, quoted(f.body(e)), e.Seq)
+	}
+}

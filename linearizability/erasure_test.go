@@ -79,6 +79,7 @@ func TestRetentionAnswers(t *testing.T) {
 		{bobReports + "operator admin retention - seconds=9 = @22; d3 room dismiss 13#1 ! E_NO_SUCH_REPORT @23;" + read, onlyM2, both},
 		{inOps + readOps + opsGone + " @21;" + readOps, opsGone, opsKept},
 		{inOps + "d2 room summary #ops", "= 13#3 first=4 last=3", "= 13#2 first=4 last=3 unread=1"},
+		{publicRoom + cluster + "d2 room summary #ops", "= 13#0 first=3 last=2", "= 13#2 first=3 last=2"},
 		{inOps + "d1 send bob m1 = 11,12#1 @21;" + read, "= 1:11:m1 last 1", "= last 1 first=2"},
 		{bothInRoom + "operator admin keep-forever - room=13 = @19;" + cluster + readOps, opsKept, opsGone},
 		{bothInRoom + readOps, opsKept, "= room=13 3:11:m2 first=2 last=3"},
@@ -125,6 +126,8 @@ func TestErasureFeeds(t *testing.T) {
 		gotM2    = joined + "push 1 2 @16 room-message 13#3 11:m2;"
 		retained = "operator admin retention - seconds=9 = @30;"
 		saidM3   = "d1 room send #ops body=m3 = 13#4 @17;"
+		editedM2 = "d1 room edit 13#3 body=x = 13#3 @17;"
+		gotEdit  = "push 1 3 @17 room-edit 13#3 11:x*"
 		toAll    = "d1 room send #general body=m1 = 2#1 @13; d1 room send #general body=m2 = 2#2 @14;"
 	)
 	judgeFeeds(t, [][2]string{
@@ -137,6 +140,7 @@ func TestErasureFeeds(t *testing.T) {
 		{annToBob + "d1 room edit to=bob seq=1 body=x = 13#1 @15;" + retained + "push 1 1 @13 erased 11,12#1; push 1 2 @14 11,12#2 11:m2; push 1 3 @15 erased 11,12#1; phase drained", ""},
 		{toAll + retained + "push 1 1 @13 room-erased 2#1; push 1 2 @14 room-message 2#2 11:m2; phase drained", ""},
 		{bothInRoom + bobRemoved + "d1 room edit 13#3 body=x = 13#3 @18;" + joined + "push 1 2 @16 room-message 13#3 11:REPLACED*", ""},
+		{annToBob + retained + "push 1 1 @13 upgrade; push 1 2 @14 11,12#2 11:m2; phase drained", ""},
 
 		{bothInRoom + joined + "push 1 2 @16 room-message 13#3 11:REPLACED*", RuleFeedAgreement},
 		{annToBob + "push 1 1 @13 11,12#1 11:*;" + annErased, RuleFeedAgreement},
@@ -147,6 +151,10 @@ func TestErasureFeeds(t *testing.T) {
 		{annToBob + "push 1 1 @13 erased 11,12#1;" + retained, RuleFeedErased},
 		{annToBob + "d1 room create #b = 15#1 @15; operator admin room-retention - room=15 seconds=9 = @16; push 1 1 @13 erased 11,12#1", RuleFeedErased},
 		{bothInRoom + joined + "push 1 2 @16 room-erased 13#3", RuleFeedErased},
+		{annToBob + annErased + "push 1 1 @13 11,12#1 11:*; push 1 2 @14 11,12#2 11:m2", RuleFeedErased},
+		{bothInRoom + editedM2 + "d1 room unsend 13#3 = 13#3 @18;" + joined + "push 1 2 @16 room-message 13#3 11:*;" + gotEdit, RuleFeedErased},
+		{bothInRoom + editedM2 + retained + joined + "push 1 2 @16 room-erased 13#3;" + gotEdit, RuleFeedErased},
+		{annToBob + "push 1 1 @13 upgrade; push 1 2 @14 11,12#2 11:m2", RuleFeedGap},
 		{annToBob + retained + "push 1 1 @14 erased 11,12#2", RuleFeedGap},
 		{bothInRoom + saidM3 + retained + joined + "push 1 2 @17 room-erased 13#4", RuleFeedGap},
 		{bothInRoom + saidM3 + retained + joined + "push 1 2 @16 room-erased 13#3; phase drained", RuleFeedComplete},

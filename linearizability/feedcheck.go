@@ -36,6 +36,7 @@ type feedAccount struct {
 	streams  []*feed
 	events   firstEvents
 	deferred []catchUp
+	upgraded bool // a stream has words in place of an event; known only if messages expire
 }
 
 // A placeNo is a place by the number of its conversation.
@@ -153,13 +154,14 @@ type firstEvent struct {
 func (c *feedCheck) agreeing(a *feedAccount) {
 	a.events.asked = askedTwice(a.streams)
 	for _, f := range a.streams {
-		if !f.catchUps && len(a.events.asked) == 0 {
+		if !f.catchUps && len(a.events.asked) == 0 && !c.rooms.expires {
 			continue
 		}
 		for e := range f.pushes() {
 			if e.Kind != PushSkipped && e.Kind != PushUpgrade && a.events.isAsked(e.N) {
 				c.same(f, &a.events, e)
 			}
+			a.upgraded = a.upgraded || e.Kind == PushUpgrade
 			if e.variant == pushCatchUp {
 				a.deferred = append(a.deferred, catchUp{f.conv(e), e.Seq, e.ToSeq})
 			}
@@ -204,6 +206,9 @@ func (c *feedCheck) same(f *feed, events *firstEvents, e *push) {
 	shown := *e
 	if len(c.commands.edits[e.Seq]) > 0 || c.mayBeErased(e.From, forever) { // the text may have changed between two pushes
 		shown.body = 0
+	}
+	if e.variant == pushCatchUp && c.rooms.expires { // see mayBeLeftOut
+		shown.Seq = 0
 	}
 	now := firstEvent{hash: shown.hash(), pos: e.Pos, sub: f.sub, erased: e.isErased()}
 	if e.From != 0 || now.erased {

@@ -110,6 +110,7 @@ func (f *feed) shown(t uint64, r *record) uint64 {
 // stream goes through one stream; what another has shown before it is no news about the account.
 func (w *follower) stream(f *feed) {
 	number := f.after
+	erased := seenErased{map[streamPlace]bool{}, map[streamPlace]uint64{}, map[uint64]bool{}}
 	for e := range f.pushes() {
 		m := w.logged(e)
 		pos := truePos(m, e)
@@ -118,6 +119,9 @@ func (w *follower) stream(f *feed) {
 		w.early(f, e, m)
 		if e.variant == pushRoom || e.variant == pushErased || e.Edited {
 			w.caused(f, e)
+		}
+		if w.rooms.edited {
+			w.staysErased(f, e, &erased)
 		}
 		if w.l != nil {
 			w.pastEnd(f, e, pos)
@@ -340,7 +344,7 @@ func (w *follower) missing(to, t uint64) *message {
 // itself waits while its queue is full, and if no stream of it was open when all had come to rest,
 // nobody saw whether the catch-up came. What is said by somebody who is blocked never comes.
 func (w *follower) mayYetCome(o *operation) bool {
-	if must, _ := w.hears(w.uid, o); !must {
+	if must, _ := w.hears(w.uid, o); !must || w.mayBeLeftOut(o) {
 		return true
 	}
 	return w.rest == nil && w.deviceUID[o.device] == w.uid

@@ -311,7 +311,7 @@ func (x *roomStep) fits() bool {
 		return slices.Equal(ans.Names, x.names())
 	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
-	case showsMark && (x.me.vague || x.room.mayBeExpired(x.s, 1, st.latest())): // expiry moves marks, and nobody knows when
+	case showsMark && (x.me.vague || x.isMember && x.room.mayBeExpired(x.s, 1, st.latest())): // expiry moves marks, and nobody knows when
 		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
 	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
 		// What was said before the cluster had read marks counts as read, and no history says when that was.
