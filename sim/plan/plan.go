@@ -87,6 +87,8 @@ type Knobs struct {
 	CutWithRows bool `json:"cut_with_rows,omitempty"` // as in production; without, the log is cut at more moments
 	KeepAway    Span `json:"keep_away,omitempty"`     // how long the log is kept for a silent peer
 	StaleFor    Span `json:"stale_for,omitempty"`     // stale reads end so long after the last contact with a majority; 0: never
+
+	PurgeAfter Span `json:"purge_after,omitempty"` // how long the log keeps an erased text; 0: as in production, and nobody waits for that
 }
 
 // Op is one thing that a client does when it has done the one before.
@@ -171,6 +173,9 @@ func (p *Plan) Settings() chat.Settings {
 	}
 	return set
 }
+
+// HasErasure says that purges come soon, so that a world can wait for them.
+func (p *Plan) HasErasure() bool { return p.Knobs.PurgeAfter > 0 }
 
 // Items counts what a plan is made of: faults, exiles, operations, deviations.
 func (p *Plan) Items() int {

@@ -108,6 +108,8 @@ func (k *Knobs) check() error {
 		return fmt.Errorf("knobs: max_devices is %d, want 0 to 64", k.MaxDevices)
 	case max(k.Hashing, k.Outbox) > Span(100*time.Millisecond):
 		return errors.New("knobs: hashing and outbox take at most 100ms")
+	case k.PurgeAfter != 0 && (k.PurgeAfter < Span(100*time.Millisecond) || k.PurgeAfter > Span(5*time.Second)):
+		return fmt.Errorf("knobs: purge_after is %v, want 100ms to 5s", k.PurgeAfter)
 	case k.SaveMin > k.SaveMax:
 		return fmt.Errorf("knobs: a save takes %v to %v", k.SaveMin, k.SaveMax)
 	case k.DriftPpm < 0 || k.DriftPpm > 100_000:

@@ -30,8 +30,9 @@ type Account struct {
 	blocks    []*block
 	password  uint64 // the entry that set it
 	epoch     uint64
-	deletedOn int64 // the date of its end
-	recreated int64 // the date on which the last account of this name before it was deleted
+	erased    uint64 // the entry that erased its messages
+	deletedOn int64  // the date of its end
+	recreated int64  // the date on which the last account of this name before it was deleted
 
 	feed
 	directs []*Conversation // by id

@@ -109,13 +109,18 @@ func (m *Model) subject(e *Entry, by *Account, in chat.Where, seq uint64) (*subj
 	if !m.hasRead(e.Evidence.Message, member, msg) {
 		return nil, chat.Retry
 	}
-	if e.Evidence.Activity != msg.stored {
+	return m.subjectOf(e, msg), chat.OK
+}
+
+// subjectOf begins with the message's newest activity, which the leader must have read.
+func (m *Model) subjectOf(e *Entry, msg *Message) *subject {
+	if read := e.Evidence.Activity; !slices.Contains(msg.stored, read) && (read != "" || msg.stored != nil) {
 		m.broken(ofAccounts, "the leader gives an entry an outdated activity as evidence", "entry", m.entryText(m.at.Index),
 			"changed", m.entryText(msg.activity.changed()), "got", fmt.Sprintf("%x", e.Evidence.Activity), "expected", fmt.Sprintf("%x", msg.stored))
 	}
-	s := &subject{member.In, msg, *msg.activityAt(Now)}
+	s := &subject{m.Conversation(msg.Conversation), msg, *msg.activityAt(Now)}
 	s.reactions, s.emoji, s.followers = slices.Clone(s.reactions), slices.Clone(s.emoji), slices.Clone(s.followers)
-	return s, chat.OK
+	return s
 }
 
 // hasRead says that the leader has read a message as evidence. If not, it notes from when on the leader could have.
@@ -137,6 +142,8 @@ func (m *Model) publicSubject(e *Entry, by *Account, in chat.Where, seq uint64) 
 		return nil, chat.NoSuchRoom
 	case s.in.IsDirect() && by.Blocks(s.in.Partner(by), Now):
 		return nil, chat.Blocked
+	case s.msg.At(Now).Body == "":
+		return nil, chat.Unsent
 	}
 	return s, chat.OK
 }
@@ -248,14 +255,28 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 	return r
 }
 
-// firstFollowers are those whom the first reply makes follow. A root that was taken back names nobody, unless the leader had read it before.
+// firstFollowers are those whom the first reply makes follow.
 func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 	if v := root.in; v.IsDirect() {
 		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
 	}
 	author := m.Account(root.msg.Author) // nil for a warning
-	text := when(root.msg.At(Now).Body != "" || e.Evidence.Named != "", root.msg.Body)
-	return append(when(author != nil, []*Account{author}), root.in.namedBy(author, text)...)
+	return append(when(author != nil, []*Account{author}), root.in.namedBy(author, m.textRead(e, root))...)
+}
+
+// textRead is the newest text of a root that the leader can have read. If that was overwritten, it notes from when on the leader could
+// have known.
+func (m *Model) textRead(e *Entry, root *subject) string {
+	author, versions := m.Account(root.msg.Author), root.msg.versions()
+	for i, version := range slices.Backward(when(!author.Erased(Now), versions)) {
+		if slices.Equal(root.in.namedBy(author, version.Body), root.in.namedBy(author, e.Evidence.Named)) {
+			if since := m.overwritten(versions[i+1:]); since != Now {
+				m.want.knowable = since
+			}
+			return version.Body
+		}
+	}
+	return root.msg.At(Now).Body
 }
 
 // namedBy lists the members whom a text names, but for those who block its author.
@@ -358,24 +379,26 @@ func sameMessage(a, b chat.Message) bool {
 // compareActivity demands that core has changed the same activity in the same way, for everybody who ever was a member.
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
 	msg := m.want.subject
-	differs := func(of, is, want string) {
-		m.broken(ofAccounts, "an entry leaves another activity than it should", "entry", m.entryText(m.at.Index), "for", of, "got", is, "expected", want)
-	}
 	change := func(index uint64) string {
 		return cmp.Or(unlessZero("a change of the message of entry %d", index), "no change")
 	}
 	if is, want := cmp.Or(got, &chat.StoredActivity{}).Message, cmp.Or(msg, &Message{}).Index; is != want {
-		differs("", change(is), change(want))
-		return
+		m.wrongActivity(ofAccounts, "", change(is), change(want))
+	} else if msg != nil {
+		msg.stored = []string{got.Bytes}
+		m.compareShown(ofAccounts, e, msg, got)
 	}
-	if msg == nil {
-		return
-	}
-	msg.stored = got.Bytes
+}
+
+func (m *Model) wrongActivity(checker, of, is, want string) {
+	m.broken(checker, "an entry leaves another activity than it should", "entry", m.entryText(m.at.Index), "for", of, "got", is, "expected", want)
+}
+
+func (m *Model) compareShown(checker string, e *Entry, msg *Message, got *chat.StoredActivity) {
 	for _, member := range m.Conversation(msg.Conversation).memberships {
 		a := member.Account
 		if is, want := e.Show(a.UID, got), m.shownActivity(a, msg, Now); !sameActivity(is, want) {
-			differs(m.accountText(a.UID), activityText(is), activityText(want))
+			m.wrongActivity(checker, m.accountText(a.UID), activityText(is), activityText(want))
 			return
 		}
 	}

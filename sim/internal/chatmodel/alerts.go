@@ -120,7 +120,7 @@ func (m *Model) alertsAfter(cmd chat.Command) {
 		m.endAlerts(by, coverage.AlertRead, inThread(c.Root, c.Seq))
 	case chat.Follow:
 		m.endAlerts(by, coverage.AlertUnwanted, inThread(c.Seq, when[uint64](c.Stop, Now)))
-	case chat.Edit, chat.Unsend:
+	case chat.Edit, chat.Unsend, chat.RemoveMessage:
 		m.reviseAlerts(m.Conversation(r.Conversation), r.Seq)
 	}
 	if msg := m.want.message; msg != nil && !msg.Notice && !m.PushOff(Now) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -88,6 +89,7 @@ func pageOf[T any](list []T, asked, usual, most int) (page []T, more bool) {
 
 func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos), Topic: v.topic.at(pos), Private: v.Private}
+	s.Erased, s.RetentionSec = v.Erased(pos), int64(m.Retention(v, pos)/time.Second)
 	if s.First <= s.Last {
 		s.LastIndex = v.Messages[s.Last-1].Index
 	}
@@ -195,8 +197,8 @@ func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []
 	t.Names = m.shownNames(t.Members, pos)
 	var readable []*Message
 	if v := direct(a, partner, pos); v != nil {
-		t.Conversation, t.Last = v.ID, v.lastAt(pos)
-		readable = v.Messages[:t.Last]
+		t.Conversation, t.First, t.Last = v.ID, when(v.Erased(pos) > 0, v.Erased(pos)+1), v.lastAt(pos)
+		readable = v.Messages[v.Erased(pos):t.Last]
 	}
 	return m.page(t, readable, q, pos, lost)
 }
@@ -308,7 +310,11 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 		list = []*Conversation{v}
 	}
 	for _, v := range list {
-		spans = append(spans, chat.Span{Conversation: v.ID, First: v.FirstFor(a, pos)})
+		from := v.FirstFor(a, pos)
+		if v.IsDirect() && q.In == "" { // the index leaves out what is erased by itself
+			from = 1
+		}
+		spans = append(spans, chat.Span{Conversation: v.ID, First: from})
 	}
 	return q.In == "" && !a.guest.at(pos), spans, chat.OK
 }

@@ -31,6 +31,11 @@ type Conversation struct {
 	topic       past[string]
 	memberships []*Membership // former ones too
 	beforeMarks bool          // it has messages from before level Rooms
+
+	retention past[int64]  // its own, as in chat.SetRetention
+	erased    past[uint64] // its messages up to this number
+	swept     uint64       // the rows of those up to this one are deleted
+	deleted   uint64       // by this entry
 }
 
 // Membership is one account's part in a conversation, from a join to its end.
@@ -57,14 +62,18 @@ type Message struct {
 
 	files    []*File
 	activity past[*activity]
-	stored   string // core's bytes of the newest activity. They mean nothing here, but the next evidence must be the same
-	hidden   uint64 // how many messages up to this one are shown only in threads
+	stored   []string // core's bytes of the newest activity, and what sweeps have made of them. The next evidence must be one of these
+	swept    uint64   // the entry of the sweep that took all its texts
+	hidden   uint64   // how many messages up to this one are shown only in threads
 }
 
-// Edit is an edit, or with an empty Body the taking back.
+// Edit is an edit, or with an empty Body the loss of the text.
 type Edit struct {
 	Index uint64
 	Body  string
+
+	remover      *Account
+	authorErased bool
 }
 
 // At gives the message with the text that it has at a position.
@@ -72,10 +81,23 @@ func (msg *Message) At(pos uint64) chat.Message {
 	shown := msg.Message
 	for _, e := range msg.Edits {
 		if e.Index <= pos {
-			shown.Body, shown.Edited = e.Body, e.Index
+			shown.Body, shown.Edited, shown.AuthorErased, shown.RemovedBy = e.Body, e.Index, e.authorErased, ""
+			if e.remover != nil {
+				shown.RemovedBy = e.remover.shownName(pos)
+			}
 		}
 	}
 	return shown
+}
+
+// removedBy is the name at a position of who has removed the message, or empty.
+func (msg *Message) removedBy(pos uint64) string {
+	for _, e := range msg.Edits {
+		if e.remover != nil {
+			return e.remover.shownName(pos)
+		}
+	}
+	return ""
 }
 
 // Conversations lists all that ever were, by id.
@@ -133,24 +155,24 @@ func (v *Conversation) pair() [2]chat.UID {
 
 // readableBy is the rule of who may see a conversation at all.
 func (v *Conversation) readableBy(a *Account, pos uint64) bool {
-	return v.exists(pos) && (!v.IsDirect() && !v.Private && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
+	return v.exists(pos) && !v.Deleted(pos) && (!v.IsDirect() && !v.Private && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
 }
 
 // FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join,
 // unless its history is shared.
 func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
 	if v.shared.at(pos) && v.Member(a, pos) != nil {
-		return 1
+		return v.Erased(pos) + 1
 	}
 	return v.firstUnshared(a, pos)
 }
 
 func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
 	if !v.Private {
-		return 1
+		return v.Erased(pos) + 1
 	}
 	if member := v.Member(a, pos); member != nil {
-		return member.Joined + 1
+		return max(member.Joined, v.Erased(pos)) + 1
 	}
 	return v.lastAt(pos) + 1
 }
@@ -271,7 +293,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	}
 	v := direct(by, to, Now)
 	switch {
-	case m.at.Level >= chat.InboxIsKept && c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last()):
+	case m.at.Level >= chat.InboxIsKept && c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now)):
 		return refusal(chat.NoSuchMessage)
 	case to.Waiting() >= m.placesFor(v, to):
 		return refusal(chat.QueueFull)
@@ -290,7 +312,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 }
 
 // revise edits a message, or takes it back. The leader has read it as evidence.
-func (m *Model) revise(by *Account, c chat.Edit, unsend bool, evidence *chat.Message) chat.Result {
+func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
 	member, code := m.membership(by, c.In)
 	if code != chat.OK {
 		return refusal(code)
@@ -308,18 +330,31 @@ func (m *Model) revise(by *Account, c chat.Edit, unsend bool, evidence *chat.Mes
 	}
 	msg := v.Messages[c.Seq-1]
 	switch {
-	case !m.hasRead(evidence, member, msg):
+	case !m.hasRead(e.Evidence.Message, member, msg):
 		return refusal(chat.Retry)
 	case msg.Author != by.UID || msg.Notice:
 		return refusal(chat.NotAllowed)
-	case m.at.Time-msg.Time >= day:
+	case m.at.Time-msg.Time >= day && !(unsend && m.unsendAlways(Now)):
 		m.observer.Met(coverage.EditTooLate)
 		return refusal(chat.TooLate)
 	case msg.At(Now).Body == "":
 		m.observer.Met(coverage.EditOfUnsent)
 		return refusal(chat.Unsent)
 	}
-	msg.Edits, v.edited = append(msg.Edits, Edit{m.at.Index, c.Body}), cmp.Or(v.edited, m.at.Index)
+	m.metIf(m.at.Time-msg.Time >= day, coverage.TakenBackLate)
+	return m.rewrite(e, msg, Edit{Body: c.Body})
+}
+
+// rewrite gives a message another text, or none. From level Teams on, its reactions and its pin go with the text.
+func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
+	v, by, unsend := m.Conversation(msg.Conversation), m.want.actor, edit.Body == ""
+	edit.Index = m.at.Index
+	msg.Edits, v.edited = append(msg.Edits, edit), cmp.Or(v.edited, m.at.Index)
+	if unsend && m.at.Level >= chat.Teams {
+		s := m.subjectOf(e, msg)
+		s.reactions, s.emoji, s.pinnedBy = nil, nil, nil
+		m.keep(s, false)
+	}
 	if !v.IsDirect() && (unsend || m.at.Level >= chat.Teams) {
 		m.countMentions(v, by, msg, nil)
 	}
@@ -327,5 +362,5 @@ func (m *Model) revise(by *Account, c chat.Edit, unsend bool, evidence *chat.Mes
 		m.observer.Met(coverage.FileTakenBack)
 	}
 	m.tellEdit(v, by, msg)
-	return chat.Result{Conversation: v.ID, Seq: c.Seq, Date: m.at.Date}
+	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.at.Date}
 }

@@ -72,12 +72,13 @@ func (m *Model) tellDirect(v *Conversation, by, to *Account) {
 }
 
 // tellEdit tells those who may read the message, unless their feed is long or they block its author in a direct conversation.
+// A removal is told despite a block.
 func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
 	for _, member := range v.Members {
 		a := member.Account
 		due := member.upToDate() && msg.Seq >= v.FirstFor(a, Now)
 		if v.IsDirect() {
-			due = a.Lives() && !a.Blocks(by, Now)
+			due = a.Lives() && (!a.Blocks(by, Now) || msg.At(Now).RemovedBy != "")
 		}
 		if due && m.hasSpace(a) {
 			m.tell(a, v, chat.EditEvent, msg.Seq, msg.Seq)

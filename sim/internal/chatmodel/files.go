@@ -281,7 +281,7 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 
 // filesAt describes the files that a message has at a position. msg may be nil.
 func (msg *Message) filesAt(pos uint64) (list []chat.File) {
-	if msg == nil {
+	if msg == nil || msg.At(pos).Body == "" {
 		return nil
 	}
 	for _, f := range filter(msg.files, func(f *File) bool { return f.has(pos) }) {
@@ -318,6 +318,10 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 		return f.Owner == a
 	case f.Message == nil:
 		return m.sees(a, f.Owner, pos)
+	case m.IsErased(f.Message, pos):
+		return false
+	case a.admin.at(pos) && m.reported(f.Message.Conversation, f.Message.Seq, pos) != nil:
+		return true
 	}
 	v := m.Conversation(f.Message.Conversation)
 	return v.readableBy(a, pos) && f.Message.Seq >= v.FirstFor(a, pos)

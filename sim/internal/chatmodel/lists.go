@@ -62,6 +62,9 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 			list = append(list, listed{msg.Seq, msg})
 		}
 	}
+	all := len(list) // the rows of what is erased wait for the sweep
+	list = slices.DeleteFunc(list, func(x listed) bool { return x.Seq <= m.Conversation(x.Conversation).Erased(pos) })
+	shrunk = shrunk || len(list) < all
 	list = slices.DeleteFunc(list, func(x listed) bool { return q.Before != 0 && x.place >= q.Before })
 	slices.SortFunc(list, func(x, y listed) int { return cmp.Compare(y.place, x.place) })
 	return list, shrunk

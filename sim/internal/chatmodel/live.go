@@ -29,7 +29,7 @@ func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 		return nil
 	}
 	msg, v := e.subject, m.Conversation(e.subject.Conversation)
-	if e.private && a != e.caller || v.Member(a, pos) == nil || msg.Seq < v.FirstFor(a, pos) || v.IsDirect() && a.Blocks(e.caller, pos) {
+	if e.private && a != e.caller || v.Member(a, pos) == nil || msg.Seq < v.FirstFor(a, pos) || v.IsDirect() && a.Blocks(e.actor, pos) {
 		return nil
 	}
 	return &replica.ActivityChange{Conversation: v.ID, Seq: msg.Seq, Activity: *m.shownActivity(a, msg, pos)}

@@ -1,5 +1,5 @@
 // Package chatmodel is the simulator's own idea of the chat, written from docs/chat.md, room-rules.md, conversation-rules.md,
-// notification-rules.md and limits.md. From core it takes only types, and the checksum function.
+// notification-rules.md, erasure-rules.md and limits.md. From core it takes only types, and the checksum function.
 //
 // A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It
 // forgets nothing, so it can also say what an account may see at any position, and a Server holds each answer and event to that.
@@ -39,6 +39,9 @@ type Model struct {
 	commandLevel  uint8 // of the last command of a device: none of a lower level can follow
 	operatorSeq   uint64
 	warnings      map[string]string // the texts of open ones, by topic
+	retention     past[int64]       // the cluster's, in seconds
+	reports       []*report         // closed ones too
+	actions       []chat.Action
 
 	entries []*entry // by index, from 1; nil: it has no command
 
@@ -59,6 +62,7 @@ const (
 	ofAccounts = "accounts" // the result of a command
 	ofFeed     = "feed"
 	ofAnswers  = "answers"
+	ofErasure  = "erasure"
 )
 
 // New makes the model of a cluster that is founded with these settings.
@@ -92,6 +96,9 @@ type entry struct {
 	changed []counter
 	term    uint64
 	time    int64
+	level   uint8
+	erases  bool     // it changes what is erased in bulk, or for how long messages stay
+	actor   *Account // as whose the change of an activity counts
 	subject *Message // whose activity it changed
 	private bool     // only the caller sees that change
 	// knowable is set if the entry lacks evidence. A leader that had applied this entry could have had it.
@@ -112,12 +119,14 @@ type outcome struct {
 	closed  []chat.DeviceID
 	lapsed  []chat.DeviceID
 	files   []chat.FileRow
+	action  string // how its line in the record begins, if it is about erasure
 }
 
 // Apply takes the next entry that runs, and what core has made of it.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
-	m.at, *w = e.Stamp, outcome{&entry{command: e.Command, term: e.Term, time: e.Time}, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0]}
+	m.at, *w = e.Stamp, outcome{&entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level},
+		w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], ""}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	if e.Numbered {
 		m.commandLevel = e.Level
@@ -135,6 +144,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	m.compare(got)
 	m.compareFiles(got)
 	m.compareActivity(e, got.Activity)
+	m.compareAction(e, got)
 }
 
 // fromDevice is steps 5 to 7 of the preamble.
@@ -144,7 +154,7 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	_, logout := e.Command.(chat.Logout)
 	_, unsubscribe := e.Command.(chat.Unsubscribe)
 	if d != nil {
-		m.want.caller = d.Account
+		m.want.caller, m.want.actor = d.Account, d.Account
 	}
 	switch {
 	case d != nil && d.fenced.now() && !login && !logout && !unsubscribe:
@@ -163,7 +173,8 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
-	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset:
+	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset,
+		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention:
 		return true
 	}
 	return false
@@ -186,7 +197,29 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		if m.passwordChanged(e, by) {
 			return refusal(chat.Retry)
 		}
-		return m.deleteAccount(by)
+		r := m.deleteAccount(by)
+		if c.Erase {
+			m.eraseAccount(by)
+		}
+		return r
+	case chat.EraseUser:
+		return m.eraseUser(by, c)
+	case chat.DeleteRoom:
+		return m.deleteRoom(c)
+	case chat.SetRetention:
+		return m.setRetention(c)
+	case chat.ExpireMessages:
+		m.expireMessages(c)
+	case chat.DeleteErased:
+		m.deleteErased(c)
+	case chat.BlankErased:
+		m.blankErased(e, c, got)
+	case chat.RemoveMessage:
+		return m.removeMessage(e, by, c)
+	case chat.ReportMessage:
+		return m.reportMessage(e, by, c)
+	case chat.DismissReport:
+		return m.dismissReport(by, c)
 	case chat.Send:
 		if c.Files != "" {
 			return m.sendFiles(e, d, c, got)
@@ -232,9 +265,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ChangeRoom:
 		return m.changeRoom(by, c)
 	case chat.Edit:
-		return m.revise(by, c, false, e.Evidence.Message)
+		return m.revise(e, by, c, false)
 	case chat.Unsend:
-		return m.revise(by, chat.Edit{In: c.In, Seq: c.Seq}, true, e.Evidence.Message)
+		return m.revise(e, by, chat.Edit{In: c.In, Seq: c.Seq}, true)
 	case chat.MarkRead:
 		return m.markRead(by, c, e.Evidence.Own, got.Result.Code == chat.Retry)
 	case chat.CleanRooms:
@@ -278,7 +311,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		if c.Seq != m.operatorSeq+1 {
 			return refusal(chat.Retry)
 		}
-		m.operatorSeq++
+		m.operatorSeq, m.at.Date = m.operatorSeq+1, cmp.Or(c.Date, m.at.Date)
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:
 		m.raise(c.Level)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -17,6 +18,9 @@ type Call struct {
 	Applied uint64 // by that server then
 	Told    uint64 // the latest entry of which anybody had heard by then
 	Only    bool   // no other attempt can have brought its command into the log
+
+	TimeAt  func(pos uint64) int64 // the cluster time of an entry
+	Elapsed time.Duration          // on the server's clock, since it came to be at Applied
 }
 
 // Replied looks at a reply of the present step.
@@ -26,6 +30,8 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	case c.Command != nil:
 		s.result(c, r)
 	case s.answersAboutFile(c, r):
+	case asks[replica.PreviewForOperator](c):
+		s.previewed(nil, c.Query.(replica.PreviewForOperator).PreviewErasure, c, r)
 	case c.Device != session.DeviceID{}:
 		s.answer(c, r)
 		s.showsFilesIn(r)
@@ -96,6 +102,10 @@ func (s *Server) answer(c Call, r *replica.Reply) {
 	case replica.TryNotify: // its answer comes later than its rights are checked: see the checker "notifications"
 		return
 	}
+	if q, ok := c.Query.(replica.PreviewErasure); ok && r.Preview != nil && (d.MayRead(pos) || d.MayRead(c.Applied)) { // it answers when it has counted
+		s.previewed(d.Account, q, c, r)
+		return
+	}
 	if !d.MayRead(pos) {
 		if r.Code != string(chat.Fenced) || d == nil || !d.has(pos) {
 			wrong("serves a device that is closed or fenced", cmp.Or(r.Code, "an answer"), "a refusal of the device")
@@ -112,9 +122,12 @@ func (s *Server) answer(c Call, r *replica.Reply) {
 		s.typed(typing{q, d.ID}, pos)
 	case replica.Search:
 		_, _, want.code = m.searchScope(d.Account, q, pos)
-	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings:
+	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings, replica.ListReports, replica.ListActions:
 		want.code = m.listRefusal(d, q, pos)
-	case replica.ShowNotify: // it is never refused
+	case replica.PreviewErasure:
+		s.previewed(d.Account, q, c, r)
+		return
+	case replica.ShowNotify, replica.ListErased: // they are never refused
 	case replica.ListInvites:
 		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
@@ -179,6 +192,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Devices != nil) != (granted && asks[replica.ListDevices](c)), (r.Accounts != nil) != (granted && asks[replica.ListAccounts](c)),
 		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)), (r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
+		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
+		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil,
 		(r.Listing == nil) != (want.listing == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
@@ -211,6 +226,12 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return m.roomsDifference(c.Query.(replica.ListAllRooms), r.Rooms.Rooms, uint64(r.Pos.Index))
 	case r.Settings != nil:
 		return m.settings.difference(r.Settings.Settings, uint64(r.Pos.Index))
+	case r.Erased != nil:
+		return m.erasedDifference(d.Account, c.Query.(replica.ListErased), r.Erased, uint64(r.Pos.Index))
+	case r.Reports != nil:
+		return s.reportsDifference(c.Query.(replica.ListReports), r.Reports, uint64(r.Pos.Index))
+	case r.Actions != nil:
+		return m.actionsDifference(c.Query.(replica.ListActions), r.Actions, uint64(r.Pos.Index))
 	case r.Notify != nil:
 		return m.notifyDifference(d, r)
 	case r.Invites != nil:
@@ -229,7 +250,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	}
 	headOf := func(t *replica.Thread) head { return head{t.Conversation, t.Members, t.Names, t.Room, t.First, t.Last} }
 	m, a, t, pos := s.model, d.Account, r.Thread, uint64(r.Pos.Index)
-	sameText := func(x, y chat.Message) bool { x.Activity, x.Files = nil, nil; return x == y }
+	sameText := func(x, y chat.Message) bool { x.Activity, x.Files, x.RemovedBy = nil, nil, y.RemovedBy; return x == y }
 	if diff := cmp.Or(listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields)); diff != nil {
 		return diff
 	}
@@ -241,6 +262,11 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	diff := s.leastDifference(pos, func(pos uint64) *difference {
 		if diff := s.activitiesDifference(d, r, want.Messages, pos); diff != nil {
 			return diff
+		}
+		for _, msg := range t.Messages {
+			if by := when(!msg.AuthorErased && msg.Body == "", m.MessageOf(msg.Index).removedBy(pos)); msg.RemovedBy != by {
+				return &difference{m.messageText(&msg), fmt.Sprintf("removed by %q", by)}
+			}
 		}
 		var authors []string
 		for _, msg := range when(t.Room != "", t.Messages) {

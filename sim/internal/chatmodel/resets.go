@@ -183,18 +183,20 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview,
 		Name, Owners      string
 		Members           int
 		Private, Archived bool
+		RetentionSec      int64
 	}
 	var is, want []line
 	for _, r := range got {
-		is = append(is, line{r.ID, r.Name, strings.Join(r.Owners, " "), r.Members, r.Private, r.Archived})
+		is = append(is, line{r.ID, r.Name, strings.Join(r.Owners, " "), r.Members, r.Private, r.Archived, r.RetentionSec})
 	}
-	for _, v := range filter(m.rooms, func(v *Conversation) bool { return v.ID > q.After && v.exists(pos) && !v.IsGroup() }) {
+	for _, v := range filter(m.rooms, func(v *Conversation) bool { return v.ID > q.After && v.exists(pos) && !v.IsGroup() && !v.Deleted(pos) }) {
 		members := filter(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil })
 		var owners []string
 		for _, a := range filter(members, func(a *Account) bool { return v.Member(a, pos).owner.at(pos) }) {
 			owners = append(owners, a.Name)
 		}
-		want = append(want, line{v.ID, v.name.at(pos), strings.Join(owners[:min(len(owners), 5)], " "), len(members), v.Private, !v.Active(pos)})
+		want = append(want, line{v.ID, v.name.at(pos), strings.Join(owners[:min(len(owners), 5)], " "), len(members), v.Private, !v.Active(pos),
+			v.retention.at(pos)})
 	}
 	return listsDiffer(is, want, fields)
 }

@@ -49,7 +49,7 @@ func (member *Membership) inviter() *Account {
 func (m *Model) room(w chat.Where, pos uint64) *Conversation {
 	if w.ID != 0 {
 		v := m.Conversation(w.ID)
-		return when(v.exists(pos) && !v.IsDirect(), v)
+		return when(v.exists(pos) && !v.IsDirect() && !v.Deleted(pos), v)
 	}
 	key := lower(w.Name)
 	if v := first(m.rooms, func(v *Conversation) bool { return v.oldName(key, pos) != nil }); v != nil {

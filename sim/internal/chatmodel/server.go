@@ -40,10 +40,10 @@ type fetch struct{ id, before, applied uint64 }
 type moment struct{ pos, asked uint64 }
 
 func (at moment) text(v *Conversation, said *Message) chat.Message {
-	if v.edited > at.asked {
-		return said.Message
+	if present := said.At(at.pos); v.edited <= at.asked || present.AuthorErased {
+		return present
 	}
-	return said.At(at.pos)
+	return said.Message
 }
 
 // atSomeMoment is leastDifference for what shows texts.
@@ -235,6 +235,7 @@ func (s *Server) goesOn(f *subscription) {
 	}
 	s.toldActivities(f)
 	s.toldNotifyChanges(f)
+	s.toldErasures(f)
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
 		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changed {
 			tells := func(p *replica.Push) bool {
@@ -264,6 +265,12 @@ func (s *Server) pushed(p *replica.Push) {
 	if p.NotifyChanged {
 		if !f.Live {
 			s.wrongFeed(f, "tells a device of its settings for notifications unasked", pos, "a push", "nothing")
+		}
+		return
+	}
+	if p.Erased {
+		if !f.Live || !cmp.Or(m.entry(pos), &entry{}).erases {
+			s.wrongFeed(f, "tells a device of an erasure that is not due", pos, "a push", "nothing")
 		}
 		return
 	}
@@ -323,7 +330,11 @@ func shownBy(p *replica.Push) shown {
 func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	m, a, v, pos := s.model, f.device.Account, s.model.Conversation(e.Conversation), at.pos
 	want := shown{event: *e, room: v.name.at(pos)}
-	if e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent {
+	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
+		m.observer.Met(coverage.ErasedEventShown)
+		e = &want.event
+		e.Kind, e.Said = chat.ErasedEvent, 0
+	} else if hasText {
 		want.message = m.textInFeed(a, v, e, at)
 		want.author = when(!v.IsDirect(), m.authorName(want.message.Author, pos))
 	}
@@ -333,15 +344,24 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 			want.recreated = cmp.Or(warning(v, a), when(s.older, a.recreated))
 		}
 	}
+	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() && f.Level < chat.Teams {
+		if e.To <= v.Erased(pos) { // an older client would ask for them, and stop
+			return m.asMessage(a, &want, fmt.Sprintf("messages %d to %d of a direct conversation are erased", e.From, e.To), pos)
+		}
+		want.event.From = max(e.From, v.Erased(pos)+1)
+	}
 	if !f.knows(v) {
 		m.observer.Met(coverage.GroupAsText)
+		return m.substitute(a, &want, "to see this", pos)
+	}
+	if e.Kind == chat.ErasedEvent && f.Level < chat.Teams {
 		return m.substitute(a, &want, "to see this", pos)
 	}
 	if knowsRooms := f.Rooms || f.Level >= chat.Rooms; !knowsRooms && (!v.IsDirect() || e.Kind == chat.EditEvent) {
 		return m.substitute(a, &want, "to use rooms and edits", pos)
 	}
 	// A client of level Rooms knows no renames, so it gets the notice of one under the name that it knows.
-	if said := want.message.Index; f.Level < chat.Teams && want.message.Notice && v.exists(said-1) && v.name.at(said-1) != v.name.at(said) {
+	if said := want.message.Index; f.Level < chat.Teams && want.message.Notice && want.message.Body != "" && v.exists(said-1) && v.name.at(said-1) != v.name.at(said) {
 		want.room = v.name.at(said - 1)
 	}
 	return want
@@ -352,22 +372,26 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
 	said, pos := v.Messages[e.From-1], at.pos
 	present, author := at.text(v, said), m.Account(said.Author)
+	withheld := said.Message
+	if m.level.at(pos) >= chat.Teams { // the first text is erased
+		withheld.Body, withheld.Edited = chat.ReplacedBody, present.Edited
+	}
 	switch {
 	case present.Edited == 0:
 	case present.Edited <= e.Index || present.Body == "":
 		m.observer.Met(coverage.EditShown)
 	case !v.readableBy(a, pos):
 		m.observer.Met(coverage.EditHiddenAfterLeaving)
-		return said.Message
+		return withheld
 	case said.Seq < v.FirstFor(a, pos):
 		m.observer.Met(coverage.EditHiddenAfterRejoining)
-		return said.Message
+		return withheld
 	case v.IsDirect() && a.Blocks(author, pos):
 		m.observer.Met(coverage.BlockedEditHidden)
-		return said.Message
+		return withheld
 	case v.IsDirect() && !author.has(pos):
 		m.observer.Met(coverage.DeletedEditHidden)
-		return said.Message
+		return withheld
 	}
 	return present
 }
@@ -375,14 +399,20 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment
 // substitute is the direct message that an older client gets in place of an event.
 func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown {
 	e, msg := &of.event, &of.message
-	from, author := chat.UID(e.Conversation), m.authorName(msg.Author, pos)
+	author := m.authorName(msg.Author, pos)
 	words := author + ": " + msg.Body
 	switch {
 	case e.Kind == chat.CatchUpEvent:
 		words = fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
+	case e.Kind == chat.ErasedEvent:
+		words = "a message was erased before it reached you"
 	case msg.Index == 0:
 		words = [...]string{chat.JoinedEvent: "you are a member now", chat.LeftEvent: "you are no longer a member",
 			chat.RemovedEvent: "you are no longer a member", chat.OwnerEvent: "you are an owner now", chat.MemberEvent: "you are no longer an owner"}[e.Kind]
+	case msg.RemovedBy != "":
+		words = msg.RemovedBy + " removed a message of " + author
+	case msg.AuthorErased:
+		words = "a message of " + author + " was erased"
 	case msg.Body == "":
 		words = author + " took back a message"
 	case e.Kind == chat.EditEvent:
@@ -390,10 +420,16 @@ func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown 
 	case msg.Notice:
 		words = author + " " + msg.Body
 	}
+	return m.asMessage(a, of, words+" [upgrade parley "+why+"]", pos)
+}
+
+// asMessage is a direct message with some words, under the number of an event.
+func (m *Model) asMessage(a *Account, of *shown, words string, pos uint64) shown {
+	e, msg, from := &of.event, &of.message, chat.UID(of.event.Conversation)
 	old := shown{
 		event: chat.Event{Account: a.UID, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
 		message: chat.Message{Index: e.Index, Seq: e.N, Author: cmp.Or(when(msg.Author == a.UID, a.UID), from),
-			Time: msg.Time, Date: when(msg.Time != 0, msg.Date), Body: words + " [upgrade parley " + why + "]"},
+			Time: msg.Time, Date: when(msg.Time != 0, msg.Date), Body: words},
 		members: [2]chat.UID{from, a.UID}, names: [2]string{cmp.Or(of.room, "system"), a.shownName(pos)},
 	}
 	if from > a.UID {

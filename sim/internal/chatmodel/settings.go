@@ -68,6 +68,11 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		return refusal(chat.BadSetting)
 	case "push", "push-delay", "push-hosts":
 		return m.setPush(c)
+	case "take-back":
+		if m.want.caller != nil {
+			return refusal(chat.NotAllowed)
+		}
+		m.want.erases = m.unsendAlways(Now) != (c.Value == "always")
 	case "login-policy":
 		m.setPolicy(c.Value == "multi")
 	case "registration":
@@ -187,6 +192,8 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = c.Body
 	case chat.Subscribe:
 		text = c.Endpoint + c.PublicKey + c.Auth + c.ServerKey + c.Page
+	case chat.ReportMessage:
+		text = c.Reason
 	case chat.React:
 		text = when(!c.Remove, c.Emoji)
 	case chat.ConfigureRoom: // whatever its notice turns out to be

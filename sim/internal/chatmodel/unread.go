@@ -94,7 +94,7 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	if seq != member.read && c.Back == (seq < member.read) {
 		if m.at.Level >= chat.Teams && (c.Back || member.older > 0) {
 			if gaveUp && !member.suffices(evidence, seq) {
-				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configured, m.level.changed())
+				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configured, v.erased.changed(), m.level.changed())
 				return refusal(chat.Retry)
 			}
 			member.older = uint64(count(v.Messages[seq:], func(msg *Message) bool { return msg.Author == by.UID && !member.KeepsOwn(msg.Seq) }))

@@ -135,6 +135,8 @@ func (m *Model) eventText(e *chat.Event) string {
 		what = fmt.Sprintf("message %d of %s", e.From, in)
 	case chat.EditEvent:
 		what = fmt.Sprintf("an edit of message %d (entry %d) of %s", e.From, e.Said, in)
+	case chat.ErasedEvent:
+		what = fmt.Sprintf("message %d of %s is erased", e.From, in)
 	case chat.CatchUpEvent:
 		what = fmt.Sprintf("a catch-up of messages %d to %d of %s", e.From, e.To, in)
 	case chat.UndeliverableEvent:
@@ -170,6 +172,7 @@ func (m *Model) messageText(msg *chat.Message) string {
 		return "no message"
 	}
 	return join(cmp.Or(unlessZero("%q", msg.Body), "no text"), unlessZero("as changed by entry %d", msg.Edited),
+		unlessZero("removed by %s", msg.RemovedBy), when(msg.AuthorErased, "erased with its author"),
 		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq, m.conversationText(msg.Conversation), m.accountText(msg.Author)),
 		unlessZero("a reply to %d", msg.ReplyTo), when(msg.Placement != chat.InConversation, "in its thread"), when(msg.Placement == chat.InBoth, "and outside"),
 		fmt.Sprintf("from entry %d (time %d, date %d, chain %x)", msg.Index, msg.Time, msg.Date, msg.Chain[:2]), when(msg.Activity != nil, "with "+activityText(msg.Activity)))
@@ -210,7 +213,7 @@ func (m *Model) summaryText(s *chat.Summary) string {
 		when(s.Group, "a group"), when(s.SharedHistory, "history shared"),
 		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), when(s.Member, "a member"), when(s.Owner, "an owner"),
 		fmt.Sprintf("messages %d to %d (entry %d), read up to %d, %d unread, %d mentions", s.First, s.Last, s.LastIndex, s.Read, s.Unread, s.Mentions),
-		unlessZero("%d unread replies", s.UnreadReplies))
+		unlessZero("%d unread replies", s.UnreadReplies), unlessZero("erased up to %d", s.Erased), unlessZero("kept for %d s", s.RetentionSec))
 }
 
 func (m *Model) resultText(r chat.Result) string {

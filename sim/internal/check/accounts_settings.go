@@ -16,7 +16,8 @@ const OperatorSalt = "0$"
 // managed follows a command of an operator that has succeeded, and tells the judge.
 func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	l, uid := &k.Ledger, k.Ledger.outcome.Result.UID
-	call := lin.Event{Op: lin.OpAdmin, Dev: lin.Operator, Dseq: c.Seq}
+	seq := c.Seq
+	call := lin.Event{Op: lin.OpAdmin, Dev: lin.Operator, Dseq: seq}
 	switch c := c.Command.(type) {
 	case chat.Set:
 		call.Kind, call.Name = lin.AdminSet, c.Name+"="+c.Value
@@ -30,6 +31,9 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.CleanRooms, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite:
 		words := describe.Call(c)
 		call.Kind, call.Name, call.To, call.Room = words.Kind, words.Name, words.To, words.Room
+	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention:
+		call = describe.Call(c)
+		call.Dev, call.Dseq = lin.Operator, seq
 	case chat.DeleteUser:
 		if uid == 0 {
 			return

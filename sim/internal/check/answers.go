@@ -39,9 +39,10 @@ type OpenCall struct {
 	replica.Call
 	command   commandID
 	password  string
-	committed raft.Index // when it came
-	told      raft.Index // the latest entry of which anybody had heard by then
-	applied   raft.Index // by its server then
+	committed raft.Index    // when it came
+	told      raft.Index    // the latest entry of which anybody had heard by then
+	applied   raft.Index    // by its server then
+	appliedAt time.Duration // when its server came to be there, on that server's clock
 	came      time.Duration
 	since     time.Duration // nothing has excused the server since: see latency.go
 }
@@ -96,6 +97,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 	case replica.Calls:
 		for i := range in.List {
 			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told, applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
+			c.appliedAt = k.erasure.lives[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
 			if q, ok := c.Query.(replica.Operate); ok {
 				k.operatorGave(q.Command, 1)
@@ -139,7 +141,8 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 		k.result(s, c, r, d)
 	}
 	if !k.found.Failed() {
-		k.watch(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told), Only: k.attempts[c.command].calls() <= 1}, r)
+		k.watch(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told), Only: k.attempts[c.command].calls() <= 1,
+			TimeAt: k.timeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
 	}
 }
 

@@ -51,7 +51,8 @@ type Checks struct {
 	chatter     chatterCheck
 	files       filesCheck
 	notify      *notifyCheck // nil: the world has no notifications
-	rewinding   bool         // entries are committed anew after a restore or a rollback, and the disks are not those of that time
+	erasure     erasureCheck
+	rewinding   bool // entries are committed anew after a restore or a rollback, and the disks are not those of that time
 	contact     [plan.MaxMachines + 1]contact
 	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
 	timed       time.Duration                       // when the checker "latency" looked last

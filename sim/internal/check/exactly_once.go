@@ -60,7 +60,7 @@ func (k *Checks) written(s *view.Server, r row.Row) {
 	}
 	k.Looked(ofExactlyOnce)
 	id, body := r.Values[0].Int, r.Values[6].Str
-	if id&1 == 1 || body == "" { // a notice, or taken back
+	if id&1 == 1 || body == "" || body == chat.ReplacedBody || r.Values[3].Int == 0 { // a notice, taken back, edited, or the servers' own
 		return
 	}
 	if first, ok := k.once.messages[body]; ok && first != id {

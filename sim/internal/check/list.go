@@ -41,6 +41,7 @@ var checkers = [...]func() Checker{
 	teamSettingsChecker,
 	filesChecker,
 	notificationsChecker,
+	erasureChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

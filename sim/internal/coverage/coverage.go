@@ -13,7 +13,7 @@ import (
 
 // Marks returns the marks of this package. Features and checkers list further ones themselves.
 func Marks() []plan.Mark {
-	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, feedMarks, fileMarks, liveMarks, logMarks,
+	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks, feedMarks, fileMarks, liveMarks, logMarks,
 		memberMarks, momentMarks, networkMarks, notificationMarks, readMarks, roomMarks, sessionMarks, snapshotMarks)
 }
 

@@ -28,6 +28,8 @@ type Cluster interface {
 	Settle()
 	// Restart replaces a server's life. The next one may have to catch up by a snapshot.
 	Restart(server int)
+	// CatchUp demands that a server that is away comes back and catches up, although erase is called again and again meanwhile.
+	CatchUp(erase func())
 	// Leap moves cluster time on.
 	Leap(time.Duration)
 	// Over says that the world has failed.
@@ -60,11 +62,19 @@ type crowd struct {
 
 	conversational     bool // it also tries the rules of threads, reactions, groups and guests
 	untoldConversation []func()
+	erasing            bool // it also tries the rules of erasure
+	untoldErasure      []func()
 }
 
-// Run lets a crowd give about so many commands. A conversational one spends most of them on docs/conversation-rules.md.
-func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, conversational bool) {
-	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: conversational, feeds: map[string]*feed{}}
+// Interests are the rules on which a crowd spends most of its commands.
+type Interests struct {
+	Conversation bool // docs/conversation-rules.md
+	Erasure      bool // docs/erasure-rules.md
+}
+
+// Run lets a crowd give about so many commands.
+func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
+	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation || in.Erasure, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.gather()
 	upgradeAt := commands - c.upTo(400)
 	for c.left > 0 && !cluster.Over() {
@@ -73,6 +83,8 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		switch {
 		case c.left < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
+		case c.erases() && c.oneIn(3):
+			c.tellErasureStory()
 		case c.converses() && c.oneIn(2):
 			c.tellConversationStory()
 		case c.oneIn(2):

@@ -16,7 +16,9 @@ import (
 // mingle is a round of so many random commands. People look at the conversations that these change, meanwhile and afterwards.
 func (c *crowd) mingle(commands int) {
 	for range commands {
-		if c.converses() && !c.oneIn(3) {
+		if c.erases() && c.oneIn(3) {
+			c.erase(c.somebody())
+		} else if c.converses() && !c.oneIn(3) {
 			c.converse(c.somebody())
 		} else {
 			c.move(c.somebody())

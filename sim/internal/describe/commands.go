@@ -24,7 +24,10 @@ func Command(c chat.Command) string {
 	case chat.Passwd:
 		return "change the password"
 	case chat.DeleteAccount:
-		return "delete the account"
+		return either(c.Erase, "erase", "delete") + " the account"
+	case chat.RemoveMessage, chat.ReportMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.ExpireMessages,
+		chat.DeleteErased, chat.BlankErased:
+		return erasureCommand(c)
 	case chat.Send:
 		if ids := c.Files.List(); ids != nil {
 			c.Files = ""
@@ -169,6 +172,31 @@ func notifyCommand(cmd chat.Command) string {
 	return "unsubscribe"
 }
 
+// erasureCommand says what a command about erasure asks for.
+func erasureCommand(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.RemoveMessage:
+		return fmt.Sprintf("remove message %d of %s", c.Seq, where(c.In))
+	case chat.ReportMessage:
+		return fmt.Sprintf("report message %d of %s", c.Seq, where(c.In))
+	case chat.DismissReport:
+		return fmt.Sprintf("dismiss the reports on message %d of %s", c.Seq, where(c.In))
+	case chat.DeleteRoom:
+		return fmt.Sprintf("delete the room %q (%d)", c.Name, c.Room)
+	case chat.EraseUser:
+		return fmt.Sprintf("erase %q (account %d)", c.Name, c.UID)
+	case chat.SetRetention:
+		return fmt.Sprintf("set the retention of %s to %d s", either(c.Cluster, "the cluster", fmt.Sprint("conversation ", c.Room)), c.Seconds)
+	case chat.ExpireMessages:
+		return fmt.Sprintf("expire messages: %+v", c.Items)
+	case chat.DeleteErased:
+		return fmt.Sprintf("delete %s of messages %d to %d of conversation %d", Count(len(c.Rows), "row"), c.From, c.To, c.Conversation)
+	case chat.BlankErased:
+		return fmt.Sprintf("blank %s, in the walk of entry %d", Count(len(c.Messages), "message"), c.Walk)
+	}
+	return ""
+}
+
 func either(first bool, a, b string) string {
 	if first {
 		return a
@@ -224,6 +252,16 @@ func Query(q replica.Query) string {
 		return "type in " + where(q.In)
 	case replica.Search:
 		return "search"
+	case replica.ListErased:
+		return fmt.Sprint("list what was erased after entry ", q.After)
+	case replica.PreviewErasure:
+		return fmt.Sprintf("preview an erasure of %q", q.Name)
+	case replica.PreviewForOperator:
+		return "an operator: " + Query(q.PreviewErasure)
+	case replica.ListReports:
+		return "list the reports"
+	case replica.ListActions:
+		return "list the record of actions"
 	case replica.Whoami:
 		return "know who it is"
 	case replica.Barrier:

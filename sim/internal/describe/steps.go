@@ -70,6 +70,8 @@ func Input(in replica.Input) string {
 		return fmt.Sprintf("notification %d %s", in.ID, either(in.Outcome == replica.Accepted, "is accepted", "fails: "+in.Why))
 	case replica.ClockRead:
 		return fmt.Sprint("its wall clock shows ", in.Date)
+	case replica.Purged:
+		return fmt.Sprintf("the purge up to entry %d %s", in.Through, either(in.Why == "", "is done", "fails: "+in.Why))
 	case replica.Knows:
 		return fmt.Sprintf("%v knows feature level %d", in.Member, in.Level)
 	}
@@ -168,6 +170,9 @@ func Push(p *replica.Push) string {
 	}
 	if c := p.Activity; c != nil {
 		return fmt.Sprintf("the activity of message %d of conversation %d", c.Seq, c.Conversation)
+	}
+	if p.Erased {
+		return "something was erased"
 	}
 	if p.NotifyChanged {
 		return "the settings for notifications have changed"

@@ -40,6 +40,7 @@ type Disk struct {
 	Foreign  raft.ID      // … or a copy of that server's; 0: it is not
 	Staged   replica.Held // the snapshot that is arriving
 	Trouble  Troubles
+	Freed    Freed // what it has deleted, and not purged
 
 	// lies makes the disk report saves that it does not keep, hasty makes it open without a sync, tidy makes it write when
 	// it is closed. No plan does that; it is there to show that the checkers would notice.

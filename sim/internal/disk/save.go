@@ -79,6 +79,7 @@ func (d *Disk) cut(from, committed raft.Index) error {
 	if err := d.intact(from - 1); err != nil {
 		return err
 	}
+	d.Freed.entries(d.Log[from-d.Compact.Index-1:])
 	d.Log = slices.Clone(d.Log[:from-d.Compact.Index-1])
 	d.forget(func(s *Scar) bool { return s.Index >= from })
 	return nil
@@ -109,6 +110,7 @@ func (d *Disk) mend(entries []raft.Entry) error {
 	if end := entries[len(entries)-1].Index; end < d.Applied {
 		return fmt.Errorf("mend the log up to %d, but %d is applied", end, d.Applied)
 	}
+	d.Freed.entries(d.Log[first-d.Compact.Index-1:])
 	d.Log = slices.Clone(d.Log[:first-d.Compact.Index-1])
 	d.forget(func(s *Scar) bool { return s.Index >= first })
 	return d.append(entries)
@@ -143,7 +145,9 @@ func (d *Disk) effects(s *replica.Save, u *undo) error {
 		if there && e.Op == row.Insert {
 			return fmt.Errorf("insert into %s of a key that is there", e.Row.Table.Name)
 		}
-		d.effect(e, u)
+		if d.effect(e, u); there {
+			d.Freed.row(old)
+		}
 	}
 	return nil
 }
@@ -162,6 +166,7 @@ func (d *Disk) compactTo(to raft.Index) error {
 	}
 	n := to - d.Compact.Index
 	d.Compact = d.MarkAt(to)
+	d.Freed.entries(d.Log[:n])
 	d.Log = d.Log[n:]
 	d.forget(func(s *Scar) bool { return s.Index != 0 && s.Index <= to })
 	return nil
@@ -199,6 +204,10 @@ func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
 	}
 	if d.RowDamage() != "" {
 		d.setAside()
+	}
+	d.Freed.entries(d.Log[:len(d.Log)-len(kept)])
+	if d.Freed.Kept {
+		d.Freed.Rows = append(d.Freed.Rows, d.AllRows()...)
 	}
 	old := d.rows
 	u.add(func() { d.rows = old })

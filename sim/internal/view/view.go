@@ -37,6 +37,8 @@ type World interface {
 	Excused() bool                                   // damage went so far that nothing more can be asked of the cluster
 	WrongRows() []row.Row                            // that faults have written, and the log did not ask for
 
+	Leapt() time.Duration             // by how much faults and epilogues have moved monotonic clocks on, all together
+	Exports(*Server) []*replica.Held  // the snapshots that it has made and not dropped; nil where that has failed
 	Bucket(place string) *disk.Folder // the objects at a chat.Bucket.Place
 
 	Config(*Server) replica.Config              // what its replica runs with

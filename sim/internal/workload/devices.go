@@ -125,7 +125,7 @@ func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func manageRoom(c *world.Client, r *plan.Roll, op plan.Op) {
-	if all := c.World.Checks.Ledger.Model.Conversations(); len(all) > 0 {
+	if all := conversations(c); len(all) > 0 {
 		cmd := chat.ManageRoom{Room: all[r.UpTo(len(all))].ID}
 		if r.UpTo(4) > 0 {
 			cmd.Owner = world.AccountName(op.To)

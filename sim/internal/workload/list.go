@@ -52,6 +52,8 @@ func Features() []world.Feature {
 		world.FileFaults(),
 		notificationsFeature(),
 		world.NotificationFaults(),
+		erasureFeature(),
+		world.ErasureFaults(),
 	}
 }
 

@@ -139,7 +139,7 @@ func alert(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
-	waiting := subscription(c).Device.Account.WaitingAlerts()
+	waiting := slices.DeleteFunc(subscription(c).Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool { return a.Author == 0 }) // see conversations
 	if len(waiting) == 0 {
 		alert(c, r, op)
 		return

@@ -47,7 +47,10 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 	addLimits(p, r)
 }
 
-func conversations(c *world.Client) []*chatmodel.Conversation { return model(c).Conversations() }
+// conversations leaves out the room in which servers write to administrators: the judge does not know what is said there.
+func conversations(c *world.Client) []*chatmodel.Conversation {
+	return slices.DeleteFunc(slices.Clone(model(c).Conversations()), func(v *chatmodel.Conversation) bool { return v.Name == chat.WarningRoom })
+}
 
 // account is that of the client's device, or nil.
 func account(c *world.Client) *chatmodel.Account { return c.World.Checks.Ledger.Model.Account(c.UID()) }
@@ -178,7 +181,7 @@ func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 	in := where(c, r, v)
 	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
 	switch kind := r.UpTo(8); {
-	case c.Missed.Conversation != 0:
+	case slices.Contains(conversations(c), model(c).Conversation(c.Missed.Conversation)):
 		c.Read(replica.History{Conversation: c.Missed.Conversation, After: c.Missed.From - 1, Limit: page.Limit})
 		c.Missed = chat.Event{}
 	case kind < 3:

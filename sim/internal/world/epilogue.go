@@ -63,6 +63,7 @@ func (w *World) succeeded(old *Server) bool {
 func plainReplicas(k *plan.Knobs) plan.Knobs {
 	plain := plan.PlainKnobs()
 	plain.MaxQueue, plain.Lease, plain.MaxDevices, plain.DigestEvery = k.MaxQueue, k.Lease, k.MaxDevices, k.DigestEvery
+	plain.PurgeAfter = k.PurgeAfter
 	return plain
 }
 

@@ -40,6 +40,7 @@ func (s *Server) leap(by time.Duration) {
 	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
 		s.clock.start, s.tickAt = s.clock.start+by, noTick
+		s.w.leapt += by
 		s.trouble(0)
 		s.void(open[0], farAhead+s.w.calls)
 	}

@@ -35,12 +35,23 @@ func (w *World) RunCrowd(commands int) {
 	defer func() { w.Plan.Knobs, w.crowd = knobs, nil }()
 	w.Plan.Knobs, w.crowd = plainReplicas(&knobs), &crowdCluster{w: w, r: w.Roll("crowd", 0)}
 	w.Plan.Knobs.KeepEntries, w.Plan.Knobs.KeepAway, w.Plan.Knobs.Effects = knobs.KeepEntries, knobs.KeepAway, knobs.Effects
+	if w.Plan.HasErasure() { // a snapshot then takes longer than a round of purges
+		w.Plan.Knobs.SnapshotChunk = knobs.SnapshotChunk
+	}
 	w.shutDown()
 	voters := w.voting(w.standing())
 	for _, s := range voters[:min(len(voters), len(w.Checks.Members().Voters)/2+1)] {
 		s.start()
 	}
-	crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands, w.Roll("conversational crowd", 0).UpTo(2) == 0)
+	crowd.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
+		crowd.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure()})
+	if w.Plan.HasErasure() && w.failure == nil { // a server with rows from a snapshot deletes no files until enough others confirm these
+		for _, s := range w.standing() {
+			s.start()
+		}
+		w.crowd.slowReads = false
+		w.settleErasure()
+	}
 }
 
 func (c *crowdCluster) Over() bool { return c.w.failure != nil }
@@ -168,6 +179,26 @@ func (c *crowdCluster) Restart(server int) {
 	s.start()
 	committed := raft.Index(len(w.Checks.Log))
 	w.runUntil(time.Minute, func() bool { return !s.Up || s.Status.Applied >= committed })
+}
+
+func (c *crowdCluster) CatchUp(erase func()) {
+	w := c.w
+	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
+	if len(away) == 0 {
+		return
+	}
+	s, end := away[0], w.now+time.Minute
+	s.start()
+	for goal, first := raft.Index(len(w.Checks.Log)), s.Status.Applied; !c.Over() && s.Up && s.Status.Applied < goal; {
+		if goal = raft.Index(len(w.Checks.Log)); w.now > end {
+			w.fail("erasure", "n%d does not catch up in a minute while erasures go on: it has come from entry %d to %d of %d", s.ID, first, s.Status.Applied, goal)
+		}
+		erase()
+		c.slowReads = true
+		w.run(w.now + 2*timing.Heartbeat)
+	}
+	w.Mark(caughtUpWhileErasing, s.Name)
+	s.crash()
 }
 
 func (c *crowdCluster) Leap(by time.Duration) {

@@ -120,6 +120,7 @@ func (w *World) recover() {
 	}
 	w.findAll(w.lost)
 	w.finishRepairs()
+	w.settleErasure()
 	w.settleFiles()
 	w.settleNotifications()
 	w.Checks.Settled()

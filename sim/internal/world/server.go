@@ -60,6 +60,7 @@ type Server struct {
 	staged    int                      // the life in which it staged one last
 
 	fetchesFrom time.Duration // no file comes from a peer before
+	purgesFrom  time.Duration // each purge fails before
 	untaken     time.Duration // when a client last took a long answer
 	unscrubbed  []func()      // not nil: snapshots are not done before the scrubber has come by
 }
@@ -139,7 +140,7 @@ func (w *World) config(s *Server) replica.Config {
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(), CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
 		OpenCalls: openCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(),
-		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(),
+		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(), PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
 	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production
 		cfg.OpenCalls, cfg.AnswerBytes, cfg.Share = 0, 0, 0
@@ -355,6 +356,7 @@ func (s *Server) perform() {
 	}
 	s.snapshots(out)
 	s.searches(out)
+	s.purges(out)
 	if n := out.Scrub; n > 0 {
 		s.later(s.readDelay(), "scrub", func() { s.scrub(n) })
 	}
@@ -451,5 +453,5 @@ func (s *Server) recallContact() (cutOff time.Duration) {
 
 // Operate gives the server a command of an operator. Only the checkers hear the answer.
 func (s *Server) Operate(r *plan.Roll, cmd chat.Command) {
-	s.Call(replica.Call{ID: r.Next(), Query: replica.Operate{Command: cmd}})
+	s.Call(replica.Call{ID: r.Next(), Date: s.date(), Query: replica.Operate{Command: cmd}})
 }

@@ -187,6 +187,9 @@ func (t *trace) toShell(o *replica.Output) {
 		t.text(n.Endpoint)
 		t.text(n.Content.Text)
 	}
+	if p := o.Purge; p != nil {
+		t.add(uint64(p.Through))
+	}
 	t.add(o.Exports...)
 	for i := range o.Loads {
 		t.add(o.Loads[i].Spool, uint64(o.Loads[i].Peer), o.Loads[i].Offset)

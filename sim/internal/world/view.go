@@ -1,6 +1,7 @@
 package world
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -33,6 +34,16 @@ func (o observed) Excused() bool                          { return o.w.atlas.exc
 func (o observed) WrongRows() []row.Row                   { return o.w.astray }
 func (o observed) Config(s *view.Server) replica.Config   { return o.w.config(o.server(s)) }
 func (o observed) LocalTime(s *view.Server) time.Duration { return o.server(s).clock.local(o.w.now) }
+
+func (o observed) Leapt() time.Duration { return o.w.leapt }
+
+func (o observed) Exports(s *view.Server) (list []*replica.Held) {
+	spools := o.server(s).spools
+	for _, id := range slices.Sorted(maps.Keys(spools)) {
+		list = append(list, spools[id])
+	}
+	return list
+}
 
 func (o observed) Bucket(place string) *disk.Folder { return o.w.files.at(place) }
 

@@ -6,6 +6,7 @@
 //	network*.go                   links between servers
 //	files*.go                     folders of files, the bucket, uploads and downloads, and what goes wrong with them
 //	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
+//	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
 //	clocks.go, dice.go            time and random values
 //	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
 //	operators*.go                 changes of members; versions.go has rolling upgrades
@@ -94,6 +95,7 @@ type World struct {
 	epoch       uint64        // of the cluster: a restore raises it
 	backup      *replica.Held // the last one; nil: none
 	aged        time.Duration // by DaysPass
+	leapt       time.Duration // all leaps of clocks together
 	calls       uint64        // made by server.ask
 	greedyUntil time.Duration // so long greedy connections may have reads waiting
 

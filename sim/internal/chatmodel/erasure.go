@@ -1,0 +1,267 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/row"
+	"parley/sim/internal/coverage"
+)
+
+// Retention, deleted rooms, erased accounts and the leader's sweeps, by docs/erasure-rules.md. The model keeps every text, so that the
+// checker "erasure" can look for those that must be gone.
+
+// Erased is the number up to which the conversation's messages are erased at a position.
+func (v *Conversation) Erased(pos uint64) uint64 { return v.erased.at(pos) }
+
+// Swept is the number up to which their rows are deleted.
+func (v *Conversation) Swept() uint64 { return v.swept }
+
+// Deleted says that the conversation is a room that is deleted at a position.
+func (v *Conversation) Deleted(pos uint64) bool { return v.deleted != 0 && v.deleted <= pos }
+
+// Erased says that the account's messages are erased at a position. The account may be nil.
+func (a *Account) Erased(pos uint64) bool { return a != nil && a.erased != 0 && a.erased <= pos }
+
+// IsErased says that a message has gone at a position, with the beginning of its conversation or with its author.
+func (m *Model) IsErased(msg *Message, pos uint64) bool {
+	return msg.Seq <= m.Conversation(msg.Conversation).Erased(pos) || m.Account(msg.Author).Erased(pos)
+}
+
+// Retention is the one in force in a conversation at a position. 0: none.
+func (m *Model) Retention(v *Conversation, pos uint64) time.Duration {
+	return time.Duration(max(cmp.Or(v.retention.at(pos), m.retention.at(pos)), 0)) * time.Second
+}
+
+// retentionTarget finds the room of a SetRetention at a position; nil: the cluster.
+func (m *Model) retentionTarget(c chat.SetRetention, pos uint64) (*Conversation, chat.Code) {
+	const longest = 36_500 * 24 * 3600
+	if c.Cluster == (c.Room != 0) || c.Seconds > longest || c.Seconds < when[int64](!c.Cluster, -1) {
+		return nil, chat.BadRetention
+	}
+	if c.Cluster {
+		return nil, chat.OK
+	}
+	v := m.room(chat.Where{ID: c.Room}, pos)
+	return v, when(v == nil || v.IsGroup(), chat.NoSuchRoom)
+}
+
+func (m *Model) setRetention(c chat.SetRetention) chat.Result {
+	v, code := m.retentionTarget(c, Now)
+	if code != chat.OK {
+		return refusal(code)
+	}
+	own, of := &m.retention, "the cluster"
+	if v != nil {
+		own, of = &v.retention, v.Name
+	}
+	if own.now() != c.Seconds {
+		own.set(m.at.Index, c.Seconds)
+		m.want.erases, m.want.action = true, "set the retention of "+of+" to "
+	}
+	return chat.Result{Conversation: c.Room}
+}
+
+// expireMessages goes by the model's own times of the messages, and not by the leader's.
+func (m *Model) expireMessages(c chat.ExpireMessages) {
+	for _, item := range c.Items {
+		v := m.Conversation(item.Conversation)
+		if v == nil || item.Through <= v.Erased(Now) || item.Through > v.Last() {
+			continue
+		}
+		said, keep := v.Messages[item.Through-1], m.Retention(v, Now)
+		if item.Time != said.Time {
+			m.broken(ofErasure, "the leader gives a message another time than it has", "entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
+		}
+		if keep == 0 || m.at.Time-said.Time < int64(keep) {
+			m.observer.Met(coverage.ExpiryOvertaken)
+			continue
+		}
+		m.observer.Met(coverage.MessagesExpired)
+		m.metIf(first(v.Messages[item.Through:], func(msg *Message) bool { return msg.root() != 0 && msg.root() <= item.Through }) != nil, coverage.ReplyOutlivesRoot)
+		m.eraseThrough(v, item.Through)
+	}
+}
+
+// eraseThrough lets the messages count as read and as delivered. A mark that has counted older own messages passes all of these.
+func (m *Model) eraseThrough(v *Conversation, through uint64) {
+	v.erased.set(m.at.Index, through)
+	for _, member := range v.Members {
+		if member.delivered = max(member.delivered, through); member.read >= through {
+			continue
+		}
+		if member.read = through; member.older > 0 {
+			member.read, member.older = max(through, append(slices.Clip(member.own), v.Last()+1)[0]-1), 0
+		}
+		m.recount(member)
+	}
+	m.forgetErased(nil)
+}
+
+// forgetErased ends the alerts and the reports about what is erased now, and the reports by an account.
+func (m *Model) forgetErased(by *Account) {
+	m.want.erases = true
+	for _, a := range m.accounts {
+		m.endAlerts(a, coverage.AlertErased, func(alert *Alert) bool { return m.IsErased(alert.Message, Now) })
+	}
+	m.metIf(m.closeReports(func(r *report) bool { return r.by == by || m.IsErased(r.of, Now) }), coverage.ReportErased)
+}
+
+// refuseDeletion is for a room that may be nil, or deleted already.
+func refuseDeletion(v *Conversation, pos uint64) chat.Code {
+	if v == nil || v.IsDirect() || v.IsGroup() {
+		return chat.NoSuchRoom
+	}
+	return when(v.key.at(pos) == general && v.Active(pos), chat.NotAllowed)
+}
+
+func (m *Model) deleteRoom(c chat.DeleteRoom) chat.Result {
+	v := m.Conversation(c.Room)
+	switch code := refuseDeletion(v, Now); {
+	case code != chat.OK:
+		return refusal(code)
+	case lower(c.Name) != v.key.now():
+		return refusal(chat.NotConfirmed)
+	case v.Deleted(Now):
+		return chat.Result{Conversation: v.ID}
+	}
+	m.observer.Met(coverage.RoomDeleted)
+	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.Erased(Now)}
+	m.archive(v)
+	for _, member := range v.Members {
+		m.dismiss(member, true)
+	}
+	v.deleted, m.want.action = m.at.Index, fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
+	m.eraseThrough(v, v.Last())
+	return r
+}
+
+func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
+	a := m.Account(c.UID)
+	switch {
+	case a == nil || a.key != lower(c.Name):
+		return refusal(chat.NoSuchUser)
+	case a == by:
+		return refusal(chat.Yourself)
+	case a.Lives():
+		r = m.deleteAccount(a)
+	}
+	if r.UID = a.UID; !a.Erased(Now) {
+		m.want.action = "erased the account " + a.Name
+		m.eraseAccount(a)
+	}
+	return r
+}
+
+// eraseAccount takes the texts of a deleted account, and its reactions. No activity gets a new position by that.
+func (m *Model) eraseAccount(a *Account) {
+	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
+	a.erased = m.at.Index
+	for _, v := range m.conversations {
+		for _, msg := range filter(v.Messages, func(msg *Message) bool { return msg.Author == a.UID }) {
+			msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, authorErased: true})
+		}
+	}
+	for _, msg := range m.active {
+		t, own := *msg.activityAt(Now), msg.Author == a.UID
+		left := slices.DeleteFunc(slices.Clone(t.reactions), func(r reaction) bool { return own || r.by == a })
+		if len(left) < len(t.reactions) || own && t.pinnedBy != nil {
+			m.metIf(!own, coverage.ReactionErased)
+			t.reactions, t.pinnedBy = left, when(!own, t.pinnedBy)
+			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool { return len(t.reactors(emoji)) == 0 })
+			msg.activity.set(m.at.Index, &t)
+		}
+	}
+	m.forgetErased(a)
+}
+
+// deleteErased follows a step of the sweep. It changes no answer, but for the quotas of files.
+func (m *Model) deleteErased(c chat.DeleteErased) {
+	v := m.Conversation(c.Conversation)
+	if v == nil || c.From != v.swept+1 || c.To < c.From || c.To > v.Erased(Now) {
+		return
+	}
+	m.observer.Met(coverage.RowsSwept)
+	v.swept = c.To
+	for _, msg := range v.Messages[c.From-1 : c.To] {
+		m.sweepText(msg)
+	}
+}
+
+func (m *Model) sweepText(msg *Message) {
+	msg.swept = cmp.Or(msg.swept, m.at.Index)
+	m.metIf(m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0, coverage.FileErased)
+}
+
+// blankErased follows a step of a walk. Whether that belongs to the present walk changes no answer, so the model takes core's word.
+func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
+	for _, b := range when(got.Swept, c.Messages) {
+		switch msg := m.MessageOf(b.Message.Index); {
+		case !b.Text || msg.Seq <= m.Conversation(msg.Conversation).Erased(Now):
+		case m.Account(msg.Author).Erased(Now):
+			m.observer.Met(coverage.TextBlanked)
+			m.sweepText(msg)
+		case len(msg.Edits) == 0:
+			m.broken(ofErasure, "a sweep takes the text of a message that stands", "entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
+		default:
+			m.observer.Met(coverage.OlderEditBlanked)
+		}
+	}
+	activities, _, _ := chat.ActivitiesOf(written(got, "activity", "activity_key"))
+	for i := range activities {
+		m.observer.Met(coverage.ActivitySwept)
+		msg := m.MessageOf(activities[i].Message)
+		msg.stored = append(msg.stored, activities[i].Bytes)
+		m.compareShown(ofErasure, e, msg, &activities[i])
+	}
+}
+
+// written gives the rows that an entry writes into some tables.
+func written(got *chat.Outcome, tables ...string) (rows []row.Row) {
+	for _, e := range got.Effects {
+		if e.Op != row.Delete && slices.Contains(tables, e.Row.Table.Name) {
+			rows = append(rows, e.Row)
+		}
+	}
+	return rows
+}
+
+// ErasedText is a text that nobody may read any more.
+type ErasedText struct {
+	Text    string
+	Message *Message
+	Gone    uint64 // no row has it from this entry on; Now: the model does not know of one
+}
+
+// ErasedTexts lists all of them but notices, whose texts repeat. Below level Teams nothing is erased.
+func (m *Model) ErasedTexts() (list []ErasedText) {
+	for _, v := range when(m.Level() >= chat.Teams, m.conversations) {
+		for _, msg := range filter(v.Messages, func(msg *Message) bool { return !msg.Notice && msg.Author != 0 }) {
+			versions := msg.versions()
+			for i, e := range versions {
+				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.Erased(Now)) {
+					list = append(list, ErasedText{e.Body, msg, min(m.overwritten(versions[i+1:]), cmp.Or(msg.swept, Now))})
+				}
+			}
+		}
+	}
+	return list
+}
+
+// versions are the first text and all later ones.
+func (msg *Message) versions() []Edit {
+	return append([]Edit{{Index: msg.Index, Body: msg.Body}}, msg.Edits...)
+}
+
+// overwritten is the first of some edits that leaves no earlier text in any row, or Now.
+func (m *Model) overwritten(edits []Edit) uint64 {
+	for _, e := range edits {
+		if !e.authorErased && m.entry(e.Index).level >= chat.Teams {
+			return e.Index
+		}
+	}
+	return Now
+}

@@ -1,0 +1,168 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// The answers about erasure: what a device is to drop, previews, reports and the record of actions.
+
+func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.ErasedList, pos uint64) *difference {
+	want := replica.ErasedList{RetentionSec: m.retention.at(pos), UnsendAlways: m.unsendAlways(pos)}
+	after := uint64(q.After)
+	for _, v := range m.conversations {
+		if v.Deleted(pos) && !v.Deleted(after) {
+			want.Rooms = append(want.Rooms, v.ID)
+		} else if v.Erased(pos) > v.Erased(after) && v.readableBy(a, pos) {
+			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.Erased(pos)})
+		}
+	}
+	for _, other := range filter(m.accounts, func(other *Account) bool { return other.Erased(pos) && !other.Erased(after) }) {
+		want.Accounts = append(want.Accounts, other.UID)
+	}
+	m.metIf(len(want.Rooms)+len(want.Conversations)+len(want.Accounts) > 0, coverage.ErasuresListed)
+	return differ(fields(got), fields(&want), fields)
+}
+
+func (m *Model) unsendAlways(pos uint64) bool {
+	return m.settings.texts["take-back"].at(pos) == "always"
+}
+
+// toldErasures demands that a feed hears of each entry of the present step that changes what is erased, or a retention.
+func (s *Server) toldErasures(f *subscription) {
+	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }
+		if cmp.Or(s.model.entry(pos), &entry{}).erases && !s.pushes(f, tells) {
+			s.wrongFeed(f, "does not tell a device that something was erased", pos, "nothing", "a push")
+		}
+	}
+}
+
+// preview is the answer of a survey that began at one position and cluster time, and ended at another position. by is nil for an operator.
+func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now int64, pos uint64) (p chat.Preview, code chat.Code) {
+	if by != nil && !by.admin.at(began) {
+		return p, chat.NotAdmin
+	}
+	if q.Kind == replica.PreviewAccount {
+		return m.previewAccount(by, q, pos)
+	}
+	room := m.room(parseWhere(q.Name), began)
+	if room != nil {
+		p = chat.Preview{Room: room.ID, Name: room.name.at(began), Seconds: room.retention.at(began)}
+	}
+	if q.Kind == replica.PreviewRoom {
+		if code = refuseDeletion(room, pos); code == chat.OK {
+			m.countErasure(&p, room, room.lastAt(pos), pos)
+		}
+		return p, code
+	}
+	if q.Name == "" {
+		p.Seconds = m.retention.at(began)
+	} else if room == nil {
+		return p, chat.NoSuchRoom
+	}
+	_, code = m.retentionTarget(chat.SetRetention{Cluster: room == nil, Room: p.Room, Seconds: q.Seconds}, began)
+	keep := cmp.Or(q.Seconds, when(room != nil, m.retention.at(began)))
+	for _, v := range when(code == chat.OK && keep > 0, m.conversations) {
+		if v == room || room == nil && v.retention.at(began) == 0 {
+			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool { return msg.Time <= now-keep*int64(time.Second) })
+			m.countErasure(&p, v, uint64(old), pos)
+		}
+	}
+	return p, code
+}
+
+// countErasure adds to a preview what would go with the first messages of a conversation.
+func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint64) {
+	if through <= v.Erased(pos) {
+		return
+	}
+	p.Messages, p.Conversations = p.Messages+through-v.Erased(pos), p.Conversations+1
+	for _, msg := range v.Messages[v.Erased(pos):through] {
+		for _, f := range msg.filesAt(pos) {
+			p.Files.Files, p.Files.Bytes = p.Files.Files+1, p.Files.Bytes+f.Size
+		}
+	}
+}
+
+func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64) (p chat.Preview, code chat.Code) {
+	list := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos && !(q.Deleted && (a.has(pos) || a.Erased(pos))) })
+	if len(list) == 0 || list[len(list)-1].Erased(pos) {
+		return p, chat.NoSuchUser
+	}
+	a := list[len(list)-1]
+	p = chat.Preview{UID: a.UID, Name: a.Name, Deleted: !a.has(pos)}
+	for _, f := range m.files {
+		if f.Owner == a && f.has(pos) && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
+			p.Files.Files, p.Files.Bytes = p.Files.Files+1, p.Files.Bytes+f.file.Size
+		}
+	}
+	return p, when(a == by, chat.Yourself)
+}
+
+// previewed checks a preview. Cluster time runs on between entries, so the counts must lie between those of two times.
+func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *replica.Reply) {
+	m, pos, got := s.model, uint64(r.Pos.Index), *cmp.Or(r.Preview, &chat.Preview{})
+	var least, most chat.Preview
+	var code chat.Code
+	for began := min(c.Applied, pos); began <= pos; began++ {
+		least, code = m.preview(by, q, began, c.TimeAt(began), pos)
+		most, _ = m.preview(by, q, began, c.TimeAt(began)+int64(c.Elapsed), pos)
+		if r.Code == string(code) && (code != chat.OK || between(least, got, most)) {
+			m.metIf(q.Kind == replica.PreviewRetention && got.Messages > 0, coverage.PreviewCountsMessages)
+			return
+		}
+	}
+	m.broken(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos), "got", cmp.Or(r.Code, fields(&got)),
+		"expected", cmp.Or(string(code), fmt.Sprintf("%+v to %+v", least, most)))
+}
+
+func between(least, p, most chat.Preview) bool {
+	within := p
+	within.Messages = min(max(p.Messages, least.Messages), most.Messages)
+	within.Conversations = min(max(p.Conversations, least.Conversations), most.Conversations)
+	within.Files.Files = min(max(p.Files.Files, least.Files.Files), most.Files.Files)
+	within.Files.Bytes = min(max(p.Files.Bytes, least.Files.Bytes), most.Files.Bytes)
+	least.Messages, least.Conversations, least.Files = within.Messages, within.Conversations, within.Files
+	return p == least
+}
+
+func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportList, pos uint64) *difference {
+	m, open := s.model, s.model.openReports(pos)
+	page, more := pageOf(filter(open, func(r *report) bool { return r.since > q.After }), 0, 50, 50)
+	next := uint64(0)
+	if m.metIf(len(page) > 0, coverage.ReportListed); more {
+		next = page[len(page)-1].since
+	}
+	same := func(a, b replica.Report) bool { a.Message.Files = nil; return a == b }
+	for i := range got.Reports {
+		s.showsFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
+	}
+	texts := s.atSomeMoment(0, func(at moment) *difference {
+		var want []replica.Report
+		for _, r := range page {
+			v := m.Conversation(r.of.Conversation)
+			hit := replica.Hit{Message: moment{pos, at.asked}.text(v, r.of), In: v.nameForAll(pos), Author: m.authorName(r.of.Author, pos)}
+			want = append(want, replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date, Reason: r.reason})
+		}
+		return listsDifferBy(same, got.Reports, want, fields)
+	})
+	return cmp.Or(texts, differ([2]uint64{got.Next, uint64(got.Open)}, [2]uint64{next, uint64(len(open))}, fields))
+}
+
+func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList, pos uint64) *difference {
+	list := slices.DeleteFunc(slices.Clone(m.actions), func(a chat.Action) bool { return a.Index > pos || a.Index >= cmp.Or(q.Before, Now) })
+	slices.Reverse(list)
+	page, more := pageOf(list, q.Limit, 100, 500)
+	next := uint64(0)
+	if m.metIf(len(page) > 0, coverage.ActionListed); more {
+		next = page[len(page)-1].Index
+	}
+	return cmp.Or(listsDiffer(got.Actions, page, fields), differ(got.Next, next, fields))
+}

@@ -1,0 +1,197 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Removing and reporting messages, and the record of actions, by docs/erasure-rules.md.
+
+// report is one person's, until it is closed.
+type report struct {
+	span
+	of     *Message
+	by     *Account
+	date   int64
+	reason string
+}
+
+func (m *Model) openReports(pos uint64) []*report {
+	return filter(m.reports, func(r *report) bool { return r.has(pos) })
+}
+
+// Reported lists the messages of the open reports.
+func (m *Model) Reported() (list []*Message) {
+	for _, r := range m.openReports(Now) {
+		list = append(list, r.of)
+	}
+	return list
+}
+
+// reported finds a message on which a report is open at a position, or gives nil.
+func (m *Model) reported(id chat.ConversationID, seq, pos uint64) *Message {
+	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.of.Conversation == id && r.of.Seq == seq }), &report{}).of
+}
+
+// reportedIn is reported for an administrator, who need not be able to read the conversation that an id names.
+func (m *Model) reportedIn(by *Account, in chat.Where, seq uint64) *Message {
+	if v, code := m.Find(by, in, Now); code == chat.OK {
+		in.ID = v.ID
+	}
+	return when(by.Admin(), m.reported(in.ID, seq, Now))
+}
+
+// closeReports says whether there were any.
+func (m *Model) closeReports(closes func(*report) bool) bool {
+	list := filter(m.openReports(Now), closes)
+	for _, r := range list {
+		r.until = m.at.Index
+	}
+	return len(list) > 0
+}
+
+// readable finds a message that an account may read.
+func (m *Model) readable(by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
+	v, code := m.Find(by, in, Now)
+	if code != chat.OK {
+		return nil, code
+	}
+	if seq < v.FirstFor(by, Now) || seq > v.Last() {
+		return nil, chat.NoSuchMessage
+	}
+	return v.Messages[seq-1], chat.OK
+}
+
+// refuseTextless checks that the leader has read a message, and that it has a text.
+func refuseTextless(e *Entry, msg *Message) chat.Code {
+	if read := e.Evidence.Message; read == nil || read.Index != msg.Index {
+		return chat.Retry
+	}
+	return when(msg.At(Now).Body == "", chat.Unsent)
+}
+
+// removable finds a message that an account may remove without a report.
+func (m *Model) removable(by *Account, c chat.RemoveMessage) (*Message, chat.Code) {
+	msg, code := m.readable(by, c.In, c.Seq)
+	if code != chat.OK {
+		return nil, code
+	}
+	v := m.Conversation(msg.Conversation)
+	member := v.Member(by, Now)
+	return msg, when(v.IsDirect() || v.IsGroup() || !by.Admin() && (member == nil || !member.Owner()), chat.NotAllowed)
+}
+
+func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.Result {
+	msg, code := m.removable(by, c)
+	if reported := m.reportedIn(by, c.In, c.Seq); reported != nil && code != chat.OK {
+		m.observer.Met(coverage.RemovedForReport)
+		msg, code = reported, chat.OK
+	}
+	if code == chat.OK {
+		code = refuseTextless(e, msg)
+	}
+	if code != chat.OK {
+		return refusal(code)
+	}
+	m.observer.Met(coverage.MessageRemoved)
+	m.closeReports(func(r *report) bool { return r.of == msg })
+	m.want.action = when(by.Admin(), "removed "+m.actionOn(msg))
+	if m.Conversation(msg.Conversation).IsDirect() { // the partners hear of it as if its author had taken it back
+		m.want.actor = m.Account(msg.Author)
+	}
+	return m.rewrite(e, msg, Edit{remover: by})
+}
+
+// reportMessage leaves out the thousand reports of the whole cluster: no world has so many.
+func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.Result {
+	const longestReason, mostOwn = 500, 50
+	msg, code := m.readable(by, c.In, c.Seq)
+	if code == chat.OK {
+		code = cmp.Or(refuseTextless(e, msg), when(msg.Author == by.UID, chat.Yourself), when(len(c.Reason) > longestReason, chat.TooLarge),
+			refuseLine("", c.Reason, longestReason).Code)
+	}
+	switch own := filter(m.openReports(Now), func(r *report) bool { return r.by == by }); {
+	case code != chat.OK:
+		return refusal(code)
+	case first(own, func(r *report) bool { return r.of == msg }) != nil:
+	case len(own) >= mostOwn:
+		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("own-reports=", mostOwn)}
+	default:
+		m.observer.Met(coverage.MessageReported)
+		if m.reported(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).isWarned) != nil {
+			m.tellAdministrators("A message was reported. The page has it under Administration, Reports; so has the command parley reports.")
+		}
+		m.reports = append(m.reports, &report{span{since: m.at.Index}, msg, by, m.at.Date, c.Reason})
+	}
+	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
+}
+
+func (m *Model) dismissReport(by *Account, c chat.DismissReport) chat.Result {
+	msg := m.reportedIn(by, c.In, c.Seq)
+	if msg == nil {
+		return refusal(chat.NoSuchReport)
+	}
+	m.observer.Met(coverage.ReportDismissed)
+	m.closeReports(func(r *report) bool { return r.of == msg })
+	m.want.action = "dismissed the reports on " + m.actionOn(msg)
+	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
+}
+
+// actionOn names a message in the record.
+func (m *Model) actionOn(msg *Message) string {
+	return fmt.Sprintf("message %d of %s in %s", msg.Seq, m.authorName(msg.Author, Now), m.Conversation(msg.Conversation).nameForAll(Now))
+}
+
+// nameForAll is the name of a room or a group, or those of the two partners.
+func (v *Conversation) nameForAll(pos uint64) string {
+	if !v.IsDirect() {
+		return v.name.at(pos)
+	}
+	return v.Members[0].Account.Name + "," + v.Members[len(v.Members)-1].Account.Name
+}
+
+// recorded says whether a command that has succeeded must stand in the record, and whether it may.
+func (m *Model) recorded(cmd chat.Command) (must, may bool) {
+	switch c := cmd.(type) {
+	case chat.ByOperator:
+		return m.recorded(c.Command)
+	case chat.RemoveMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention:
+		return m.want.action != "", m.want.action != ""
+	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite, chat.RevokeInvite, chat.CreateReset,
+		chat.UseReset, chat.Set, chat.SetBucket, chat.ConfirmRestore, chat.LoseFiles, chat.SetDomain, chat.RenewCertificates:
+		return true, true
+	case chat.DeleteUser, chat.ManageRoom, chat.CleanRooms, chat.EndDevices, chat.ChangeRoom, chat.ConfigureRoom: // if a role has made a difference
+		return false, m.want.caller == nil || m.want.caller.admin.at(m.at.Index-1)
+	}
+	return false, false
+}
+
+// compareAction demands that an entry adds what it should to the record, and no text of a message.
+func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
+	_, operated := e.Command.(chat.ByOperator)
+	must, may := m.recorded(e.Command)
+	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || !e.Numbered && !operated {
+		must, may = false, false
+	}
+	rows := written(got, "admin_action")
+	wrong := func(is string) {
+		m.broken(ofErasure, "an entry leaves another line in the record of actions than it should", "entry", m.entryText(m.at.Index), "got", is, "expected", m.want.action)
+	}
+	if len(rows) < when(must, 1) || len(rows) > when(may, 1) {
+		wrong(fmt.Sprint(len(rows), " lines"))
+	}
+	for _, r := range rows {
+		a, by, read := chat.ActionOf(r), "", cmp.Or(e.Evidence.Message, &chat.Message{})
+		if d := m.devices[e.Device]; e.Numbered && d != nil {
+			by = d.Account.Name
+		}
+		quotes := m.MessageOf(read.Index) != nil && a.Text != m.want.action
+		if m.actions = append(m.actions, a); a.Index != m.at.Index || a.By != by || a.Text == "" || !strings.HasPrefix(a.Text, m.want.action) || quotes {
+			wrong(fields(&a))
+		}
+	}
+}

@@ -1,0 +1,279 @@
+package check
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/timing"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// The checker "erasure" has the rules about what servers store. Package chatmodel knows what is erased, and holds each answer to that.
+
+const ofErasure = "erasure"
+
+const (
+	purgeChecked     plan.Mark = "disk searched for erased texts after a purge"
+	purgeWaited      plan.Mark = "purge waits for a snapshot or for a server that catches up"
+	purgedAfterStart plan.Mark = "purge made up after a restart or a snapshot"
+)
+
+func erasureChecker() Checker {
+	return Checker{
+		Name:   ofErasure,
+		Demand: "what is erased leaves every server soon, and nothing else is erased",
+		Marks:  []plan.Mark{purgeChecked, purgeWaited, purgedAfterStart},
+		Begin: func(k *Checks) Hooks {
+			k.erasure.given = map[string]int{}
+			return Hooks{Output: k.purgeStepped, Applied: k.erasureApplied}
+		},
+	}
+}
+
+type erasureCheck struct {
+	lives [plan.MaxMachines + 1]purgingLife
+	given map[string]int // how many commands have brought each text. A search leaves out those that repeat
+}
+
+// purgingLife follows one life of a server.
+type purgingLife struct {
+	life     int
+	applied  []appliedTime // rising
+	purged   raft.Index
+	keepsLog bool // nothing but a purge compacts its log
+}
+
+type appliedTime struct {
+	index raft.Index
+	at    time.Duration // on the server's clock
+}
+
+// appliedAt is when the server had applied an entry, or began with it.
+func (l *purgingLife) appliedAt(index raft.Index) time.Duration {
+	i, _ := slices.BinarySearchFunc(l.applied, index, func(a appliedTime, index raft.Index) int { return int(a.index) - int(index) })
+	if i == len(l.applied) {
+		return 0
+	}
+	return l.applied[i].at
+}
+
+// timeAt is the cluster time of a committed entry.
+func (k *Checks) timeAt(pos uint64) int64 {
+	if pos == 0 {
+		return 0
+	}
+	return int64(k.Log[pos-1].Time)
+}
+
+// erasureApplied compares what core has erased with the model, and cluster time with the world's.
+func (k *Checks) erasureApplied(a Applied) {
+	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
+		k.erasure.given[text]++
+	}
+	if !a.Outcome.ErasedChanged {
+		return
+	}
+	k.Looked(ofErasure)
+	m := k.Ledger.Model
+	for _, v := range m.Conversations() {
+		if is, want := k.Ledger.Chat.ErasedThrough(v.ID), v.Erased(chatmodel.Now); is != want {
+			k.fail(ofErasure, "conversation %d is erased up to message %d, and should be up to %d%s", v.ID, is, want,
+				m.EntriesText(uint64(a.Entry.Index), uint64(a.Entry.Index)))
+		}
+	}
+	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.Leapt()
+	if aged := k.between(1, a.Entry.Index); aged > passed {
+		k.fail(ofErasure, "messages have aged by %v at entry %d, and at most %v have passed", aged, a.Entry.Index, passed)
+	}
+}
+
+func textOf(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.Send:
+		return c.Body
+	case chat.Edit:
+		return c.Body
+	}
+	return ""
+}
+
+// purgeStepped demands that the log outlasts a short absence, and holds a server to each purge that its status claims.
+func (k *Checks) purgeStepped(step view.Step) {
+	s := step.Server
+	if !k.w.Plan().HasErasure() || s.Out.Fatal != "" {
+		return
+	}
+	l, now, after := &k.erasure.lives[s.ID], k.w.LocalTime(s), time.Duration(k.w.Plan().Knobs.PurgeAfter)
+	if l.life != s.Life {
+		*l = purgingLife{life: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
+	}
+	if n := len(l.applied); n == 0 || l.applied[n-1].index < s.Status.Applied {
+		l.applied = append(l.applied, appliedTime{s.Status.Applied, now})
+	}
+	for _, n := range s.Out.Notes {
+		if kept := now - l.appliedAt(n.Index); n.Kind == replica.LogCompacted && l.keepsLog && kept < after {
+			k.fail(ofErasure, "n%d compacts its log %v after it has applied entry %d: a server that is away for %v needs a snapshot", s.ID, kept, n.Index, after)
+		}
+	}
+	status := &s.Status.Erasure
+	k.markOn(status.Why != "" && s.Disk.Compact.Index < status.Last, purgeWaited, s.Name)
+	if status.Purged > l.purged && k.holdsLog(s) {
+		k.Looked(ofErasure)
+		k.markOn(status.Purged <= l.applied[0].index, purgedAfterStart, s.Name)
+		if found := k.erasedTextOn(s, uint64(status.Purged)); found != "" {
+			k.fail(ofErasure, "n%d says that it has purged, and has an erased text in %s\nit says so of all up to entry %d", s.ID, found, status.Purged)
+		}
+	}
+	l.purged = status.Purged
+}
+
+// holdsLog says that a server runs, and that no fault has changed what the log has made on its disk.
+func (k *Checks) holdsLog(s *view.Server) bool {
+	return s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == "" && !k.w.Plan().Beyond && len(k.w.WrongRows()) == 0
+}
+
+// erasedTextOn searches a server for the texts that no row has from an entry on. It says where it has found which, or nothing. A copy
+// that was set aside for a repair may keep them.
+func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
+	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool { return t.Gone > upTo || k.erasure.given[t.Text] != 1 })
+	erased := map[string]bool{}
+	for _, t := range texts {
+		erased[t.Text] = true
+	}
+	k.markOn(len(texts) > 0, purgeChecked, s.Name)
+	d := s.Disk
+	for i, rows := range [][]row.Row{d.AllRows(), d.Freed.Rows} {
+		for _, r := range rows {
+			if at := slices.IndexFunc(r.Values, func(v row.Value) bool { return erased[v.Str] }); at >= 0 {
+				return fmt.Sprintf("%s\nit is %q, in the table %s", [...]string{"a row", "a freed row"}[i], r.Values[at].Str, r.Table.Name)
+			}
+		}
+	}
+	for i, entries := range [][]raft.Entry{d.Log, d.Freed.Entries} {
+		for _, e := range entries {
+			if req, err := replica.DecodeRequest(e.Data); e.Kind == raft.Command && err == nil && erased[textOf(req.Command)] {
+				return fmt.Sprintf("%s\nit is entry %d: %s", [...]string{"its log", "a freed entry"}[i], e.Index, describe.Entry(e))
+			}
+		}
+	}
+	for _, snap := range append(k.w.Exports(s), &d.Staged) {
+		for _, t := range texts {
+			if snap != nil && uint64(snap.Of.Mark.Index) < min(t.Gone, k.Ledger.Chat.LastErasure()) && bytes.Contains(snap.Data, []byte(t.Text)) {
+				return fmt.Sprintf("a snapshot\nit is %q, in that of entry %d", t.Text, snap.Of.Mark.Index)
+			}
+		}
+	}
+	return ""
+}
+
+// shortRetention is the longest that a world waits for.
+const shortRetention = 10 * time.Second
+
+// Unerased says what is still to expire, to be swept or to be purged, or nothing.
+func (k *Checks) Unerased() string {
+	m := k.Ledger.Model
+	for _, v := range m.Conversations() {
+		keep, next := m.Retention(v, chatmodel.Now), v.Erased(chatmodel.Now)
+		if v.Swept() < next {
+			return fmt.Sprintf("erased messages are not swept\nthey are %d to %d of conversation %d", v.Swept()+1, next, v.ID)
+		}
+		if keep == 0 || next == v.Last() {
+			continue
+		}
+		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention || age > keep+keep/10 {
+			return fmt.Sprintf("a message does not expire\nit is %d of conversation %d, with a retention of %v", next+1, v.ID, keep)
+		}
+	}
+	if _, walking := k.Ledger.Chat.Sweeps(); walking {
+		return "the sweep that blanks texts does not end"
+	}
+	last := raft.Index(k.Ledger.Chat.LastErasure())
+	for _, s := range k.standing() {
+		if status := &s.Status.Erasure; k.holdsLog(s) && status.Purged < last {
+			return fmt.Sprintf("n%d does not purge\nit is at entry %d of %d, and says %q", s.ID, status.Purged, last, status.Why)
+		}
+	}
+	return ""
+}
+
+// AllErased is called when Unerased says nothing. No erased text is left then, no row of a swept message, and all other messages are.
+func (k *Checks) AllErased() {
+	m := k.Ledger.Model
+	for _, f := range m.Files() {
+		if f.Message != nil && f.Removed() == 0 && m.IsErased(f.Message, chatmodel.Now) {
+			k.fail(ofErasure, "a file of an erased message keeps its row\nit is file %d", f.Key().ID)
+		}
+	}
+	for _, s := range slices.DeleteFunc(k.standing(), func(s *view.Server) bool { return !k.holdsLog(s) }) {
+		k.Looked(ofErasure)
+		if found := k.erasedTextOn(s, chatmodel.Now); found != "" {
+			k.fail(ofErasure, "n%d keeps an erased text in %s", s.ID, found)
+		}
+		for _, r := range s.Disk.AllRows() {
+			if k.isLeftOver(r) {
+				k.fail(ofErasure, "n%d keeps a row about a message that is swept\nit is of the table %s: %v", s.ID, r.Table.Name, r.Values)
+			}
+		}
+		for _, v := range m.Conversations() {
+			for _, msg := range v.Messages[v.Swept():] {
+				k.stands(s, msg)
+			}
+		}
+	}
+}
+
+// isLeftOver goes by the names of columns, so it also knows tables that come later.
+func (k *Checks) isLeftOver(r row.Row) bool {
+	column := func(name string) uint64 {
+		if i := slices.IndexFunc(r.Table.Columns, func(c row.Column) bool { return c.Name == name }); i >= 0 {
+			return uint64(r.Values[i].Int)
+		}
+		return 0
+	}
+	const placesInRow = 16
+	m := k.Ledger.Model
+	id, seq := chat.ConversationID(column("conversation")), column("seq")
+	switch msg := m.MessageOf(column("message")); {
+	case r.Table.Name == "unsent", r.Table.Name == "erasure": // the first goes after a day, and the second says how far a walk is
+		return false
+	case r.Table.Name == "edit_log" && k.LevelAt(raft.Index(column("index"))) < chat.Teams: // nothing leads there, and no more of them come
+		return false
+	case msg != nil:
+		id, seq = msg.Conversation, msg.Seq
+	case r.Table.Name == "reply_run":
+		seq = column("last")
+	case r.Table.Name == "thread":
+		seq = uint64(r.Values[1].Int+1) * placesInRow
+	}
+	return seq != 0 && m.Conversation(id) != nil && seq <= m.Conversation(id).Swept()
+}
+
+// stands demands that a disk has a message with its present text, once it has all entries about it.
+func (k *Checks) stands(s *view.Server, msg *chatmodel.Message) {
+	want := msg.At(chatmodel.Now)
+	if max(want.Index, want.Edited) > uint64(s.Disk.Applied) {
+		return
+	}
+	rows, _ := s.Disk.Scan(chat.MessageAt(msg.Index))
+	edits, _ := s.Disk.Scan(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
+	revisions, _ := chat.RevisionsOf(edits)
+	var got chat.Message
+	if len(rows) > 0 {
+		got, _ = chat.MessageOf(rows[0])
+	}
+	if len(revisions) > 0 {
+		got.Body = revisions[0].Body
+	}
+	if got.Seq != want.Seq || got.Body != want.Body {
+		k.fail(ofErasure, "n%d has lost a message that is not erased, or its text\nit is %d of conversation %d, which says %q, not %q", s.ID, msg.Seq, msg.Conversation, want.Body, got.Body)
+	}
+}

@@ -1,0 +1,165 @@
+package crowd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// The commands, queries and stories of docs/erasure-rules.md.
+
+// erases says that the crowd tries these rules, and that their feature level is in force.
+func (c *crowd) erases() bool { return c.erasing && c.model.Level() >= chat.Teams }
+
+// erase is move for these commands.
+func (c *crowd) erase(name string) {
+	v, admin := c.conversation(name, c.oneIn(4)), pick(c, name, c.names[0], c.names[0], c.names[0])
+	in, seq := c.where(name, v), c.root(name, v)
+	if reported := c.model.Reported(); len(reported) > 0 && c.oneIn(2) {
+		msg := pick(c, reported...)
+		in, seq = chat.Where{ID: msg.Conversation}, msg.Seq
+	}
+	switch n := c.upTo(20); {
+	case n < 6:
+		c.do(name, chat.ReportMessage{In: in, Seq: seq, Reason: pick(c, "", c.line(250), strings.Repeat("r", 500+c.upTo(2)))})
+	case n < 12:
+		c.do(pick(c, name, admin), chat.RemoveMessage{In: in, Seq: seq})
+	case n < 14:
+		c.do(admin, chat.DismissReport{In: in, Seq: seq})
+	case n < 16 && v != nil:
+		c.do(admin, chat.DeleteRoom{Room: v.ID, Name: pick(c, c.spell(cmp.Or(v.Name, "#")), c.roomName())})
+	case n < 17:
+		a := pick(c, c.model.Accounts()...)
+		c.do(admin, pick[chat.Command](c, chat.EraseUser{Name: pick(c, c.spell(a.Name), c.whom()), UID: a.UID}, chat.DeleteAccount{Erase: true}))
+	case n < 19 && v != nil:
+		c.do(admin, chat.SetRetention{Cluster: c.oneIn(3), Room: pick(c, 0, v.ID, v.ID), Seconds: c.seconds()})
+	default:
+		c.do(admin, chat.Set{Name: "take-back", Value: "always"})
+	}
+	c.ask(admin, c.erasureQuery(v))
+	c.ask(c.memberOf(v), c.queryOf(name, v))
+}
+
+// seconds is a retention, and seldom none that is allowed.
+func (c *crowd) seconds() int64 {
+	return pick(c, 0, 0, 1, 1, 2, 3600, chat.KeepForever, -2, chat.MaxRetentionSec, chat.MaxRetentionSec+1)
+}
+
+// erasureQuery is any of these. The conversation may be nil.
+func (c *crowd) erasureQuery(v *chatmodel.Conversation) replica.Query {
+	room, past := c.roomName(), uint64(0)
+	if v != nil && v.Last() > 0 {
+		room, past = fmt.Sprint("#any:", v.ID), pick(c, 0, pick(c, v.Messages...).Index)
+	}
+	return pick[replica.Query](c, replica.ListErased{After: raft.Index(past)}, replica.ListReports{After: past},
+		replica.ListActions{Before: past, Limit: pick(c, 0, 3)}, replica.ListAllRooms{},
+		replica.PreviewErasure{Kind: replica.PreviewRoom, Name: room},
+		replica.PreviewErasure{Kind: replica.PreviewRetention, Name: pick(c, "", room), Seconds: c.seconds()},
+		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: c.whom(), Deleted: c.oneIn(2)})
+}
+
+func (c *crowd) tellErasureStory() {
+	if len(c.untoldErasure) == 0 {
+		c.untoldErasure = []func(){c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.erasedAuthor, c.lateTakingBack, c.steadyErasure}
+	}
+	c.tellOneOf(&c.untoldErasure)
+}
+
+// busyRoom makes a room with threads, reactions, pins, mentions and edits. It is nil if that was refused.
+func (c *crowd) busyRoom(a, b string, messages int) *chatmodel.Conversation {
+	v := c.newRoom(a, c.oneIn(2), b, c.somebody())
+	if v != nil {
+		c.say(a, v.Name, messages)
+		for range 3 {
+			c.stir(v, a, b, b)
+			c.do(a, c.edit(chat.Where{ID: v.ID}, c.ownNumber(a, v)))
+			c.commit()
+		}
+	}
+	return v
+}
+
+// stir has people attach something to the messages of a conversation, and read it.
+func (c *crowd) stir(v *chatmodel.Conversation, names ...string) {
+	for _, name := range names {
+		root := c.root(name, v)
+		c.do(name, c.attachment(name, v, root))
+		c.ask(name, c.threadQuery(name, v, root), c.queryOf(name, v))
+	}
+}
+
+// expiringRoom has the first part of a room expire, or the room be deleted, while people use it.
+func (c *crowd) expiringRoom() {
+	a, b := c.two()
+	v := c.busyRoom(a, b, pick(c, 3, 3, 70))
+	if v == nil {
+		return
+	}
+	c.cluster.Leap(2 * time.Second)
+	c.enterAll()
+	admin := c.administrator()
+	c.stir(v, a, b, b)
+	c.ask(admin, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: v.Name, Seconds: 2})
+	c.do(admin, pick[chat.Command](c, chat.SetRetention{Room: v.ID, Seconds: 2}, chat.SetRetention{Cluster: true, Seconds: 2}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
+	if c.oneIn(3) {
+		c.commit()
+		c.do(admin, chat.SetRetention{Room: v.ID, Seconds: 3600})
+	}
+	for range 4 {
+		c.stir(v, a, b)
+		c.do(b, chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: c.number(b, v), Back: true})
+		c.commit()
+	}
+	c.look(b, chat.Where{ID: v.ID})
+	c.do(admin, chat.SetRetention{Cluster: true})
+}
+
+// erasedAuthor has others change the activities that a sweep is rewriting.
+func (c *crowd) erasedAuthor() {
+	a, b := c.two()
+	v, gone := c.busyRoom(a, b, 2), c.account(pick(c, a, b))
+	if v == nil || gone == nil {
+		return
+	}
+	in, seq := chat.Where{ID: v.ID}, c.root(a, v)
+	c.do(gone.Name, chat.React{In: in, Seq: seq, Emoji: chatmodel.Emoji()[2]})
+	c.commit()
+	c.order(Order{Query: replica.Operate{Command: chat.EraseUser{Name: gone.Name, UID: gone.UID}}})
+	for i := range 8 {
+		for _, name := range []string{a, b} {
+			c.do(name, chat.React{In: in, Seq: seq, Emoji: chatmodel.Emoji()[4], Remove: i%2 == 1})
+		}
+		c.ask(c.memberOf(v), c.threadQuery(a, v, seq))
+		c.commit()
+	}
+	c.look(c.memberOf(v), in)
+}
+
+// lateTakingBack tries the day of an edit with either setting.
+func (c *crowd) lateTakingBack() {
+	a, b := c.two()
+	in, seq := chat.Where{Name: b}, c.say(a, b, 2)
+	c.operate(chat.Set{Name: "take-back", Value: pick(c, "always", "always", "day")})
+	c.do(a, chat.Unsend{In: in, Seq: seq - 1})
+	c.commit()
+	c.cluster.Leap(25 * time.Hour)
+	c.enterAll()
+	c.do(a, c.edit(in, seq), chat.Unsend{In: in, Seq: seq}, chat.Unsend{In: in, Seq: seq - 1}, chat.Pin{In: in, Seq: seq - 1})
+	c.look(b, chat.Where{Name: a})
+}
+
+// steadyErasure has a server catch up while a message is edited without end.
+func (c *crowd) steadyErasure() {
+	a, b := c.two()
+	seq := c.say(a, b, 1)
+	c.cluster.CatchUp(func() {
+		c.do(a, c.edit(chat.Where{Name: b}, seq))
+		c.commit()
+	})
+}

@@ -1,0 +1,154 @@
+package workload
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// People remove and report messages, and administrators and operators delete rooms, erase accounts and set retentions. Package world has
+// the purges and the faults.
+
+const (
+	doModerate   plan.OpKind = "moderate"    // report a message, remove one, or dismiss a report
+	doErase      plan.OpKind = "erase"       // a room or an account
+	doRetention  plan.OpKind = "retention"   // of the cluster or a room; or how long authors can take back
+	doErasedRead plan.OpKind = "erased-read" // what was erased, the reports, the record, or the feed from its beginning
+)
+
+func erasureFeature() world.Feature {
+	return world.Feature{
+		Name: "erasure",
+		Mix:  addErasure,
+		Ops: []world.Operation{
+			{Kind: doModerate, Do: afterEdits(moderate)},
+			{Kind: doErase, Do: afterEdits(erase)},
+			{Kind: doRetention, Do: afterEdits(setRetention)},
+			{Kind: doErasedRead, Do: afterEdits(readErased)},
+		},
+	}
+}
+
+// addErasure replaces a quarter of the ops, in two fifths of the plans that have rooms. A third of these erase nothing by age, so that
+// more is left for the other ways. A fifth end with a crowd.
+func addErasure(p *plan.Plan, r *plan.Roll) {
+	if !p.HasRooms() || !r.Ppm(400_000) {
+		return
+	}
+	p.Knobs.PurgeAfter = plan.Span(pick(r, 200*time.Millisecond, 200*time.Millisecond, time.Second, 3*time.Second))
+	kinds := []plan.OpKind{doModerate, doModerate, doModerate, doErase, doErase, doErasedRead, doErasedRead, plan.DoEdit, plan.DoSearch}
+	if r.UpTo(3) > 0 {
+		kinds = append(kinds, doRetention, doRetention)
+	}
+	for i := range p.Ops {
+		if r.UpTo(4) == 0 && p.Ops[i].Kind != doCrowd {
+			p.Ops[i].Kind = pick(r, kinds...)
+		}
+	}
+	if r.UpTo(5) == 0 && !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == doCrowd }) {
+		p.Ops = append(p.Ops, plan.Op{ID: 1 << 29, Kind: doCrowd}, plan.Op{ID: 1<<29 + 1, Kind: doCrowd})
+	}
+}
+
+// afterEdits is atLevelTeams, but half of the time that it waits it edits: the upgrade has to erase what these edits replace.
+func afterEdits(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
+	return func(c *world.Client, r *plan.Roll, op plan.Op) {
+		if model(c).Level() < chat.Teams && r.UpTo(2) == 0 {
+			edit(c, r, op)
+		} else {
+			atLevelTeams(do)(c, r, op)
+		}
+	}
+}
+
+// becomesAdmin mostly has an operator make the person an administrator, unless they are one. It says whether it did.
+func becomesAdmin(c *world.Client, r *plan.Roll) bool {
+	if isAdmin(c) || r.UpTo(12) == 0 {
+		return false
+	}
+	askServer(c.World, r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
+	return true
+}
+
+func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
+	v, seq := meetingPlace(c, r)
+	in, reported := whereOrOld(c, r, v), model(c).Reported()
+	switch kind := r.UpTo(6); {
+	case kind < 3 && len(reported) > 0 && !becomesAdmin(c, r):
+		msg := pick(r, reported...)
+		in, seq = chat.Where{ID: msg.Conversation}, msg.Seq
+		c.AskAside(r, replica.ListReports{})
+		c.Send(pick[chat.Command](c.Roll("verdict", msg.Index), chat.RemoveMessage{In: in, Seq: seq}, chat.DismissReport{In: in, Seq: seq}))
+	case kind < 5:
+		for seq = v.Last(); seq > 1 && v.Messages[seq-1].Author == c.UID(); {
+			seq--
+		}
+		c.Send(chat.ReportMessage{In: in, Seq: seq, Reason: pick(r, "", "spam")})
+	case member(c, v) != nil && member(c, v).Owner() || !becomesAdmin(c, r):
+		c.Send(chat.RemoveMessage{In: in, Seq: seq})
+	}
+	c.AskAside(r, threadQuery(c, r, v, seq))
+}
+
+// previewAndGive asks what a command would erase, and gives it: as an administrator, or else as an operator.
+func previewAndGive(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
+	if isAdmin(c) && r.UpTo(3) > 0 {
+		c.AskAside(r, q)
+		c.Send(cmd)
+		return
+	}
+	pick(r, c.World.Servers...).Call(replica.Call{ID: r.Next(), Query: replica.PreviewForOperator{PreviewErasure: q}})
+	askServer(c.World, r, cmd)
+}
+
+// erase mostly takes an account that is deleted, or a room. A living account is then signed up anew.
+func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
+	accounts := model(c).Accounts()
+	if len(accounts) == 0 {
+		return
+	}
+	switch a, kind := pick(r, accounts...), r.UpTo(8); {
+	case kind == 0:
+		c.Send(chat.DeleteAccount{Erase: true})
+	case kind == 1, kind < 6 && !a.Lives() && !a.Erased(chatmodel.Now):
+		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Lives()}, chat.EraseUser{Name: a.Name, UID: a.UID})
+	default:
+		v := someConversation(c, r, false)
+		if v.IsGeneral() && r.UpTo(4) > 0 {
+			c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: drawRoomName(r)}})
+			return
+		}
+		previewAndGive(c, r, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: v.Name}, chat.DeleteRoom{Room: v.ID, Name: v.Name})
+	}
+}
+
+func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
+	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
+	switch v, kind := someConversation(c, r, false), r.UpTo(8); {
+	case kind == 0:
+		askServer(c.World, r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
+	case kind < 4 || v.ID == 0:
+		previewAndGive(c, r, q, chat.SetRetention{Cluster: true, Seconds: q.Seconds})
+	default:
+		q.Name, q.Seconds = v.Name, pick(r, q.Seconds, q.Seconds, q.Seconds, chat.KeepForever)
+		previewAndGive(c, r, q, chat.SetRetention{Room: v.ID, Seconds: q.Seconds})
+	}
+}
+
+func readErased(c *world.Client, r *plan.Roll, _ plan.Op) {
+	past := r.UpTo(2) * r.UpTo(1+len(c.World.Checks.Log))
+	c.AskAside(r, replica.ListErased{After: raft.Index(past)})
+	if isAdmin(c) {
+		c.AskAside(r, pick[replica.Query](r, replica.ListReports{}, replica.ListActions{Before: uint64(past), Limit: pick(r, 0, 2)}, replica.ListAllRooms{}))
+	}
+	if c.Placed {
+		c.EndSecondFeed()
+		c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), 0)
+	}
+}

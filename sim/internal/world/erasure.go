@@ -1,0 +1,124 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// What a server's shell does for a purge, what goes wrong while things are erased, and the deadline by which they are gone.
+
+const (
+	purgesFail plan.FaultKind = "purges-fail" // on one server
+	yearAhead  plan.FaultKind = "year-ahead"  // the leader's wall clock is
+)
+
+const (
+	purgeBegun           plan.Mark = "purge begun"
+	purgeFailed          plan.Mark = "purge failed"
+	caughtUpWhileErasing plan.Mark = "server caught up while erasures went on"
+)
+
+func erasureFaultTypes() []FaultType {
+	return []FaultType{
+		{plan.FaultSpec{Kind: purgesFail, Aim: someServer, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
+			w.serverOf(f).purgesFrom = w.now + time.Duration(f.For)
+		}},
+		{plan.FaultSpec{Kind: yearAhead, Aim: theLeader, Shortest: time.Second, Longest: 4 * time.Second}, func(w *World, f plan.Fault) {
+			const year = 365 * check.Day
+			s := w.serverOf(f)
+			s.wall.ahead += year
+			w.After(time.Duration(f.For), "relief", f.ID, func() { s.wall.ahead -= year })
+		}},
+	}
+}
+
+// ErasureFaults is the feature of what goes wrong while things are erased. Only plans with erasure get these faults.
+func ErasureFaults() Feature {
+	faults := erasureFaultTypes()
+	for i := range faults {
+		faults[i].Spec.ByHand, faults[i].Spec.Mixed = true, true
+	}
+	return Feature{Name: "erasure faults", Mix: addErasureFaults, Faults: faults, Marks: []plan.Mark{purgeBegun, purgeFailed, caughtUpWhileErasing}}
+}
+
+// addErasureFaults also aims crashes at purges and sweeps. An erasure takes many commits in a row, so half of the plans lose most other faults.
+func addErasureFaults(p *plan.Plan, r *plan.Roll) {
+	if !p.HasErasure() {
+		return
+	}
+	if r.UpTo(2) == 0 {
+		kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.AddServer, plan.DaysPass}
+		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0 })
+	}
+	var c plan.Catalog
+	for _, f := range erasureFaultTypes() {
+		c.Faults = append(c.Faults, f.Spec)
+	}
+	c.AddFaults(p)
+	for _, m := range []plan.Mark{purgeBegun, coverage.RowsSwept, coverage.TextBlanked, coverage.MessagesExpired, coverage.AccountErased} {
+		f := plan.Fault{Kind: plan.CrashWhen, On: plan.TheLeader, For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(8)}
+		if m == purgeBegun {
+			f.On = plan.ThatOne
+		}
+		if r.UpTo(3) == 0 {
+			p.Faults = append(p.Faults, f)
+		}
+	}
+	for i := range p.Faults {
+		p.Faults[i].ID = uint64(i + 1)
+	}
+}
+
+// purges carries out the purge that a step asks for. It takes as long as some reads, beside everything else.
+func (s *Server) purges(out *replica.Output) {
+	w := s.w
+	if s.Disk.Freed.Kept = w.Plan.HasErasure(); out.Purge == nil {
+		return
+	}
+	answer := replica.Purged{Through: out.Purge.Through}
+	end, err := s.Disk.BeginPurge(answer.Through)
+	if err != nil {
+		w.fail("disk", "n%d: %v", s.ID, err)
+		return
+	}
+	w.Mark(purgeBegun, s.Name)
+	s.later(10*s.readDelay(), "purge", func() {
+		s.unstalled(func() {
+			if w.now < s.purgesFrom && !w.healed {
+				answer.Why = "the database is busy"
+			} else if err := end(); err != nil {
+				answer.Why = err.Error()
+			}
+			w.MarkIf(answer.Why != "", purgeFailed, s.Name)
+			s.later(s.readDelay(), "purged", func() { s.take(answer) })
+		})
+	})
+}
+
+// erasureLimit outlasts the longest retention that a world waits for, the sweep, and two rounds of purges.
+const erasureLimit = 45 * time.Second
+
+// settleErasure waits until all that is due has expired, and all that is erased has left the servers that run.
+func (w *World) settleErasure() {
+	if !w.Plan.HasErasure() || w.Plan.Beyond || w.Checks.Level() < chat.Teams {
+		return
+	}
+	end := w.now + erasureLimit
+	for ; w.failure == nil && !w.atlas.excused() && w.Checks.Unerased() != ""; w.run(w.now + 200*time.Millisecond) {
+		if w.now > end {
+			w.fail("erasure", "%s\nthat is %v after all has healed", w.Checks.Unerased(), erasureLimit)
+		}
+	}
+	if w.failure == nil && !w.atlas.excused() {
+		w.Checks.AllErased()
+	}
+	if w.crowd == nil {
+		w.runUntil(time.Minute, func() bool { return w.converged() == "" })
+	}
+}
