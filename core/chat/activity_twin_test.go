@@ -11,9 +11,11 @@ import (
 type teamMessage struct {
 	in         *teamConv
 	index, seq uint64
-	date       int64
+	time, date int64
 	author     *teamPerson
-	firstText  string // empty for a notice, and once it is taken back
+	text       string // as it is now; empty for a notice
+	edited     uint64
+	removedBy  *teamPerson
 	replyTo    uint64
 	placement  Placement
 	notice     bool
@@ -33,7 +35,7 @@ type teamMessage struct {
 const twinReactions = 2
 
 func (tw *teamTwin) say(c *teamConv, p *teamPerson, s Send) *teamMessage {
-	msg := &teamMessage{in: c, index: tw.at.Index, seq: c.last() + 1, date: tw.at.Date, author: p, firstText: s.Body, replyTo: s.ReplyTo,
+	msg := &teamMessage{in: c, index: tw.at.Index, seq: c.last() + 1, time: tw.at.Time, date: tw.at.Date, author: p, text: s.Body, replyTo: s.ReplyTo,
 		placement: s.Placement, mentions: map[*teamPerson]bool{}, reactors: map[string][]*teamPerson{},
 		followers: map[*teamPerson]uint64{}, stopped: map[*teamPerson]bool{}}
 	c.messages = append(c.messages, msg)
@@ -134,7 +136,7 @@ func (tw *teamTwin) reply(root, msg *teamMessage) {
 		}
 	}
 	names := func(said *teamMessage, p *teamPerson) bool {
-		return c.pair == nil && hasWord(said.firstText, "@"+p.Name) && !p.blocks[said.author]
+		return c.pair == nil && hasWord(said.text, "@"+p.Name) && !p.blocks[said.author]
 	}
 	for p := range c.members {
 		if len(root.replies) == 0 && !root.stopped[p] && (c.pair != nil || p == root.author || names(root, p)) {
@@ -167,13 +169,17 @@ func (tw *teamTwin) revise(p *teamPerson, e Edit, unsend bool) Code {
 		return code
 	case msg.author != p || msg.notice:
 		return NotAllowed
+	case tw.at.Time-msg.time >= 24*3600*second && !(unsend && tw.unsendAlways):
+		return TooLate
 	case msg.unsent:
 		return Unsent
+	case unsend:
+		tw.takeBack(msg)
+		return OK
 	}
-	if msg.unsent = unsend; unsend {
-		msg.firstText = ""
-	}
-	keeps := !unsend && (msg.replyTo != 0 && msg.placement == InConversation || hasWord(e.Body, "@here") && !reachesAll(e.Body))
+	tw.setText(msg, e.Body)
+	msg.edited = tw.at.Index
+	keeps := msg.replyTo != 0 && msg.placement == InConversation || hasWord(e.Body, "@here") && !reachesAll(e.Body)
 	for other, m := range c.members {
 		switch {
 		case m.joined >= msg.seq: // an edit concerns only those who have been members since the message
@@ -214,7 +220,10 @@ func (tw *teamTwin) publicSubject(p *teamPerson, in Where, seq uint64) (*teamMes
 	if code != OK {
 		return nil, code
 	}
-	return msg, msg.in.refuseWriting(p)
+	if code = msg.in.refuseWriting(p); code == OK && !msg.hasText() {
+		code = Unsent
+	}
+	return msg, code
 }
 
 func (tw *teamTwin) root(p *teamPerson, in Where, seq uint64) (*teamMessage, Code) {
@@ -242,8 +251,7 @@ func (tw *teamTwin) react(p *teamPerson, c React) Code {
 	case slices.Contains(by, p) != c.Remove:
 		return OK
 	case c.Remove:
-		msg.reactors[key] = slices.DeleteFunc(by, func(other *teamPerson) bool { return other == p })
-		msg.emoji = slices.DeleteFunc(msg.emoji, func(emoji string) bool { return len(msg.reactors[twinEmoji[emoji]]) == 0 })
+		msg.dropReaction(key, p)
 	case len(by) > 0:
 		msg.reactors[key] = append(by, p)
 	case len(msg.emoji) == twinReactions:
@@ -253,6 +261,11 @@ func (tw *teamTwin) react(p *teamPerson, c React) Code {
 	}
 	tw.touch(msg)
 	return OK
+}
+
+func (msg *teamMessage) dropReaction(key string, p *teamPerson) {
+	msg.reactors[key] = slices.DeleteFunc(msg.reactors[key], func(other *teamPerson) bool { return other == p })
+	msg.emoji = slices.DeleteFunc(msg.emoji, func(emoji string) bool { return len(msg.reactors[twinEmoji[emoji]]) == 0 })
 }
 
 func (tw *teamTwin) pin(p *teamPerson, c Pin) Code {

@@ -15,6 +15,7 @@ type alertTwin struct {
 	*team
 	waiting map[*teamPerson][]twinAlert // of those who have a subscription
 	levels  map[twinSeat]NotifyLevel
+	raised  uint64 // the last entry whose message is in waiting
 }
 
 type twinAlert struct {
@@ -28,7 +29,7 @@ type twinSeat struct {
 }
 
 func newAlertTwin(t *testing.T, seed uint64, met map[string]bool) *alertTwin {
-	p := &alertTwin{newTeam(t, seed, met), map[*teamPerson][]twinAlert{}, map[twinSeat]NotifyLevel{}}
+	p := &alertTwin{newTeam(t, seed, met), map[*teamPerson][]twinAlert{}, map[twinSeat]NotifyLevel{}, 0}
 	p.internal(SetPushKey{Key: testPushKey, Epoch: 1})
 	return p
 }
@@ -78,15 +79,16 @@ func (p *alertTwin) follow(caller *teamPerson, cmd Command) {
 		list = slices.DeleteFunc(list, func(a twinAlert) bool {
 			msg, member := a.msg, a.msg.in.members[who]
 			inThread := who == caller && result.Code == OK && result.Conversation == msg.in.id && msg.placement != InConversation && msg.replyTo == root
-			return member == nil || msg.unsent || inThread && msg.seq <= upTo || msg.seq <= member.read && !(a.followed && msg.placement == InThread)
+			return member == nil || !msg.hasText() || msg.gone() || inThread && msg.seq <= upTo || msg.seq <= member.read && !(a.followed && msg.placement == InThread)
 		})
 		for _, c := range p.twin.convs {
-			if n := len(c.messages); n > 0 && c.messages[n-1].index == p.at.Index {
+			if n := len(c.messages); n > 0 && c.messages[n-1].index == p.at.Index && p.raised < p.at.Index {
 				list = p.raise(list, who, c.messages[n-1])
 			}
 		}
 		p.waiting[who] = list
 	}
+	p.raised = p.at.Index
 }
 
 func (p *alertTwin) raise(list []twinAlert, who *teamPerson, msg *teamMessage) []twinAlert {
@@ -98,7 +100,7 @@ func (p *alertTwin) raise(list []twinAlert, who *teamPerson, msg *teamMessage) [
 	if thread(msg) != 0 {
 		_, followed = c.messages[msg.replyTo-1].followers[who]
 	}
-	mentioned := msg.mentions[who] || c.pair != nil && hasWord(msg.firstText, "@"+who.Name)
+	mentioned := msg.mentions[who] || msg.author == twinSystem || c.pair != nil && hasWord(msg.text, "@"+who.Name)
 	all := level == NotifyEverything || level == NotifyDefault && (c.group || c.pair != nil)
 	if !mentioned && !followed && (!all || msg.placement == InThread) {
 		return list

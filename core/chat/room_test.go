@@ -28,9 +28,9 @@ func (w *world) raiseToRooms() {
 
 // stored reads a message as the leader does for evidence.
 func (w *world) stored(d DeviceID, in Where, seq uint64) *Message {
-	sum, _ := w.s.Find(w.s.Whoami(d).UID, in)
+	id := w.s.Locate(w.s.Whoami(d).UID, in, seq)
 	for _, r := range w.store {
-		if r.Table == messageTable && r.Values[1].Int == int64(sum.ID) && r.Values[2].Int == int64(seq) {
+		if r.Table == messageTable && r.Values[1].Int == int64(id) && r.Values[2].Int == int64(seq) {
 			msg, _ := MessageOf(r)
 			return &msg
 		}

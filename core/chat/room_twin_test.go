@@ -29,6 +29,7 @@ type twinRoom struct {
 
 type twinSaid struct {
 	author, body   string
+	inRow          string // the text in its own row, after the sweep
 	time           int64
 	notice, unsent bool
 	teams          bool     // it was said at level 7
@@ -137,7 +138,7 @@ func (tw *roomTwin) apply(at Stamp, who string, cmd Command) Code {
 		if n := int(c.ReplyTo); n != 0 && (n < r.first(who) || n > len(r.said)) {
 			return NoSuchMessage
 		}
-		said := twinSaid{author: who, body: c.Body, time: at.Time, teams: tw.teams, quotes: c.ReplyTo != 0}
+		said := twinSaid{author: who, body: c.Body, inRow: c.Body, time: at.Time, teams: tw.teams, quotes: c.ReplyTo != 0}
 		if said.quotes && tw.teams && !r.said[c.ReplyTo-1].notice {
 			said.kept = []string{r.said[c.ReplyTo-1].author}
 		}
@@ -169,6 +170,7 @@ func (tw *roomTwin) revise(at Stamp, r *twinRoom, who string, seq int, unsend bo
 	case r.said[seq-1].unsent:
 		return Unsent
 	}
+	r.said[seq-1].inRow = map[bool]string{false: ReplacedBody}[unsend]
 	if r.said[seq-1].unsent = unsend; tw.teams && !r.said[seq-1].quotes {
 		r.said[seq-1].body = "edited" // without its mention
 	}
@@ -391,6 +393,22 @@ func runRoomTwin(t *testing.T, draw func(int) int, met map[any]bool, limited boo
 			got, _ := w.s.Find(w.uid(who), Where{ID: r.id})
 			got.LastIndex = 0
 			equal(t, "summary for "+who, got, r.summary(who))
+		}
+	}
+	if tw.teams {
+		tw.compareFirstTexts(t, w, draw)
+	}
+}
+
+// compareFirstTexts lets the sweep run that the raise has begun. It must replace the first texts of edited messages, and no others.
+func (tw *roomTwin) compareFirstTexts(t *testing.T, w *world, draw func(int) int) {
+	(&testLeader{w: w, draw: draw}).finish(func() {})
+	rows := w.store.sorted()
+	for _, r := range tw.rooms {
+		for i, msg := range storedMessages(t, w.s, rows, r.id, 1, uint64(len(r.said))) {
+			if said := r.said[i]; !said.notice {
+				equal(t, "the text in the row", msg.Body, said.inRow)
+			}
 		}
 	}
 }

@@ -138,24 +138,9 @@ func stands(t rapid.TB, rows []row.Row) store {
 	for _, r := range s.rooms.all {
 		threads = append(threads, &r.thread)
 	}
+	byKey := st.sorted()
 	for _, c := range threads {
-		places := s.Places(c.id, 1, c.last)
-		if stored := c.last - uint64(len(places)); stored > 0 {
-			var blocks []row.Row
-			for _, r := range st.rows(threadTable) {
-				if r.Values[0].Int == int64(c.id) {
-					blocks = append(blocks, r)
-				}
-			}
-			older, err := PlacesOf(blocks, c.id, 1, stored)
-			if err != nil {
-				t.Fatal(err)
-			}
-			places = append(older, places...)
-		}
-		for i, index := range places {
-			message(index, c.id, uint64(i)+1)
-		}
+		storedMessages(t, s, byKey, c.id, c.erasedPart().swept+1, c.last)
 	}
 	for _, a := range s.byKey {
 		events, err := keptEvents(s, st, a)
@@ -166,7 +151,7 @@ func stands(t rapid.TB, rows []row.Row) store {
 			if s.threadOf(e.Conversation) == nil {
 				t.Fatalf("event %+v of an unknown conversation", e)
 			}
-			if e.MessageIndex() != 0 {
+			if e.MessageIndex() != 0 && e.From > s.ErasedThrough(e.Conversation) {
 				message(e.MessageIndex(), e.Conversation, e.From)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	"parley/core/row"
 )
 
-var teamSeeds = flag.Uint64("seeds", 0, "how many worlds TestConversationsAgreeWithTwin and TestSoundConversationsStand make; 0: a few")
+var teamSeeds = flag.Uint64("seeds", 0, "how many worlds each test with a teamTwin makes; 0: a few")
 
 // team is a state at level Teams and its teamTwin, fed with the same entries. Eve is an administrator.
 type team struct {
@@ -24,6 +24,8 @@ type team struct {
 	draw func(n int) int // below n
 	said map[uint64]Said
 	met  map[string]bool
+
+	marksTexts bool // each text has a word of its own
 }
 
 var (
@@ -32,7 +34,7 @@ var (
 )
 
 func newTeam(t *testing.T, seed uint64, met map[string]bool) *team {
-	p := &team{newWorld(t, func(s *Settings) { s.SendPerSec = 0 }), t, &teamTwin{}, rand.New(rand.NewPCG(seed, 37)).IntN, map[uint64]Said{}, met}
+	p := &team{newWorld(t, func(s *Settings) { s.SendPerSec = 0 }), t, &teamTwin{}, rand.New(rand.NewPCG(seed, 37)).IntN, map[uint64]Said{}, met, false}
 	p.raiseToRooms()
 	p.twin.at = p.at
 	p.twin.open(General)
@@ -118,7 +120,7 @@ func (p *team) number(c *teamConv) uint64 {
 	if c == nil {
 		return 1
 	}
-	if active := slices.DeleteFunc(slices.Clone(c.messages), func(m *teamMessage) bool { return m.changed == 0 }); len(active) > 0 && p.draw(3) > 0 {
+	if active := slices.DeleteFunc(slices.Clone(c.messages[c.erased:]), func(m *teamMessage) bool { return m.changed == 0 }); len(active) > 0 && p.draw(3) > 0 {
 		return pick(p, active[max(len(active)-2, 0):]...).seq
 	}
 	return c.last() + 1 - min(uint64(pick(p, 0, 1, 1, 1, 2, 2, 3, 9)), c.last()+1)
@@ -126,7 +128,11 @@ func (p *team) number(c *teamConv) uint64 {
 
 func (p *team) text() string {
 	name := "@" + pick(p, teamNames...)
-	return pick(p, "hi", "hi", "hi", name, name, name, name+" and @bob", "`"+name+"`", "@here", "@here "+name, "@channel", "@here @everyone", "")
+	text := pick(p, "hi", "hi", "hi", name, name, name, name+" and @bob", "`"+name+"`", "@here", "@here "+name, "@channel", "@here @everyone", "")
+	if p.marksTexts && text != "" {
+		text += fmt.Sprintf(" <%d>", p.at.Index+1)
+	}
+	return text
 }
 
 // command draws one that has a fair chance.
@@ -213,7 +219,7 @@ func (p *team) both(who *teamPerson, cmd Command) {
 		p.want("readers", p.s.Readers(msg.in.id, msg.seq, who.UID), msg.readers(who))
 		name := InfoOf(cmd).Name
 		p.want("only the caller hears of it", p.out.Unseen, name == "follow" || name == "markthread")
-		p.want("there are events", len(p.out.Events) > 0 && name != "send", false)
+		p.want("there are events", len(p.out.Events) > 0 && name != "send" && !msg.unsent, false)
 	}
 	for _, c := range tw.convs {
 		if c.id == got.Conversation {
@@ -232,7 +238,11 @@ func (p *team) want(what string, got, want any) {
 func (p *team) wantActivity(stored *StoredActivity, msg *teamMessage) {
 	p.want("the message of an activity", []uint64{uint64(stored.Conversation), stored.Seq, stored.Message}, []uint64{uint64(msg.in.id), msg.seq, msg.index})
 	for _, who := range p.twin.living() {
-		p.want("activity for "+who.Name, p.s.Activity(who.UID, stored), msg.activity(who))
+		got := p.s.Activity(who.UID, stored)
+		if msg.author.erasedAt != 0 { // a replica hides these until the sweep comes
+			got.Reactions, got.PinnedBy = nil, ""
+		}
+		p.want("activity for "+who.Name, got, msg.activity(who))
 	}
 }
 
@@ -258,34 +268,40 @@ func (p *team) compare() {
 }
 
 func (p *team) compareActivities(rows sortedRows, c *teamConv) {
-	stored, _, err := ActivitiesOf(rows.read(ActivityRanges(c.id, 1, c.last())...))
+	stored, _, err := ActivitiesOf(rows.read(ActivityRanges(c.id, c.erased+1, c.last())...))
 	p.want("error", err, nil)
-	p.want("it has an activity", p.s.HasActivity(c.id), len(stored) > 0)
+	if has := p.s.HasActivity(c.id); !has || c.erased == 0 { // it may stay when the activities are gone
+		p.want("it has an activity", has, slices.ContainsFunc(c.messages[c.erased:], func(msg *teamMessage) bool { return msg.changed != 0 || msg.placement != InConversation }))
+	}
 	var shown, pins []uint64
 	for _, msg := range c.messages {
 		if msg.placement != InThread {
 			shown = append(shown, msg.seq)
 		}
-		if msg.pinnedBy != nil {
+		if msg.pinnedBy != nil && !msg.gone() {
 			pins = slices.Insert(pins, 0, msg.index)
 		}
 		if msg.changed == 0 {
 			continue
 		}
-		p.want("a stored activity", len(stored) > 0, true)
-		p.wantActivity(&stored[0], msg)
-		stored = stored[1:]
+		if !msg.gone() {
+			p.want("a stored activity", len(stored) > 0, true)
+			p.wantActivity(&stored[0], msg)
+			stored = stored[1:]
+		}
 		var replies []uint64
 		for _, reply := range msg.replies {
-			replies = append(replies, reply.index)
+			if !reply.gone() {
+				replies = append(replies, reply.index)
+			}
 		}
-		got, err := RepliesOf(rows.read(ReplyRange(c.id, msg.seq, 1, c.last())))
+		got, err := RepliesOf(rows.read(ReplyRange(c.id, msg.seq, c.erased+1, c.last())))
 		p.want("replies", []any{got, err}, []any{replies, nil})
 	}
 	p.want("further activities", len(stored), 0)
-	p.want("pins", rows.listed(PinList(Summary{ID: c.id, First: 1})), pins)
+	p.want("pins", p.listed(rows, PinList(Summary{ID: c.id, First: c.erased + 1})), pins)
 
-	from := uint64(1 + p.draw(len(c.messages)+1))
+	from := c.erased + uint64(1+p.draw(int(c.last()-c.erased)+1))
 	w := Window{From: from, To: min(from+uint64(p.draw(30)), c.last()), Last: p.draw(2) == 0, Limit: 1 + p.draw(5)}
 	shown = slices.DeleteFunc(shown, func(seq uint64) bool { return seq < w.From || seq > w.To })
 	if w.Last {
@@ -328,7 +344,7 @@ func (p *team) compareDirectory(who *teamPerson) {
 func (p *team) compareLists(rows sortedRows, who *teamPerson) {
 	var mentions, followed []*teamMessage
 	for _, c := range p.twin.convs {
-		for _, msg := range c.messages {
+		for _, msg := range c.messages[c.erased:] {
 			if msg.mentions[who] {
 				mentions = append(mentions, msg)
 			}
@@ -344,8 +360,8 @@ func (p *team) compareLists(rows sortedRows, who *teamPerson) {
 		}
 		return entries
 	}
-	p.want("mentions of "+who.Name, rows.listed(MentionList(who.UID)), newestFirst(mentions, func(m *teamMessage) uint64 { return m.index }))
-	p.want("threads of "+who.Name, rows.listed(FollowedList(who.UID)), newestFirst(followed, func(m *teamMessage) uint64 { return m.end().index }))
+	p.want("mentions of "+who.Name, p.listed(rows, MentionList(who.UID)), newestFirst(mentions, func(m *teamMessage) uint64 { return m.index }))
+	p.want("threads of "+who.Name, p.listed(rows, FollowedList(who.UID)), newestFirst(followed, func(m *teamMessage) uint64 { return m.end().index }))
 }
 
 // sortedRows answers ranges as a store does.
@@ -376,10 +392,17 @@ func (rows sortedRows) read(ranges ...row.Range) (all []row.Row) {
 	return all
 }
 
-func (rows sortedRows) listed(list row.Range) (entries []uint64) {
-	for _, r := range rows.read(list) {
-		_, entry := Listed(r)
-		entries = append(entries, entry)
+// listed reads a list. Like a replica, it leaves out the rows that only wait for a sweep.
+func (p *team) listed(rows sortedRows, list row.Range) (entries []uint64) {
+	found := rows.read(list)
+	if len(found) == 0 {
+		return nil
+	}
+	messages := p.byPosition()
+	for _, r := range found {
+		if _, entry := Listed(r); !messages[entry].gone() && (r.Table != pinTable || messages[entry].author.erasedAt == 0) {
+			entries = append(entries, entry)
+		}
 	}
 	return entries
 }
@@ -401,7 +424,7 @@ func TestConversationsAgreeWithTwin(t *testing.T) {
 			p.compare()
 		})
 	}
-	for command, codes := range map[string][]Code{
+	wantMet(t, met, map[string][]Code{
 		"react":         {OK, NoSuchRoom, NoSuchUser, NotMember, NoSuchMessage, Retry, Blocked, BadEmoji, TooManyReactions},
 		"pin":           {OK, NoSuchRoom, NoSuchMessage, Retry},
 		"follow":        {OK, NoSuchMessage, Retry, IsReply},
@@ -410,7 +433,11 @@ func TestConversationsAgreeWithTwin(t *testing.T) {
 		"configureroom": {OK, NoSuchRoom, NotMember, NotAllowed, BadName, NameTaken},
 		"setprofile":    {OK, TooLarge, BadText},
 		"a guest":       {"misses somebody"},
-	} {
+	})
+}
+
+func wantMet(t *testing.T, met map[string]bool, wanted map[string][]Code) {
+	for command, codes := range wanted {
 		for _, code := range codes {
 			if !met[command+" "+string(code)] && !t.Failed() {
 				t.Errorf("%s %q was not met", command, code)

@@ -16,23 +16,31 @@ type teamTwin struct {
 	blind  bool // the leader has not found the command's message
 
 	changed *teamMessage // whose activity the last command has changed
+
+	twinErasure
 }
 
 type teamPerson struct {
 	Person
-	device DeviceID
-	gone   bool
-	blocks map[*teamPerson]bool
+	device   DeviceID
+	gone     bool
+	erasedAt uint64
+	blocks   map[*teamPerson]bool
 }
 
 type teamConv struct {
 	id                               ConversationID
-	name                             string
+	name, topic                      string
 	oldNames                         []string
 	private, shared, archived, group bool
 	pair                             []*teamPerson // of a direct conversation
 	members                          map[*teamPerson]*teamMember
 	messages                         []*teamMessage
+
+	twin             *teamTwin
+	deleted          bool
+	retention        int64  // its own
+	erased, erasedAt uint64 // the last message that is gone, and the entry that did it
 }
 
 type teamMember struct {
@@ -45,14 +53,14 @@ func (p *teamPerson) shown() string { return p.Name + map[bool]string{true: " (d
 func (c *teamConv) last() uint64 { return uint64(len(c.messages)) }
 
 func (c *teamConv) readableBy(p *teamPerson) bool {
-	return c.members[p] != nil || c.pair == nil && !c.private && !p.Guest
+	return c.members[p] != nil || c.pair == nil && !c.private && !p.Guest && !c.deleted
 }
 
 func (c *teamConv) first(p *teamPerson) uint64 {
 	if c.private && !c.shared {
-		return c.members[p].joined + 1
+		return max(c.members[p].joined, c.erased) + 1
 	}
-	return 1
+	return c.erased + 1
 }
 
 func (c *teamConv) partner(p *teamPerson) *teamPerson {
@@ -98,7 +106,7 @@ func (tw *teamTwin) seen(p *teamPerson, name string) *teamPerson {
 func (tw *teamTwin) room(w Where) *teamConv {
 	is := func(name string) bool { return strings.EqualFold(name, w.Name) }
 	for _, c := range tw.convs {
-		if c.pair == nil && (c.id == w.ID || w.ID == 0 && !c.archived && (is(c.name) || slices.ContainsFunc(c.oldNames, is))) {
+		if c.pair == nil && !c.deleted && (c.id == w.ID || w.ID == 0 && !c.archived && (is(c.name) || slices.ContainsFunc(c.oldNames, is))) {
 			return c
 		}
 	}
@@ -153,7 +161,7 @@ func (tw *teamTwin) findOwn(p *teamPerson, w Where) (*teamConv, Code) {
 }
 
 func (tw *teamTwin) open(name string, people ...*teamPerson) *teamConv {
-	c := &teamConv{id: ConversationID(tw.at.Index), name: name, members: map[*teamPerson]*teamMember{}}
+	c := &teamConv{twin: tw, id: ConversationID(tw.at.Index), name: name, members: map[*teamPerson]*teamMember{}}
 	for _, p := range people {
 		c.members[p] = &teamMember{}
 	}
@@ -210,8 +218,16 @@ func (tw *teamTwin) apply(p *teamPerson, cmd Command) Code {
 	case Unblock:
 		return tw.block(p, c.Name, false)
 	case DeleteAccount:
-		tw.delete(p)
+		if tw.delete(p); c.Erase {
+			tw.erase(p)
+		}
 		return OK
+	case RemoveMessage:
+		return tw.remove(p, c)
+	case ReportMessage:
+		return tw.report(p, c)
+	case DismissReport, DeleteRoom, EraseUser, SetRetention:
+		return tw.administer(p, c)
 	}
 	panic(fmt.Sprintf("the twin has no rule for %T", cmd))
 }
@@ -350,7 +366,7 @@ func (tw *teamTwin) configure(p *teamPerson, c ConfigureRoom) Code {
 		return NoSuchRoom
 	case !r.managedBy(p) && r.members[p] == nil:
 		return NotMember
-	case !r.managedBy(p) || p.Guest, shares && (!r.private || r.members[p] == nil), c.Op == UnarchiveRoom && r.private && len(r.members) == 0:
+	case !r.managedBy(p) || p.Guest || r.name == WarningRoom, shares && (!r.private || r.members[p] == nil), c.Op == UnarchiveRoom && r.private && len(r.members) == 0:
 		return NotAllowed
 	case c.Op == RenameRoom && c.Name != r.name:
 		return tw.rename(p, r, c.Name)
@@ -395,7 +411,7 @@ func (tw *teamTwin) markRead(p *teamPerson, c MarkRead) Code {
 		return code
 	}
 	if m := in.members[p]; c.Back {
-		m.read = min(m.read, max(c.Seq, m.joined*bit(in.private)))
+		m.read = min(m.read, max(c.Seq, m.joined*bit(in.private), in.erased))
 	} else {
 		m.read = max(m.read, min(c.Seq, in.last()))
 	}
@@ -407,7 +423,7 @@ func (c *teamConv) summary(p *teamPerson) Summary {
 	if !c.readableBy(p) {
 		return Summary{}
 	}
-	sum := Summary{ID: c.id, First: c.first(p), Last: c.last()}
+	sum := Summary{ID: c.id, First: c.first(p), Last: c.last(), Topic: c.topic, Erased: c.erased, RetentionSec: c.retentionInForce()}
 	if sum.First <= sum.Last {
 		sum.LastIndex = c.messages[sum.Last-1].index
 	}

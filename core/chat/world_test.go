@@ -114,12 +114,17 @@ func (w *world) lookUp(dev DeviceID, cmd Command, info Info) (ev Evidence) {
 	if ev.Message = msg; msg == nil {
 		return ev
 	}
-	if r, ok := w.store[storeKey(numberRow(activityTable, uint64(msg.Conversation), msg.Seq))]; ok && info.NeedsActivity {
+	if r, ok := w.store[storeKey(numberRow(activityTable, uint64(msg.Conversation), msg.Seq))]; ok && info.NeedsActivity && w.s.Level() >= Teams {
 		ev.Activity = r.Values[3].Str
 	}
 	if send, ok := cmd.(Send); ok && send.Placement != InConversation {
-		ev.Named = NamedIn(msg.Body)
+		body := msg.Body
+		if body == ReplacedBody {
+			body = w.store[storeKey(numberRow(editTable, uint64(msg.Conversation), msg.Seq))].Values[4].Str
+		}
+		ev.Named = NamedIn(body)
 	}
+	ev.Unsent = w.s.Level() >= Teams && msg.Unsent()
 	ev, err := DecodeEvidence(AppendEvidence(nil, ev))
 	if err != nil {
 		w.t.Fatalf("evidence of %+v: %v", cmd, err)
