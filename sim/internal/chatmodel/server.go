@@ -416,7 +416,7 @@ func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown 
 	case msg.Body == "":
 		words = author + " took back a message"
 	case e.Kind == chat.EditEvent:
-		words = author + " edited a message" + when(msg.Edited != 0, ": "+msg.Body)
+		words = author + " edited a message" + when(msg.Edited != 0 && msg.Body != chat.ReplacedBody, ": "+msg.Body)
 	case msg.Notice:
 		words = author + " " + msg.Body
 	}
