@@ -84,7 +84,7 @@ func (c *haltingContext) Err() error {
 	return c.Context.Err()
 }
 
-// Close leaves the files of a killed server as they were: closing would empty the WAL.
+// Close leaves the files of a killed server as they were.
 func (s *haltingStore) Close() error {
 	if !s.killed.CompareAndSwap(s.id, 0) {
 		return s.Store.Close()

@@ -89,8 +89,12 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 			f.tellNamesake(p.Name, account.Recreated)
 		}
 	}
-	isName := func(typed string) bool { return strings.EqualFold(typed, p.Name) }
-	if err := confirmName(ctx, f.io, overview.AccountWarning(p), p.Name, f.confirmed, isName); err != nil {
+	confirmation := p.Name
+	if f.deleted { // a script that runs twice would meet an earlier bearer of the name
+		confirmation = fmt.Sprintf("%s:%d", p.Name, p.UID)
+	}
+	isName := func(typed string) bool { return strings.EqualFold(typed, confirmation) }
+	if err := confirmName(ctx, f.io, overview.AccountWarning(p), confirmation, f.confirmed, isName); err != nil {
 		return err
 	}
 	if _, err := erase(ctx, f.data, f.record, chat.EraseUser{Name: p.Name, UID: p.UID}); err != nil {

@@ -111,15 +111,21 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("user delete eve --erase --confirm ada", exitUsage, "is not the name")
 	o.sees("user delete eve --confirm eve", exitUsage, "need --erase")
 	o.sees("user delete nobody --erase --confirm nobody", exitNo, "no account has had the name")
+	whoami, err := eve.Query(t.Context(), replica.Whoami{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	firstEve := fmt.Sprint("eve:", whoami.Identity.UID)
 	o.sees("user delete eve --yes", exitOK, "eve is deleted")
 	signUp(t, "eve", c.Addresses()).Say(t, chat.General, "a namesake")
 	o.sees("user delete eve --erase --confirm eve", exitOK, "what it wrote is erased")
 	ada.finds(chat.General, "a namesake", false)
 	o.sees("user delete eve --erase --confirm eve", exitNo, "erased already") // a repeated command spares the first eve
 	ada.finds(chat.General, "private insult", true)
-	o.sees("user delete eve --erase --deleted --confirm eve", exitOK, "is deleted already")
+	o.sees("user delete eve --erase --deleted --confirm eve", exitUsage, "--confirm "+firstEve)
+	o.sees("user delete eve --erase --deleted --confirm "+firstEve, exitOK, "is deleted already")
 	ada.finds(chat.General, "private insult", false)
-	o.sees("user delete eve --erase --deleted --confirm eve", exitNo, "erased already")
+	o.sees("user delete eve --erase --deleted --confirm "+firstEve, exitNo, "erased already")
 	o.sees("status", exitOK, "may still hold erased data: n1 ")
 
 	file := filepath.Join(t.TempDir(), "backup")

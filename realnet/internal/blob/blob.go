@@ -54,6 +54,7 @@ type Store struct {
 
 	mu       sync.Mutex                // held while the name of a copy changes, and for what follows
 	heldBack map[chat.FileKey]struct{} // removals that wait for the end of all holds, or have failed
+	held     atomic.Int64              // how many those are. It is read without mu, which is held while the disk works
 }
 
 // Open makes a Store of dir, and changes nothing there. The directory is made with the first copy, and may be a link to another disk.

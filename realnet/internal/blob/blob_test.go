@@ -253,13 +253,13 @@ func TestFailedRemovalIsTriedAgain(t *testing.T) {
 		if err := os.MkdirAll(inside, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if s.Remove(key) == nil || s.RemoveHeldBack() {
+		if s.Remove(key) == nil || s.RemoveHeldBack() || s.HeldBack() != 1 {
 			t.Errorf("%s counts as removed", stuck)
 		}
 		if err := os.Remove(inside); err != nil {
 			t.Fatal(err)
 		}
-		if !s.RemoveHeldBack() || exists(stuck) {
+		if !s.RemoveHeldBack() || exists(stuck) || s.HeldBack() != 0 {
 			t.Errorf("%s is not tried again", stuck)
 		}
 	}

@@ -166,7 +166,7 @@ func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size 
 func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	path := s.Path(key)
 	s.mu.Lock()
-	delete(s.heldBack, key)
+	s.unhold(key)
 	s.mu.Unlock()
 	before, _ := os.Stat(path)
 	err := s.Verify(ctx, key, size)

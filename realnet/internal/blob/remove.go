@@ -29,11 +29,21 @@ func (s *Store) Hold() (release func(), err error) {
 func (s *Store) Remove(key chat.FileKey) error {
 	s.mu.Lock()
 	s.heldBack[key] = struct{}{}
+	s.held.Store(int64(len(s.heldBack)))
 	s.mu.Unlock()
 	if removed, err := s.removeUnlessHeld(key); err != nil || !removed {
 		return err
 	}
 	return ignoreMissing(datadir.Sync(filepath.Dir(s.Path(key))))
+}
+
+// HeldBack is how many removals a hold has delayed, or have failed.
+func (s *Store) HeldBack() int { return int(s.held.Load()) }
+
+// unhold takes a file off the removals that wait. The caller holds s.mu.
+func (s *Store) unhold(key chat.FileKey) {
+	delete(s.heldBack, key)
+	s.held.Store(int64(len(s.heldBack)))
 }
 
 // RemoveHeldBack does one removal that a hold has delayed or that has failed, and reports whether it could.
@@ -70,7 +80,7 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 	s.sums.forget(key)
 	err = errors.Join(s.removePreviews(key), ignoreMissing(os.Remove(s.Path(key))), ignoreMissing(os.Remove(s.Path(key)+damagedSuffix)))
 	if err == nil {
-		delete(s.heldBack, key)
+		s.unhold(key)
 	}
 	return true, err
 }

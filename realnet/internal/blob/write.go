@@ -103,7 +103,7 @@ func (d *Draft) Keep(key chat.FileKey) error {
 	err := os.Rename(d.path, path)
 	if err == nil {
 		d.path = ""
-		delete(s.heldBack, key)
+		s.unhold(key)
 		_ = os.Remove(path + damagedSuffix) // mostly there is none
 	}
 	s.mu.Unlock()
