@@ -27,7 +27,8 @@ func (p *tab) hasReceiptOf(text string) {
 }
 
 // Somebody reports a direct message with a picture. The administrator sees only that, removes it, and finds it in the record.
-// In a room a report is dismissed, and messages are removed in place. The author's closed browser drops its receipt when it is back.
+// In a room a report is dismissed, and messages are removed in place. The author's closed browser drops its receipt when it is back,
+// and takes an old message back once an operator allows that.
 func TestReportAndRemove(t *testing.T) {
 	c, ada := startTeam(t, 1)
 	bob := open(t, c.url).signUp("bob")
@@ -89,7 +90,10 @@ func TestReportAndRemove(t *testing.T) {
 	bob.shows("kept")
 	bob.hasNoCopyOf("spam")
 	bob.hasReceiptOf("kept")
-	bob.act("kept", "Take back")
+	bob.until("Date.now = ((real) => () => real() + 2 * 86400000)(Date.now)") // for the page, the message is two days old
+	c.give(chat.Set{Name: "take-back", Value: "always"})
+	bob.until("all('.body')[0].parentNode.focus(), texts('.actions button').includes('Take back') && !texts('.actions button').includes('Edit')")
+	bob.click("Take back")
 	bob.click("Take back")
 	bob.hasNoCopyOf("kept")
 }

@@ -21,7 +21,8 @@ const renderSubject = (m) => el('p.quote.moderated', el('b', nameOf(m.name)), ' 
 export function report(m) {
   const fields = [
     renderSubject(m),
-    el('p', 'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. The author is not told.'),
+    el('p', 'Administrators will see this message with its files, and that you have reported it. They see nothing else of a private conversation. '
+      + 'The author is not told, unless they are an administrator.'),
     field('Reason (optional)', 'reason', { required: false, maxLength: MAX_REASON, autocapitalize: 'sentences', spellcheck: true }),
   ];
   formDialog('Report this message?', fields, 'Report', async (values) => {
