@@ -120,7 +120,9 @@ func TestEraseAccountsAndDeleteRoom(t *testing.T) {
 	bob.sees(".reactions", "carla")
 	bob.search("marked", "marked two")
 
-	ada.clicks("Administration", "carla", "Erase account")
+	ada.click("Administration")
+	ada.lists("ada", "bob", "carla", "dmitri")
+	ada.clicks("carla", "Erase account")
 	ada.sees("h2", "Erase carla?")
 	ada.submit("name", "carl")
 	ada.sees(".error", "Nothing was changed")
