@@ -69,7 +69,9 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 			if err != nil {
 				return fmt.Errorf("%s: %w", kind, err)
 			}
-			rows = append(rows, row)
+			if rows = append(rows, row); i < len(o.erase)-1 { // the table may be many minutes away
+				fmt.Fprintf(os.Stderr, "after %.0f s: %s\n", clock().Seconds(), row)
+			}
 		}
 		return nil
 	})

@@ -38,8 +38,8 @@ var allFigures = []figure{
 	{"files-start", []string{"--start 1 --tls --connections 32 --files start --stored-files 0,100000"}},
 	{"push-channel", []string{"--start 3 --tls --connections 4 --rate 200 --push channel --service-ms 0,100 --rounds 9"}},
 	{"push-silent", []string{"--start 3 --tls --connections 1 --push silent --rate 5 --rounds 5"}},
-	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 1000000 --erase room,retention,account --purge-after 2m,10s"}},
-	{"retention", []string{"--start 1 --connections 8 --rate 1000 --retention 20s --purge-after 10s --duration 200s"}},
+	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 1000000 --erase account,retention,room --purge-after 10s,10s,2m"}},
+	{"retention", []string{"--start 1 --connections 8 --rate 500 --retention 20s --purge-after 10s --duration 200s"}},
 }
 
 // figures writes tables between their marks in a page, and plots into images beside it.
