@@ -67,7 +67,7 @@ func (s *Store) checkpointIfDue(v replica.Save) {
 	s.startCopy()
 }
 
-// startCopy begins to copy the WAL beside saves.
+// startCopy begins to copy the WAL beside saves. It must hold a transaction that is not copied yet: see copyWAL.
 func (s *Store) startCopy() {
 	copied, over := make(chan error, 1), make(chan struct{})
 	s.copying, s.copyOver = copied, over
@@ -217,6 +217,12 @@ func (c *conn) checkpoint(mode string) (frames int64, busy bool, err error) {
 func (s *Store) walUsed() (int64, error) {
 	frames, _, err := s.w.checkpoint("NOOP")
 	return walHeaderSize + frames*(frameHeaderSize+usualPage), err
+}
+
+// uncopied says whether the WAL has frames that are not in the database.
+func (c *conn) uncopied() (bool, error) {
+	counts, err := c.one("PRAGMA wal_checkpoint(NOOP)") // busy, frames, and those that are copied
+	return err == nil && counts[1] != counts[2], err
 }
 
 // empty empties the WAL, and makes sure that it stays empty: else a power cut while it is begun anew

@@ -26,6 +26,7 @@ type conn struct {
 	stmts map[string]*stmt
 	verbs map[*row.Table]*verbs
 	known *known
+	shed  int64 // bytes that cold rows have lost by deletions and updates, for repack
 	// The text of statements on ranges, of each alone and of several at once.
 	ranges  map[rangeKind]string
 	several map[*row.Table]string

@@ -106,6 +106,7 @@ func (c *conn) prepareNet(n *net, w *writes, digest *row.Digest) error {
 	}
 	if found {
 		digest.Remove(old)
+		c.shed += weight(old)
 	}
 	if n.gone {
 		return c.remove(old)
@@ -114,6 +115,7 @@ func (c *conn) prepareNet(n *net, w *writes, digest *row.Digest) error {
 	digest.AddHash(hash)
 	if found {
 		w.update = append(w.update, now)
+		c.shed -= weight(n.row)
 	} else {
 		w.insert = append(w.insert, now)
 	}

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -25,6 +26,28 @@ func (s *Store) Age() error {
 
 // Unwipe has the next purge rewrite the database.
 func (s *Store) Unwipe() { s.wiped = false }
+
+// LastCopy tells the copies of the WAL apart that have run beside saves.
+func (s *Store) LastCopy() <-chan struct{} { return s.copyOver }
+
+// Rewrites says that a rewrite is under way.
+func (s *Store) Rewrites() bool {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	return s.changes != nil
+}
+
+// ReadingElsewhere runs fn while a connection reads that the store does not know of.
+func (s *Store) ReadingElsewhere(fn func()) error {
+	c, err := connect(s.disk, s.path, reading)
+	if err != nil {
+		return err
+	}
+	if err = c.exec("BEGIN; SELECT * FROM hard"); err == nil {
+		fn()
+	}
+	return errors.Join(err, c.close())
+}
 
 // Wiped says that the next purge need not rewrite the database.
 func (s *Store) Wiped() bool { return s.wiped }

@@ -35,6 +35,9 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 	}
 	// Each part is done even if an earlier one cannot be: it may free the room that the other lacks.
 	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)), ending(s.disk.sync(s.dir)))
+	if err == nil {
+		err = s.repack(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("purge the store: %w", err)
 	}
@@ -101,6 +104,7 @@ func (s *Store) shrink(ctx context.Context) error {
 			}
 			if left, uncut = left-n, uncut+n; n == 0 {
 				left = 0
+				return nil // nothing was written, so no copy may begin
 			}
 			s.unseen = 0
 			s.checkpointIfDue(replica.Save{})
@@ -145,12 +149,16 @@ func (s *Store) copyBeside(ctx context.Context) error {
 			return errNoRoomForWAL
 		}
 		if s.copying == nil {
+			// The next save would begin a WAL anew that is all copied, and the copy could miss its head: see copyWAL.
+			if left, err := s.w.uncopied(); err != nil || !left {
+				return s.failed("look at the WAL", err)
+			}
 			s.startCopy()
 		}
 		over = s.copyOver
 		return nil
 	})
-	if err != nil {
+	if err != nil || over == nil {
 		return err
 	}
 	select {

@@ -299,6 +299,41 @@ func TestPurgeShrinks(t *testing.T) {
 	}
 }
 
+// Rows that are blanked free no page, and their space returns all the same. Deleting the oldest rows takes no rewrite.
+func TestPurgeRepacks(t *testing.T) {
+	t.Parallel()
+	const rows = 2000
+	for _, op := range []row.Op{row.Put, row.Delete} {
+		p, s, _ := onPlatter(t)
+		s.SetWALLimit(20_000)
+		var filling, erasing []row.Effect
+		for i := range raft.Index(2 * rows) {
+			filling = append(filling, row.Effect{Op: row.Insert, Row: message(i, strings.Repeat("t", 100))})
+			if op == row.Put || i < rows {
+				erasing = append(erasing, row.Effect{Op: op, Row: message(i, "")})
+			}
+		}
+		l := &life{marks: []raft.Mark{{Chain: birth.Chain}}}
+		var sizes []int
+		for _, effects := range [][]row.Effect{filling, erasing} {
+			v := l.next(2, 10)
+			v.Effects = effects
+			save(t, s, v)
+			p.Fail(sqlite.Failure{}) // counts anew
+			if err := s.Purge(t.Context(), 0); err != nil {
+				t.Fatal(err)
+			}
+			sizes = append(sizes, p.Bits("node.db")/8)
+		}
+		if rewrites := p.Done(sqlite.Renaming); sizes[1] > sizes[0]*2/3 || (rewrites > 0) != (op == row.Put) {
+			t.Errorf("operation %d: %d of %d bytes are left, after %d rewrites", op, sizes[1], sizes[0], rewrites)
+		}
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // A purge, with or without a rewrite, runs beside saves, an install, readers and exports. It loses none of their changes, and
 // forgets what was dead when it began.
 func TestPurgeBesideSaves(t *testing.T) {
@@ -421,7 +456,43 @@ func TestPurgeEmptiesTheStage(t *testing.T) {
 	c.must(spool.Close())
 }
 
-// A purge waits for a long reader until its context ends or the store is closed. A rewrite then leaves no draft.
+// A purge begins no copy of a WAL that is all copied. A save could begin that WAL anew beside it, with a head that nobody
+// keeps, and a power cut would then look like damage.
+func TestPurgeCopiesNoCopiedWAL(t *testing.T) {
+	t.Parallel()
+	_, s, l := onPlatter(t)
+	defer s.Close()
+	save(t, s, l.next(1, 10))
+	before := s.LastCopy()
+	if err := errors.Join(s.CopyWAL(), s.Purge(t.Context(), 0)); err != nil || s.LastCopy() != before {
+		t.Errorf("a copy has begun: %t; %v", s.LastCopy() != before, err)
+	}
+}
+
+// Beside another process that reads, a purge says so, and makes no draft in vain.
+func TestPurgeBesideAnotherReader(t *testing.T) {
+	t.Parallel()
+	p, s, l := onPlatter(t)
+	defer s.Close()
+	save(t, s, l.next(1, 10))
+	s.Unwipe()
+	if err := s.ReadingElsewhere(func() {
+		p.Fail(sqlite.Failure{}) // counts anew
+		if err := s.Purge(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "another process") {
+			t.Errorf("got %v", err)
+		}
+		if n := p.Done(sqlite.Writing); n > 15 {
+			t.Errorf("%d writes, more than the WAL takes", n)
+		}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Purge(t.Context(), 0); err != nil || !s.Wiped() {
+		t.Errorf("afterwards: rewritten: %t; %v", s.Wiped(), err)
+	}
+}
+
+// A purge waits for a long reader until its context ends or the store is closed.
 func TestPurgeEnds(t *testing.T) {
 	t.Parallel()
 	c := newChurn(t, 4)
@@ -431,7 +502,7 @@ func TestPurgeEnds(t *testing.T) {
 	purged := make(chan error, 1)
 	begin := func(ctx context.Context) {
 		go func() { purged <- c.store.Purge(ctx, 0) }()
-		for c.disk.Bits("node.db.new") == 0 {
+		for !c.store.Rewrites() {
 			runtime.Gosched()
 		}
 	}
@@ -439,8 +510,8 @@ func TestPurgeEnds(t *testing.T) {
 	c.must(c.store.Reading(func() error {
 		begin(ctx)
 		cancel()
-		if err := <-purged; !errors.Is(err, context.Canceled) || c.disk.Bits("node.db.new") > 0 {
-			t.Errorf("cancelled: %v, with a draft of %d bits", err, c.disk.Bits("node.db.new"))
+		if err := <-purged; !errors.Is(err, context.Canceled) || c.store.Rewrites() {
+			t.Errorf("cancelled: %v; saves still note their changes: %t", err, c.store.Rewrites())
 		}
 		c.saves(1, 0)
 		begin(t.Context())

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,7 +113,8 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 			err = errors.Join(err, r.close(), clearDraft(s.disk, s.dir))
 		}
 	}()
-	if err := clearDraft(s.disk, s.dir); err != nil {
+	// If another process reads, the WAL cannot be cut. That is better found out before the work than after it.
+	if err := cmp.Or(s.cutWAL(ctx), clearDraft(s.disk, s.dir)); err != nil {
 		return err
 	}
 	if r.draft, err = create0600(s.disk, filepath.Join(s.dir, draftName)); err != nil {
