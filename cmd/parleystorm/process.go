@@ -106,12 +106,16 @@ func (s *storm) build() error {
 	return nil
 }
 
-// chooseServeFlags has servers delete the files of messages that were taken back while the storm still runs. Releases lack that flag.
+// chooseServeFlags has servers delete files and purge erased texts while the storm still runs. Releases lack these flags.
 func (s *storm) chooseServeFlags() {
 	// A few people stand for many, so one may use all of a server's time.
 	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --web off --metrics off")
-	if help, _ := s.output(s.command(s.parleyd, "help", "serve")); strings.Contains(help, "--file-grace") { // a start tells of a bad program
+	help, _ := s.output(s.command(s.parleyd, "help", "serve")) // a start tells of a bad program
+	if strings.Contains(help, "--file-grace") {
 		s.serveFlags = append(s.serveFlags, "--file-grace", "1s")
+	}
+	if strings.Contains(help, "--purge-after") && s.files == 0 {
+		s.serveFlags = append(s.serveFlags, "--purge-after", "2s")
 	}
 }
 

@@ -95,10 +95,13 @@ func (s *storm) run() error {
 	return s.restore()
 }
 
-// compareStores compares files and rows, and leaves the servers stopped.
+// compareStores compares files and rows, and searches for what was erased. It leaves the servers stopped.
 func (s *storm) compareStores() (err error) {
 	if s.level >= chat.Teams {
 		err = s.compareFiles()
+	}
+	if err == nil && s.erases() {
+		err = s.searchSecrets()
 	}
 	if err == nil && s.files > 0 {
 		err = s.backUp()
@@ -143,13 +146,18 @@ func (s *storm) record() (err error) {
 	if s.files > 0 {
 		trouble, s.team.fileWorkload = s.drill, drillWorkload(&s.team.due)
 	} else if s.level >= chat.Teams {
-		s.team.fileWorkload = fileWorkload
+		s.team.workload, s.team.fileWorkload = slices.Concat(s.team.workload, erasingWorkload), fileWorkload
 	}
 	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
 		return err
 	}
 	if err := s.awaitProgress("before any fault"); err != nil {
 		return err
+	}
+	if s.erases() {
+		if err := s.startModerator(); err != nil {
+			return err
+		}
 	}
 	if err := trouble(); err != nil {
 		return err

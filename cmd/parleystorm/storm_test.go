@@ -282,6 +282,21 @@ func TestSpoiledCopyIsWrong(t *testing.T) {
 	}
 }
 
+// The search finds an erased word in any file, and does not pass if it cannot find the word that was kept.
+func TestSearchFindsErasedText(t *testing.T) {
+	for content, want := range map[string]string{
+		keptSecret + " secretann12x": "<nil>", keptSecret + "\x00secretann1x": `has the erased text "secretann1x"`, "": "cannot find",
+	} {
+		dir := t.TempDir()
+		if err := errors.Join(os.Mkdir(filepath.Join(dir, "sub"), 0o700), os.WriteFile(filepath.Join(dir, "sub", "file"), []byte(content), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := searchDirectory(dir, map[string]bool{"secretann1x": true}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("in %q: got %v, want %s", content, err, want)
+		}
+	}
+}
+
 // The comparison names the first row that differs, or that one server lacks.
 func TestFirstDifference(t *testing.T) {
 	table := &row.Table{Name: "message", Columns: []row.Column{{Name: "body", Kind: row.Text}}}

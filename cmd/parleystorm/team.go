@@ -35,9 +35,12 @@ type team struct {
 	ctx          context.Context
 	stop         context.CancelFunc
 	fail         func(error)
+	keys         realnet.ClusterKeys
+	record       func(client.Observation)
 	workload     []operation
 	fileWorkload []operation // none below feature level chat.Teams
 	people       []*person
+	moderator    *person // nil: nobody erases in bulk
 	done         sync.WaitGroup
 	finishing    atomic.Bool
 	writers      atomic.Int64 // people who may still give commands
@@ -55,6 +58,9 @@ type team struct {
 	succeeded map[string]int // by operation
 	events    map[string]int // by kind
 	slowest   time.Duration  // of all commands
+
+	doomedRoom string          // the moderator's, which it will delete
+	secrets    map[string]bool // the words that no server may have in the end
 }
 
 // person is an account with one device. One goroutine acts for it, and another reads its feed. A second person of the
@@ -65,9 +71,10 @@ type person struct {
 	client *client.Client
 	random *rand.Rand
 
-	said    int       // texts so far
-	sent    []message // the newest
-	ownRoom string    // the room that it has created last, unless that is archived
+	said      int                 // texts so far
+	sent      []message           // the newest
+	ownRoom   string              // the room that it has created last, unless that is archived
+	ownRoomID chat.ConversationID // only the moderator keeps it
 
 	acked    atomic.Int64  // commands that were decided
 	event    atomic.Uint64 // the last that its feed has brought
@@ -85,7 +92,8 @@ var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
 
 func newTeam(ctx context.Context, workload []operation, fail func(error)) *team {
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
-		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{}}
+		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{},
+		secrets: map[string]bool{}}
 	t.ctx, t.stop = context.WithCancel(ctx)
 	return t
 }
@@ -96,8 +104,9 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 	if err != nil {
 		return err
 	}
+	t.keys, t.record = keys, recorder.Observe
 	for i, name := range names {
-		p, err := t.add(name, keys, recorder.Observe)
+		p, err := t.add(name, keys, t.record)
 		if err != nil {
 			return err
 		}
@@ -108,8 +117,16 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 	return nil
 }
 
-// add gives a person its device, with the addresses and keys that an invite would have.
 func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
+	p, err := t.newPerson(name, keys, record)
+	if err == nil {
+		t.people = append(t.people, p)
+	}
+	return p, err
+}
+
+// newPerson gives a person its device, with the addresses and keys that an invite would have.
+func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
 	invite := keys.Invitation(nil)
 	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil), Secret: secretOf(name), Record: record}
 	copy(cfg.Device[:], name)
@@ -117,19 +134,24 @@ func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Obs
 	if err != nil {
 		return nil, err
 	}
-	p := &person{team: t, name: name, client: c}
-	t.people = append(t.people, p)
-	return p, nil
+	return &person{team: t, name: name, client: c}, nil
 }
 
 func secretOf(name string) [32]byte { return sha256.Sum256([]byte(name)) }
 
 func (t *team) close() {
 	t.stop()
-	for _, p := range t.people {
+	for _, p := range t.everybody() {
 		_ = p.client.Close() // it has no outbox file to fail on
 	}
 	t.done.Wait()
+}
+
+func (t *team) everybody() []*person {
+	if t.moderator == nil {
+		return t.people
+	}
+	return append(slices.Clip(t.people), t.moderator)
 }
 
 // progress returns a check that each person has got on since now.
@@ -168,7 +190,11 @@ func (t *team) lacks() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var missing []string
-	for _, op := range slices.Concat(t.workload, t.fileWorkload) {
+	wanted := slices.Concat(t.workload, t.fileWorkload)
+	if t.moderator != nil {
+		wanted = append(wanted, moderatorWorkload...)
+	}
+	for _, op := range wanted {
 		if t.succeeded[op.name] == 0 {
 			missing = append(missing, "no operation "+op.name)
 		}
@@ -187,7 +213,7 @@ func (t *team) lacks() error {
 func (t *team) finish() { t.finishing.Store(true) }
 
 func (t *team) unfinished() error {
-	for _, p := range t.people {
+	for _, p := range t.everybody() {
 		if !p.finished.Load() {
 			return fmt.Errorf("%s still waits for an answer or an event; the feed stands at %d", p.name, p.event.Load())
 		}
@@ -208,11 +234,23 @@ func (p *person) failf(format string, args ...any) {
 	}
 }
 
-func (p *person) live() {
+func (p *person) signUp() chat.UID {
 	secret := secretOf(p.name)
-	if r := p.request(client.Request{Command: chat.Signup{Name: p.name, Token: sha256.Sum256(secret[:])}}); r.Code != "" {
+	r := p.request(client.Request{Command: chat.Signup{Name: p.name, Token: sha256.Sum256(secret[:])}})
+	if r.Code != "" {
 		p.failf("the signup is refused with %s", r.Code)
 	}
+	return r.Result.UID
+}
+
+// stopWriting waits until nobody gives commands any more.
+func (p *person) stopWriting() {
+	for p.writers.Add(-1); p.writers.Load() > 0 && p.sleep(pollEvery); {
+	}
+}
+
+func (p *person) live() {
+	p.signUp()
 	feed, err := p.client.Watch(p.ctx, client.WatchFrom{Level: chat.NewestLevel})
 	if err != nil {
 		p.failf("open the feed: %w", err)
@@ -226,8 +264,7 @@ func (p *person) live() {
 	}
 	p.work(p.workload, maxThinking)
 	p.send(p.name, p.text()) // commands apply in order, so those that were given up are decided before this one
-	for p.writers.Add(-1); p.writers.Load() > 0 && p.sleep(pollEvery); {
-	}
+	p.stopWriting()
 	p.readEverything()
 	p.drain(feed)
 	p.finished.Store(true)

@@ -1,0 +1,262 @@
+//go:build linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/client"
+)
+
+// People say secrets, which are then erased in each of the ways that there are. The judge decides the answers, and in the end the storm
+// searches every byte of the members' directories. The drill leaves all that out.
+
+func (s *storm) erases() bool { return s.level >= chat.Teams && s.files == 0 }
+
+const (
+	moderatorName = "mod"
+	// briefRoom has a retention of briefSec seconds.
+	briefRoom = "#brief"
+	briefSec  = 3
+	// keptSecret is never erased, so that the search shows that it can find one.
+	keptSecret = "secretkept1x"
+
+	maxModeratorThinking = 600 * time.Millisecond
+)
+
+var secretWord = regexp.MustCompile(`secret[a-z]+[0-9]+x`)
+
+// erasingWorkload is what everybody does for erasure.
+var erasingWorkload = []operation{
+	{"short-lived", 16, func(p *person) bool {
+		secret := p.secret()
+		return p.forget(secret, p.send(p.shortLivedRoom(), secret))
+	}},
+	{"short-lived-history", 8, func(p *person) bool { return p.ask(replica.History{With: p.shortLivedRoom(), Limit: 5}) }},
+	{"short-lived-unread", 2, func(p *person) bool {
+		return p.ask(replica.ListConversations{Only: chat.Where{Name: p.shortLivedRoom()}})
+	}},
+	{"edit-secret", 2, func(p *person) bool {
+		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command { return chat.Edit{In: m.in, Seq: m.seq, Body: p.text()} })
+	}},
+	{"unsend-secret", 2, func(p *person) bool {
+		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command { return chat.Unsend{In: m.in, Seq: m.seq} })
+	}},
+	{"remove-message", 2, func(p *person) bool {
+		return p.ownRoom != "" && p.sayAndErase(p.ownRoom, func(m message) chat.Command { return chat.RemoveMessage{In: m.in, Seq: m.seq} })
+	}},
+	{"report", 2, func(p *person) bool {
+		m := p.subject() // one that is named by its room alone may have files, whose fate only their sender changes
+		return m.in.ID != 0 && p.do(chat.ReportMessage{In: m.in, Seq: m.seq, Reason: p.text()})
+	}},
+}
+
+// moderatorWorkload is what the one administrator does.
+var moderatorWorkload = []operation{
+	{"remove-reported", 2, func(p *person) bool {
+		return p.answerReport(func(in chat.Where, seq uint64) chat.Command { return chat.RemoveMessage{In: in, Seq: seq} })
+	}},
+	{"dismiss", 3, func(p *person) bool {
+		return p.answerReport(func(in chat.Where, seq uint64) chat.Command { return chat.DismissReport{In: in, Seq: seq} })
+	}},
+	{"expire", 1, func(p *person) bool { return p.brief().Erased > 0 }},
+	{"delete-room", 1, func(p *person) bool { return p.deleteRoom() && p.openShortLived("#"+p.text()) }},
+	{"erase-account", 1, (*person).eraseVisitor},
+}
+
+func (p *person) secret() string { return "secret" + p.text() }
+
+// forget notes that a secret is erased, or will be by the end, if that is so. It returns erased.
+func (p *person) forget(secret string, erased bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if erased {
+		p.secrets[secret] = true
+	}
+	return erased
+}
+
+func (p *person) sayAndErase(to string, erase func(message) chat.Command) bool {
+	secret := p.secret()
+	return p.send(to, secret) && p.forget(secret, p.do(erase(p.sent[len(p.sent)-1])))
+}
+
+func (p *person) shortLivedRoom() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.doomedRoom == "" || p.random.IntN(2) == 0 {
+		return briefRoom
+	}
+	return p.doomedRoom
+}
+
+// startModerator makes the administrator, and lets it work. The others must have signed up.
+func (s *storm) startModerator() error {
+	t := s.team
+	p, err := t.newPerson(moderatorName, t.keys, t.record)
+	if err != nil {
+		return err
+	}
+	t.moderator, p.random = p, rand.New(rand.NewPCG(s.seed, uint64(len(names)+1)))
+	promoted := make(chan struct{})
+	t.writers.Add(1)
+	t.done.Go(func() { p.moderate(promoted) })
+	defer close(promoted)
+	return s.await("an administrator", func() error { // the judge need not know who is one
+		r, err := realnet.Operate(s.ctx, s.servers[0].dir, chat.SetRole{Name: moderatorName, Admin: true})
+		if err == nil && r.Code != chat.OK {
+			err = fmt.Errorf("the promotion is refused with %s", r.Code)
+		}
+		return err
+	})
+}
+
+// moderate ends when all that was said in short-lived rooms is erased.
+func (p *person) moderate(promoted <-chan struct{}) {
+	p.signUp()
+	<-promoted
+	if !p.do(chat.Send{To: p.name, Body: keptSecret}) || !p.openShortLived(briefRoom) ||
+		!p.do(chat.SetRetention{Room: p.brief().ID, Seconds: briefSec}) || !p.openShortLived("#"+p.text()) {
+		p.failf("the short-lived rooms cannot be made")
+	}
+	p.work(moderatorWorkload, maxModeratorThinking)
+	p.deleteRoom()
+	p.stopWriting()
+	for room := p.brief(); room.Erased < room.Last && p.sleep(100*time.Millisecond); room = p.brief() {
+	}
+	p.finished.Store(true)
+}
+
+func (p *person) brief() chat.Summary {
+	r := p.request(client.Request{Query: replica.ListConversations{Only: chat.Where{Name: briefRoom}}})
+	if r.Listing == nil || len(r.Listing.Conversations) != 1 {
+		p.failf("%s cannot be found: %s", briefRoom, r.Code)
+		return chat.Summary{}
+	}
+	return r.Listing.Conversations[0]
+}
+
+// openShortLived makes the moderator's next room, with everybody in it.
+func (p *person) openShortLived(name string) bool {
+	p.ownRoom = name
+	r := p.request(client.Request{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: name}, Private: p.random.IntN(2) == 0}})
+	for _, who := range names {
+		p.manage(chat.ChangeRoom{Op: chat.InviteMember, User: who})
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.doomedRoom, p.ownRoomID = name, r.Result.Conversation
+	return r.Code == ""
+}
+
+func (p *person) deleteRoom() bool {
+	r := p.request(client.Request{Command: chat.DeleteRoom{Room: p.ownRoomID, Name: p.ownRoom}})
+	if r.Code != "" {
+		p.failf("the deletion of %s is refused with %s", p.ownRoom, r.Code)
+	}
+	return r.Code == ""
+}
+
+// answerReport gives a command for the oldest report, if there is one.
+func (p *person) answerReport(command func(in chat.Where, seq uint64) chat.Command) bool {
+	list := p.request(client.Request{Query: replica.ListReports{}}).Reports
+	if list == nil || len(list.Reports) == 0 {
+		return false
+	}
+	m := list.Reports[0].Message
+	return p.do(command(chat.Where{ID: m.Conversation}, m.Seq))
+}
+
+// eraseVisitor has a new account write and react, and erases it. Half of them do that themselves first. checkActivity knows nothing of
+// the reaction, so it demands that it is gone.
+func (p *person) eraseVisitor() bool {
+	v, err := p.newPerson("v"+p.text(), p.keys, p.record)
+	if err != nil {
+		p.failf("make a device: %w", err)
+		return false
+	}
+	defer v.client.Close() // it has no outbox file to fail on
+	v.random = p.random
+	uid := v.signUp()
+	for _, to := range []string{p.somebody(), chat.General} {
+		secret := p.secret()
+		p.forget(secret, v.send(to, secret))
+	}
+	first, secret, liked := v.message(), p.secret(), p.subject()
+	p.forget(secret, v.do(chat.Edit{In: first.in, Seq: first.seq, Body: secret}))
+	v.do(chat.React{In: liked.in, Seq: liked.seq, Emoji: "👀"})
+	if p.random.IntN(2) == 0 {
+		_, _ = v.client.Do(p.ctx, chat.DeleteAccount{Erase: true}) // the history has whatever comes of it
+	}
+	r := p.request(client.Request{Command: chat.EraseUser{Name: v.name, UID: uid}})
+	if r.Code != "" {
+		p.failf("the erasure of %s is refused with %s", v.name, r.Code)
+	}
+	return r.Code == ""
+}
+
+// searchSecrets waits until all members say that they have purged everything, and then demands that this is true.
+func (s *storm) searchSecrets() error {
+	begin := time.Now()
+	if err := s.await("the members to purge what was erased", s.purged); err != nil {
+		return err
+	}
+	waited, size := time.Since(begin), 0
+	for _, v := range s.members() {
+		n, err := searchDirectory(v.dir, s.team.secrets)
+		if size += n; err != nil {
+			return fmt.Errorf("%v says that it has purged everything, but %w", v, err)
+		}
+	}
+	s.figure("erased", "%d secrets are in no file of %v (%.1f MB searched), after waiting %v for the purge",
+		len(s.team.secrets), s.members(), float64(size)/1e6, waited.Round(100*time.Millisecond))
+	return nil
+}
+
+func (s *storm) purged() error {
+	if err := s.sameLogs(); err != nil {
+		return err
+	}
+	statuses, err := s.statuses()
+	for _, status := range statuses {
+		if e := status.GetErasure(); e.GetLast() == 0 || e.GetPurged() < e.GetLast() || e.GetToDelete() > 0 || e.GetBlanking() {
+			return fmt.Errorf("n%d says %v", status.GetId(), e)
+		}
+	}
+	return err
+}
+
+// searchDirectory demands that the files below dir have the keptSecret and none of the erased ones. It returns their size.
+func searchDirectory(dir string, erased map[string]bool) (size int, err error) {
+	kept := false
+	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var content []byte
+		if err == nil && entry.Type().IsRegular() {
+			content, err = os.ReadFile(path)
+		}
+		size += len(content)
+		for _, word := range secretWord.FindAll(content, -1) {
+			if kept = kept || string(word) == keptSecret; erased[string(word)] {
+				return fmt.Errorf("%s has the erased text %q", path, word)
+			}
+		}
+		if errors.Is(err, fs.ErrNotExist) { // the server has removed it meanwhile
+			return nil
+		}
+		return err
+	})
+	if err == nil && !kept {
+		err = fmt.Errorf("the search cannot find %q in %s, which nobody has erased", keptSecret, dir)
+	}
+	return size, err
+}
