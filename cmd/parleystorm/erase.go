@@ -103,7 +103,7 @@ func (p *person) shortLivedRoom() string {
 // startModerator makes the administrator, and lets it work. The others must have signed up.
 func (s *storm) startModerator() error {
 	t := s.team
-	p, err := t.newPerson(moderatorName, t.keys, t.record)
+	p, err := t.newPerson(moderatorName, *t.keys.Load(), t.record)
 	if err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (p *person) answerReport(command func(in chat.Where, seq uint64) chat.Comma
 // eraseVisitor has a new account write and react, and erases it. Half of them do that themselves first. checkActivity knows nothing of
 // the reaction, so it demands that it is gone.
 func (p *person) eraseVisitor() bool {
-	v, err := p.newPerson("v"+p.text(), p.keys, p.record)
+	v, err := p.newPerson("v"+p.text(), *p.keys.Load(), p.record)
 	if err != nil {
 		p.failf("make a device: %w", err)
 		return false

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet"
 )
 
 // fault is one kind of trouble. begin causes it, and returns what ends it.
@@ -156,6 +157,9 @@ func (s *storm) play(r round) error {
 	}
 	if !r.noEffect {
 		s.happened[r.fault.name]++
+	}
+	if keys, err := realnet.ReadKeys(s.members()[0].dir); err == nil { // else the last ones still name some member
+		s.team.keys.Store(&keys)
 	}
 	uploads := s.team.fileProgress()
 	if err := s.awaitProgress("after " + what); err != nil || s.level < chat.Teams || s.files > 0 { // the drill counts its uploads

@@ -35,7 +35,7 @@ type team struct {
 	ctx          context.Context
 	stop         context.CancelFunc
 	fail         func(error)
-	keys         realnet.ClusterKeys
+	keys         atomic.Pointer[realnet.ClusterKeys] // with the addresses of the present members, for new devices
 	record       func(client.Observation)
 	workload     []operation
 	fileWorkload []operation // none below feature level chat.Teams
@@ -104,7 +104,8 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 	if err != nil {
 		return err
 	}
-	t.keys, t.record = keys, recorder.Observe
+	t.keys.Store(&keys)
+	t.record = recorder.Observe
 	for i, name := range names {
 		p, err := t.add(name, keys, t.record)
 		if err != nil {
