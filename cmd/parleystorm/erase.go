@@ -55,7 +55,7 @@ var erasingWorkload = []operation{
 	{"remove-message", 2, func(p *person) bool {
 		return p.ownRoom != "" && p.sayAndErase(p.ownRoom, func(m message) chat.Command { return chat.RemoveMessage{In: m.in, Seq: m.seq} })
 	}},
-	{"report", 2, func(p *person) bool {
+	{"report", 8, func(p *person) bool {
 		m := p.subject() // one that is named by its room alone may have files, whose fate only their sender changes
 		return m.in.ID != 0 && p.do(chat.ReportMessage{In: m.in, Seq: m.seq, Reason: p.text()})
 	}},
@@ -63,7 +63,7 @@ var erasingWorkload = []operation{
 
 // moderatorWorkload is what the one administrator does.
 var moderatorWorkload = []operation{
-	{"remove-reported", 2, func(p *person) bool {
+	{"remove-reported", 3, func(p *person) bool {
 		return p.answerReport(func(in chat.Where, seq uint64) chat.Command { return chat.RemoveMessage{In: in, Seq: seq} })
 	}},
 	{"dismiss", 3, func(p *person) bool {
