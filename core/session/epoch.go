@@ -13,6 +13,7 @@ import (
 //  2. Pending numbers below that one were decided before the two histories parted. They are asked after as they are.
 //  3. The others are numbered anew from there. One Save has their new lines and the new position. An outbox is thus wholly of one
 //     history, and no crash makes a command run under two numbers. One that may still run as it was sent keeps its number.
+//     The same Save gives up commands that are bound to their history: "remove message 12" would hit another message there.
 //
 // A cluster that does not know the device may be an unrelated one. It gets the requests as they are, and refuses or replays
 // them. The outbox stays in its history.
@@ -183,7 +184,13 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 			if n.settled {
 				continue
 			}
-			c.keepNumber(&n, free, rollback)
+			mayRun := c.keepNumber(&n, free, rollback)
+			if bound := c.cfg.BoundToHistory; bound != nil && bound(n.Command) {
+				if c.outdate(&n, mayRun); !mayRun {
+					continue
+				}
+				n = c.voidInPlaceOf(&n, n.DSeq)
+			}
 			if n.DSeq <= ahead {
 				c.ahead = c.next
 			}
@@ -198,13 +205,35 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 // keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the same epoch
 // which left before any lost number was answered, so its anchor may hold. It is at most a window ahead. Of attempts that are not
 // listed, such as those before a restart, only that distance is known.
-func (c *Client) keepNumber(n *number, free uint64, rollback bool) {
+func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	unlisted := rollback && n.maybe && n.DSeq < free+MaxAhead
 	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool { return a.pos.Epoch == c.pos.Epoch && a.floor < free }) {
-		return
+		return false
 	}
 	for ; c.next < n.DSeq; c.next++ {
-		void := Line{DSeq: c.next, Void: true, Command: c.cfg.Void}
-		c.numbers = append(c.numbers, number{Line: void, deadline: Never, persist: n.persist, dirty: n.persist, maybe: true})
+		c.numbers = append(c.numbers, c.voidInPlaceOf(n, c.next))
+	}
+	return true
+}
+
+// voidInPlaceOf makes a Void that is stored if n is.
+func (c *Client) voidInPlaceOf(n *number, dseq uint64) number {
+	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: n.persist, dirty: n.persist, maybe: true}
+}
+
+// outdate says that a command is given up, once the outbox no longer has it. It says so also if nobody waits.
+func (c *Client) outdate(n *number, mayRun bool) {
+	o := n.outcome(Reply{Class: NotApplied, Code: string(Outdated), Pos: c.pos})
+	if mayRun {
+		o.Reply.Class = Unknown
+	}
+	if n.id != 0 || n.void == 0 {
+		c.outbox.told = append(c.outbox.told, told{outcome: o})
+	}
+	if n.void != 0 {
+		if o.ID = n.void; !mayRun {
+			o.Reply.Code = string(Voided)
+		}
+		c.outbox.told = append(c.outbox.told, told{outcome: o})
 	}
 }

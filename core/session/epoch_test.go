@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -121,6 +122,33 @@ func TestClientCrossesARollback(t *testing.T) {
 		if len(lines) != 1 || lines[0].DSeq != 3 || h != (History{Crossings: 1}) || r.c.Pos() != (Pos{1, 600}) {
 			t.Errorf("after %s: outbox %v, %+v at %v", code, lines, h, r.c.Pos())
 		}
+	}
+}
+
+// A command that is bound to its history leaves the outbox with the Save that crosses, and that is told after the Save. Those behind it
+// go on. After a rollback an earlier attempt may still run, so a Void takes its number.
+func TestBoundCommandDoesNotCross(t *testing.T) {
+	for _, c := range []struct {
+		there        Pos
+		free         uint64
+		save, stored string
+	}{
+		{Pos{2, 30}, 4, "save -5 -6 +4:b", "done 0: 5 notapplied E_OUTDATED; send s0 4:b"},
+		{Pos{1, 400}, 4, "save -5 -6 +4:void +5:void +6:b", "done 0: 5 unknown E_OUTDATED; send s0 4:void; send s0 5:void; send s0 6:b"},
+		{Pos{2, 30}, 6, "save -6 +6:b", "send s0 6:b"}, // it was decided before the histories parted, and is asked after
+	} {
+		lines := []Line{{DSeq: 5, Command: []byte("bound")}, {DSeq: 6, Command: []byte("b")}}
+		r := newRig(t, ClientRecovered{Pos: Pos{1, 500}, NextDSeq: 7, Through: 4, Lines: lines}, func(cfg *ClientConfig) {
+			cfg.FollowRestore, cfg.BoundToHistory = true, func(command []byte) bool { return string(command) == "bound" }
+		})
+		there := func(r *Reply) { r.Pos, r.Expected = c.there, c.free }
+		r.do(Tick{})
+		r.do(r.answer(5, NotApplied, otherHistory, there))
+		got := r.do(r.answer(probeNumber, NotApplied, string(SeqGap), there))
+		if !strings.HasPrefix(got, c.save+";") || strings.Contains(got, "done") || strings.Contains(got, "5:bound") != (c.free > 5) {
+			t.Errorf("at %v with %d free: %s", c.there, c.free, got)
+		}
+		r.stored(c.stored)
 	}
 }
 

@@ -115,6 +115,9 @@ type ClientConfig struct {
 	// E_OTHER_HISTORY.
 	FollowRestore bool
 
+	// BoundToHistory tells whether a command must not run in another history than the one it was given in. Nil: none is.
+	BoundToHistory func(command []byte) bool
+
 	Date int64 // the wall clock when the client is made, in Unix milliseconds; 0: not known. See Client.Supersedes
 }
 
@@ -189,7 +192,7 @@ type Reply struct {
 //
 // Reply.Class NotApplied means that no attempt left a trace and none will: it is safe to give the
 // command again. Unknown means that the number is open and stays in the outbox. (Only after
-// E_WINDOW, which is a bug of somebody's, it does not.)
+// E_WINDOW, which is a bug of somebody's, and after E_OUTDATED it does not.)
 type Outcome struct {
 	ID      uint64
 	DSeq    uint64 // 0: a read, or no number was given
@@ -203,6 +206,9 @@ const (
 	Timeout Code = "E_TIMEOUT"
 	// Voided: the command's number was burnt by a Void, so it never applies.
 	Voided Code = "E_VOIDED"
+	// Outdated: the command was bound to a history that the client has left, and is not sent again. With class Unknown an attempt
+	// that was on its way may still run, but only if the cluster has all that the device had seen by then.
+	Outdated Code = "E_OUTDATED"
 	// Misuse: what was asked for makes no sense: an unknown number, a first contact that is none.
 	Misuse Code = "E_MISUSE"
 )

@@ -56,7 +56,8 @@ type Config struct {
 
 	// FollowRestore has the client go on with a cluster that was restored or recovered. Without, it stops with E_OTHER_HISTORY.
 	// A Restored note tells of it. Pending commands may get other numbers, and feeds go on from the restored cursor: the number
-	// of an event counts only together with Push.Pos.Epoch.
+	// of an event counts only together with Push.Pos.Epoch. Pending commands that change, erase or report something by its number
+	// end with E_OUTDATED, because that number may mean something else now.
 	//
 	// The client also goes on with a cluster that went back in time, after a WentBack note. There its feeds end: see FeedEndedError.
 	FollowRestore bool

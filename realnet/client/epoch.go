@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat"
 	"parley/core/feed"
 	"parley/core/raft"
 	"parley/core/replica"
@@ -28,6 +29,17 @@ func (c *Client) Kept(epoch uint64) uint64 {
 		}
 		return 0
 	})
+}
+
+// boundToHistory tells whether a command names its target by a number that another history gives to something else, and does what
+// cannot be undone: it destroys, or lets others read.
+func boundToHistory(cmd chat.Command) bool {
+	switch cmd.(type) {
+	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
+		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser:
+		return true
+	}
+	return false
 }
 
 func replicaPos(p session.Pos) replica.Pos {

@@ -321,7 +321,8 @@ func answerToCommand(o *op, r replica.Reply) *replica.Reply {
 func (c *Client) late(d *session.Outcome, out *Outcome) {
 	cmd, _ := chat.DecodeCommand(d.Command) // it was sent, so it can be read
 	if out.Err != nil {
-		if d.Reply.Code == string(session.Window) { // there is none, and will be none: the outbox was restored from a backup
+		switch session.Code(d.Reply.Code) {
+		case session.Window, session.Outdated: // there is none, and will be none: the outbox or the cluster was restored from a backup
 			c.tell(Note{Kind: Settled, DSeq: d.DSeq, Reply: &out.Reply, Command: cmd})
 		}
 		return

@@ -37,6 +37,10 @@ func (c *Client) load(hold bool) error {
 	c.machine = session.NewClient(session.ClientConfig{
 		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window,
 		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore, Date: time.Now().UnixMilli(),
+		BoundToHistory: func(command []byte) bool {
+			cmd, _ := chat.DecodeCommand(command) // one that cannot be read is never sent
+			return boundToHistory(cmd)
+		},
 	}, rec, clock())
 	return nil
 }
@@ -95,7 +99,7 @@ func (c *Client) reload() error {
 		return err
 	}
 	clear(c.renumbered)
-	crossed := c.crosses(c.machine.Pos())
+	crossings, crossed := c.crossings, c.crosses(c.machine.Pos())
 	if crossed {
 		c.crossed(c.machine.Pos())
 	}
@@ -130,6 +134,10 @@ func (c *Client) reload() error {
 		c.start(o)
 	}
 	for _, o := range fresh {
+		if (crossed || c.crossings != crossings) && boundToHistory(o.request.Command) {
+			o.request.done(Outcome{Err: &NotAppliedError{Code: string(session.Outdated)}})
+			continue
+		}
 		c.start(o)
 	}
 	return nil
