@@ -18,6 +18,7 @@ import (
 	"parley/core/session"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/realnettest"
 )
 
 var allErasure = flag.Bool("erasure", false, "also run the longer tests of erasure")
@@ -47,6 +48,12 @@ func (p *inProcess) types(name, lines string, exit int, want ...string) string {
 	p.stdin = lines
 	defer func() { p.stdin = "" }()
 	return p.does(name+" ", exit, want...)
+}
+
+// until repeats a line until its output has a part.
+func (p *inProcess) until(line, want string) {
+	p.Helper()
+	realnettest.Until(p.T, want+" from "+line, func() bool { return strings.Contains(p.does(line, 0), want) })
 }
 
 func (p *inProcess) operate(cmd chat.Command) {
@@ -150,6 +157,8 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 		{"bob delete-account --erase --yes", exit.Usage, "add --confirm bob"},
 		{"bob delete-account --confirm bob", exit.Usage, "goes with --erase"},
 		{"bob remove #ops 1", exit.Refused, "parley report '#ops' 1"},
+		{"ada remove #ops last", exit.Usage, "add --yes"},
+		{"ada remove #ops last --quiet", exit.Usage, "add --yes"},
 		{"ada remove #ops 9", exit.Data, "no message 9"},
 		{"bob report #ops 2", exit.Refused, "your own"},
 		{"ada report #ops 2 " + strings.Repeat("x", chat.MaxReason+1), exit.Data, "500 bytes"},
@@ -160,10 +169,27 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 		p.does(c.line, c.exit, c.want)
 	}
 	p.types("ada", "\\delete-room #ops\n\\erase bob\n\\retention 7\n\\delete --erase\n\\delete --erse\n", exit.Usage, "--confirm '#ops'", "--confirm bob", "--yes", "--confirm ada")
+	p.types("ada", "\\remove-message #ops .\n", exit.Usage, "add --yes")
 	if after := p.does("ada actions --json", 0); after != before {
 		t.Errorf("the record was\n%sand is\n%s", before, after)
 	}
 	p.does("bob history #ops", 0, "hello")
+	p.does("ada remove #ops last --yes", 0, "Message 2 in #ops is removed.")
+}
+
+// An account that is meant by --deleted is confirmed with its id, so the same command erases no earlier one of that name.
+func TestErasingADeletedAccountTwice(t *testing.T) {
+	onlyWithErasure(t)
+	p := newInProcess(t)
+	for range 2 {
+		p.does("eve signup eve", 0)
+		p.does("eve delete-account --yes", 0)
+	}
+	p.operate(chat.SetRole{Name: "ada", Admin: true})
+	_, rest, _ := strings.Cut(p.does("ada user erase eve --deleted --confirm eve", exit.Data), "give --confirm ")
+	line := "ada user erase eve --deleted --confirm " + strings.Trim(strings.Fields(rest)[0], "'")
+	p.does(line, 0, "eve is erased")
+	p.does(line, exit.Data, "nothing was changed")
 }
 
 // A direct message is reported, shown to an administrator, and removed or left. All of it is in the record, without the text.
@@ -231,8 +257,7 @@ func TestCatchUpOfErasedMessages(t *testing.T) {
 	p.does("cat signup cat", 0)
 	p.types("ada", "@bob one\ntwo\n@cat one\ntwo\n", 0)
 	p.operate(chat.SetRetention{Cluster: true, Seconds: 1})
-	for !strings.Contains(p.does("ada history cat", 0), "up to number 2") {
-	}
+	p.until("ada history cat", "up to number 2")
 	p.operate(chat.SetRetention{Cluster: true})
 	p.types("ada", "@bob three\nfour\n@cat three\nfour\n", 0)
 	const erased = "-- @ada: messages 1 to 2 are erased\n"
@@ -274,8 +299,7 @@ func TestConversationsBeginLater(t *testing.T) {
 	p.does("cat read --peek", 0)
 	p.holds("cat", "old-mark", "inbox")
 	p.operate(chat.SetRetention{Cluster: true, Seconds: 1})
-	for !strings.Contains(p.does("cat history ada", 0), "erased") {
-	}
+	p.until("cat history ada", "erased")
 	p.operate(chat.SetRetention{Cluster: true})
 	p.holds("cat", "old-mark")
 	p.does("ada send bob new", 0)
@@ -301,7 +325,6 @@ func TestConversationsBeginLater(t *testing.T) {
 	restore()
 	p.does("bob send ada other", 0) // it gets the lost one's number, and expires
 	p.operate(chat.SetRetention{Cluster: true, Seconds: 1})
-	for !strings.Contains(p.does("bob history ada", 0), "up to number 4") {
-	}
+	p.until("bob history ada", "up to number 4")
 	p.does("ada audit", exit.No, "1 missing", "to bob: lost")
 }

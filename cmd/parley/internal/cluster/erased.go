@@ -113,14 +113,30 @@ func (s *Session) DropErased(ctx context.Context) {
 }
 
 // DropReplaced drops the earlier text of a message that this device has just changed. A Reader that has the inbox is told by its feed.
-func (s *Session) DropReplaced(reply replica.Reply, body, removedBy string) {
+// was is the message, or zero if it was not looked up.
+func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was event.Event, body, removedBy string) {
 	id := event.MessageID{Conversation: reply.Result.Conversation, Seq: reply.Result.Seq}
+	if was.Date == 0 && s.Profile.HasCopies() {
+		was.Date = s.dateOf(ctx, id)
+	}
 	_, err := s.Profile.ChangeInbox(func(in *profile.Inbox) error { return in.Replace(reply.Pos.Epoch, id, body, removedBy) })
-	s.Warn("this profile keeps the older text", errors.Join(err, s.Profile.ReviseReceipt(reply, body)))
+	s.Warn("this profile keeps the older text", errors.Join(err, s.Profile.ReviseReceipt(reply, was.Date, body)))
 }
 
-// DropAccount drops the copies of all that an account has written. It is for the profile's own one, which can ask nothing once it is
-// deleted. inbox is nil unless the caller has it open.
+// dateOf gives the date of a message, or 0 if no server tells it soon.
+func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(erasedWithin))
+	defer cancel()
+	reply, _ := s.Link.Ask(ctx, replica.History{Conversation: id.Conversation, After: id.Seq - 1, Limit: 1}, false)
+	if t := reply.Thread; t != nil && len(t.Messages) > 0 && t.Messages[0].Seq == id.Seq {
+		return t.Messages[0].Date
+	}
+	return 0
+}
+
+// DropAccount drops the copies of all that an account has written. It is for the profile's own one, when that is erased from here: it can ask
+// nothing afterwards. A device that only finds its account gone drops nothing, because a plain deletion or a restore looks the same.
+// inbox is nil unless the caller has it open.
 func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	var x event.Erased
 	x.Add(chat.Erasures{Accounts: []chat.UID{uid}})

@@ -244,7 +244,6 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 				return nil, r.Attach(ctx)
 			}
 			if ack.N == 0 {
-				r.ended(p.err)
 				return nil, p.err
 			}
 			r.Pushes <- p // for the next time; there is room, since we took something out
@@ -297,14 +296,6 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 	}
 	r.Feed.Ack(ack.N, listMarks(marks)...)
 	return events, nil
-}
-
-// ended drops the copies of what the account wrote, if the feed has ended with it. Nothing tells whether it was erased, too.
-func (r *Reader) ended(err error) {
-	var ended *client.FeedEndedError
-	if d := r.session.Profile.Device; errors.As(err, &ended) && ended.Why == replica.AccountDeleted && d.Known() {
-		r.session.DropAccount(d.UID, r.Inbox)
-	}
 }
 
 func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {

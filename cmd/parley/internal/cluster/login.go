@@ -46,7 +46,6 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 	if c.Label == "" {
 		c.Label = profile.DefaultLabel()
 	}
-	before := s.Profile.Device
 	for range 3 {
 		reply, done, err := s.PrepareLogin(ctx, c)
 		if !done && err == nil {
@@ -55,9 +54,6 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 		again, err := s.entered(c, reply, err)
 		if !again {
 			s.tellWhomToAsk(ctx, err)
-			if before.Known() && format.SameName(before.Account, c.Name) && problem.HasCode(err, string(chat.NoSuchUser)) {
-				s.DropAccount(before.UID, nil) // nothing tells whether it was erased, too
-			}
 			if err == nil && c.DisplayName != "" {
 				s.setDisplayName(ctx, c.DisplayName)
 			}

@@ -14,7 +14,7 @@ import (
 	"parley/realnet/client"
 )
 
-// EachPending yields the lines of the outbox. It begins anew if a restore or a rollback changes their numbers meanwhile.
+// EachPending yields the lines of the outbox that are not given up. It begins anew if a restore or a rollback changes their numbers meanwhile.
 func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 	crossings := s.Link.Crossings()
 	for _, line := range s.Link.Pending() {
@@ -22,7 +22,7 @@ func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 			s.EachPending(yield)
 			return
 		}
-		if !yield(line) {
+		if !line.Void && !yield(line) {
 			return
 		}
 	}

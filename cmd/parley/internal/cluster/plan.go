@@ -26,6 +26,24 @@ type Plan struct {
 // Planner looks up what a command would erase. It changes nothing.
 type Planner func(context.Context, *Session) (Plan, error)
 
+// Make calls the planner. The plan holds only in the history in which it was asked for: a question may stay open across a restore.
+func (planner Planner) Make(ctx context.Context, s *Session) (Plan, error) {
+	sameHistory := s.SameHistory()
+	p, err := planner(ctx, s)
+	if err != nil {
+		return p, err
+	}
+	if do := p.Do; do != nil {
+		p.Do = func(ctx context.Context, s *Session) (JobResult, error) {
+			if err := sameHistory(); err != nil {
+				return JobResult{}, err
+			}
+			return do(ctx, s)
+		}
+	}
+	return p, nil
+}
+
 // Consent is what the flags --yes and --confirm say.
 type Consent struct {
 	Yes  bool

@@ -14,8 +14,11 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/session"
 	"parley/realnet/client"
 )
 
@@ -125,6 +128,27 @@ func (s *Session) WentBack() {
 	s.Note("parley audit lists those that this profile has sent; tell whoever runs the servers")
 	s.Warn("the receipts will not be compared unasked", s.Profile.SetAudited(profile.AuditIsDue))
 	s.Warn("erasures may be missed", s.Profile.SetErasedMark(profile.ErasedMark{})) // positions are used again
+}
+
+// SameHistory returns a check that fails once the device has gone on with another history. The numbers that were looked up or typed before
+// may then belong to other messages, rooms and accounts.
+func (s *Session) SameHistory() (check func() error) {
+	before := s.Link.Crossings()
+	return func() error {
+		if s.Link.Crossings() != before {
+			return problem.Refusal(session.NotApplied, string(session.Outdated), problem.Details{})
+		}
+		return nil
+	}
+}
+
+// TellOutdated says so if a note is about a pending command that a restore or a rollback has ended.
+func (s *Session) TellOutdated(n client.Note) (told bool) {
+	if n.Kind != client.Settled || n.Reply == nil || n.Reply.Code != string(session.Outdated) {
+		return false
+	}
+	s.Warn("an earlier command ("+safe.Text(render.Describe(n.Command))+")", problem.Refusal(n.Reply.Class, n.Reply.Code, problem.Details{}))
+	return true
 }
 
 // RestoreNews says what was lost in a restore or a rollback, once. If that cannot be found out now, the next command tries.

@@ -128,7 +128,7 @@ func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 				return
 			}
 		}
-		if n.Kind == client.Settled && n.Reply != nil {
+		if n.Kind == client.Settled && n.Reply != nil && !s.TellOutdated(n) {
 			s.late(n.Command, n.Reply)
 		}
 		if n.Kind == client.WentBack {
@@ -189,6 +189,13 @@ func (s *Session) Close() {
 			close(s.leaving)
 			<-s.heard
 			s.leaving = nil
+		}
+		for notes := s.Link.Events(); len(notes) > 0; { // not every command listens to them
+			select {
+			case n := <-notes:
+				s.TellOutdated(n)
+			default:
+			}
 		}
 		s.outbox.Close()
 		s.Link, s.outbox = nil, nil

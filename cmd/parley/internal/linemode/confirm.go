@@ -30,7 +30,7 @@ func (d *Dialogue) confirmPlan(planner cluster.Planner, given cluster.Consent, y
 	var p cluster.Plan
 	return d.work(runJob{
 		func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-			if p, err = planner(ctx, s); p.Object != nil && len(p.Warning) > 0 {
+			if p, err = planner.Make(ctx, s); p.Object != nil && len(p.Warning) > 0 {
 				r.Add(p.Object, "")
 			}
 			r.Notes = p.Warning

@@ -535,6 +535,9 @@ func (m *shell) called(server string) string {
 
 // heard is news of the connection.
 func (m *shell) heard(n client.Note) {
+	if m.TellOutdated(n) {
+		return
+	}
 	if n.Kind == client.WentBack {
 		m.WentBack()
 	}

@@ -59,6 +59,8 @@ func From(err error) *Error {
 		return p
 	case errors.As(err, &unknown) && unknown.Code == string(session.Window): // and the outbox does not have it any more
 		return Refusal(session.Unknown, string(session.SeqReused), Details{})
+	case errors.As(err, &unknown) && unknown.Code == string(session.Outdated): // nor this one
+		return Refusal(session.Unknown, unknown.Code, Details{})
 	case errors.As(err, &unknown):
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(),
 			Hint: "parley outbox retry settles it; running the command again would do it twice"}

@@ -80,6 +80,8 @@ var sentences = map[string]sentence{
 	"E_NAME_TAKEN": {exit.Taken, "the name {name} is taken", "parley login {bare}, if it is yours"},
 
 	"E_OTHER_HISTORY": {exit.Protocol, "the cluster was restored to a time before what this device has seen", otherHistoryHint},
+	"E_OUTDATED": {exit.Protocol, "given up: the cluster went back to an earlier time, so the command could hit something else",
+		"look at what is there now, and give the command again if it is still needed"},
 
 	"E_BAD_PASSWORD":        {exit.Refused, "wrong password", ""},
 	"E_TOO_MANY_GUESSES":    {exit.Refused, "too many wrong passwords", "try again in {after}; devices that are logged in go on working"},

@@ -210,8 +210,9 @@ func (r Receipt) String() string {
 func (r Receipt) InRoom() bool { return format.HasMembers(r.To) }
 
 // ReviseReceipt drops the earlier text of a message that this profile has changed or taken back. So parley audit --resend never sends it.
-func (p *Profile) ReviseReceipt(of replica.Reply, body string) error {
-	r := Receipt{Revises: true, Epoch: of.Pos.Epoch, Pos: uint64(of.Pos.Index), Conversation: uint64(of.Result.Conversation), Seq: of.Result.Seq, Body: body}
+// The message's date tells it from a lost one that had its number. With 0 the last receipt of that number is meant.
+func (p *Profile) ReviseReceipt(of replica.Reply, date int64, body string) error {
+	r := Receipt{Revises: true, Epoch: of.Pos.Epoch, Pos: uint64(of.Pos.Index), Conversation: uint64(of.Result.Conversation), Seq: of.Result.Seq, Date: date, Body: body}
 	if d := p.Device; d != nil {
 		r.From = uint64(d.UID)
 	}

@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -149,8 +150,9 @@ func revise(m messageRef, body string) cluster.Job {
 		}
 		name, seq := s.WholeName(m.name), m.seq
 		in := chat.ParseWhere(name)
+		sameHistory := s.SameHistory()
 		e, err := toRevise(ctx, s, messageRef{name, seq, m.root}, body)
-		if err != nil {
+		if err = cmp.Or(err, sameHistory()); err != nil {
 			return cluster.JobResult{}, err
 		}
 		if seq == cluster.LastMessage {
@@ -166,7 +168,7 @@ func revise(m messageRef, body string) cluster.Job {
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: seq})
 		if err == nil {
-			s.DropReplaced(reply, body, "")
+			s.DropReplaced(ctx, reply, e, body, "")
 		} else if problem.HasCode(err, string(chat.TooLate)) {
 			explainTooLate(ctx, s, problem.From(err), messageRef{name: name, seq: seq}, body == "")
 		}

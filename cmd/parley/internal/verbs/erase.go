@@ -48,7 +48,7 @@ var erasureVerbs = []verb{
 
 // confirmed makes a plan, says what it erases, and asks if the flags do not answer.
 func confirmed(ctx context.Context, s *cluster.Session, planner cluster.Planner, given cluster.Consent) (cluster.Plan, error) {
-	p, err := planner(ctx, s)
+	p, err := planner.Make(ctx, s)
 	if err != nil {
 		return p, err
 	}
@@ -199,7 +199,7 @@ func eraseUserCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Delete the account NAME, unless it is deleted already, and erase its profile, messages, reactions and files for
 everybody. It cannot be undone. Its messages keep their numbers, and its name stays beside them. The command
-asks for the name again; a script gives it with --confirm.`,
+asks for the name again; a script gives it with --confirm. With --deleted it asks for NAME:ID, and says the id.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runPlan(cmd.Context(), a, planErasure(list[0], deleted), given)
 		},
@@ -240,7 +240,11 @@ func planErasure(name string, deleted bool) cluster.Planner {
 				warning = append(warning, "An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
 			}
 		}
-		return cluster.Plan{Warning: warning, Object: object, Name: p.Name, Do: eraseUser(p)}, nil
+		again := p.Name
+		if deleted { // the name alone would mean an earlier account, once this one is erased
+			again = fmt.Sprintf("%s:%d", p.Name, p.UID)
+		}
+		return cluster.Plan{Warning: warning, Object: object, Name: again, Do: eraseUser(p)}, nil
 	}
 }
 

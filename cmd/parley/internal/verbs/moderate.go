@@ -1,6 +1,7 @@
 package verbs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,7 +34,9 @@ func removeCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.ExactArgs(2)),
 		Long: `Remove anybody's message from a room, at any age. The room's owners may, and administrators who can read it.
 Its text, files and reactions are erased, and the room shows who removed it. It cannot be undone, so a
-terminal shows the message and asks. For a direct message or one in a group, see parley report.`,
+terminal shows the message and asks. A script, which --quiet, --json or a pipe shows, is not asked for a NUMBER.
+NUMBER may be last, which can be a message that nobody has seen yet: that always needs an answer, or --yes.
+For a direct message or one in a group, see parley report.`,
 		Example: "  parley remove '#ops' 12",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
@@ -75,7 +78,9 @@ func planRemoval(m messageRef) cluster.Planner {
 		if err != nil {
 			return cluster.Plan{}, err
 		}
-		return removal(s, &e, s.WholeName(m.name))
+		p, err := removal(s, &e, s.WholeName(m.name))
+		p.Scripted = m.seq != cluster.LastMessage // the last one may have come just now
+		return p, err
 	}
 }
 
@@ -90,7 +95,7 @@ func removal(s *cluster.Session, e *event.Event, name string) (cluster.Plan, err
 	do := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		reply, err := s.Decide(ctx, chat.RemoveMessage{In: chat.Where{ID: e.Conversation}, Seq: e.Seq}, d)
 		if err == nil {
-			s.DropReplaced(reply, "", s.Profile.Device.Account)
+			s.DropReplaced(ctx, reply, *e, "", s.Profile.Device.Account)
 		}
 		return settled(s, reply, "removed", name, e.Seq, "is removed"), err
 	}
@@ -110,7 +115,8 @@ func reportCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.MinimumNArgs(2)),
 		Long: `Report a message of somebody else, a direct one too. Administrators then see that message, your name and
-the reason, and can remove it. They see nothing else of the conversation. Its author is not told.
+the reason, and can remove it. They see nothing else of the conversation. Its author is not told,
+but an author who is an administrator sees the report and your name, like any administrator.
 NUMBER may be last: the last message that you received there.`,
 		Example:     "  parley report eve last threatens me",
 		Annotations: map[string]string{takesText: "CONV NUMBER"},
@@ -151,8 +157,9 @@ func report(m messageRef, reason string) cluster.Job {
 			return r, err
 		}
 		if m.seq == cluster.LastMessage {
+			sameHistory := s.SameHistory()
 			e, err := s.LastOf(ctx, name, m.root, "from others", func(e *event.Event) bool { return !e.Own() && !e.Unsent() })
-			if err != nil {
+			if err = cmp.Or(err, sameHistory()); err != nil {
 				return r, err
 			}
 			cmd.In.ID, cmd.Seq = e.Conversation, e.Seq
