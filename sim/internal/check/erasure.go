@@ -197,12 +197,20 @@ func (k *Checks) Unerased() string {
 		return "the sweep that blanks texts does not end"
 	}
 	last := raft.Index(k.Ledger.Chat.LastErasure())
-	for _, s := range k.standing() {
-		if status := &s.Status.Erasure; k.holdsLog(s) && status.Purged < last {
+	for _, s := range k.mustErase() {
+		if status := &s.Status.Erasure; status.Purged < last {
 			return fmt.Sprintf("n%d does not purge\nit is at entry %d of %d, and says %q", s.ID, status.Purged, last, status.Why)
 		}
 	}
 	return ""
+}
+
+// mustErase lists the healthy members. One that keeps files until others confirm its rows may wait for a member that has halted for good.
+func (k *Checks) mustErase() []*view.Server {
+	halted := len(k.standing()) < len(k.w.Members())
+	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
+		return !k.holdsLog(s) || halted && s.Status.Erasure.Files > 0 && (s.Status.Copy || s.Status.Aside)
+	})
 }
 
 // AllErased is called when Unerased says nothing. No erased text is left then, no row of a swept message, and all other messages are.
@@ -213,7 +221,7 @@ func (k *Checks) AllErased() {
 			k.fail(ofErasure, "a file of an erased message keeps its row\nit is file %d", f.Key().ID)
 		}
 	}
-	for _, s := range slices.DeleteFunc(k.standing(), func(s *view.Server) bool { return !k.holdsLog(s) }) {
+	for _, s := range k.mustErase() {
 		k.Looked(ofErasure)
 		if found := k.erasedTextOn(s, chatmodel.Now); found != "" {
 			k.fail(ofErasure, "n%d keeps an erased text in %s", s.ID, found)
