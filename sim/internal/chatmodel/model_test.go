@@ -80,7 +80,7 @@ func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 	l.want(t, `7 by bob (account 3) at level 7: leave "#ops"`, "got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
 }
 
-// A member's feed must have the present text of a message, and a former member's the first one.
+// A member's feed must have the present text of a message, and a former member's only word that it was edited.
 func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 	for _, removed := range []bool{false, true} {
 		for _, showsEdit := range []bool{false, true} {
@@ -89,8 +89,8 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 				l.run(ann, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, nil)
 			}
 			l.run(ann, chat.Edit{In: ops, Seq: 2, Body: "second"}, nil)
-			if showsEdit {
-				l.said.Body, l.said.Edited = "second", l.last
+			if l.said.Body, l.said.Edited = chat.ReplacedBody, l.last; showsEdit {
+				l.said.Body = "second"
 			}
 			out := replica.Output{
 				Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 1, Pos: replica.Pos{Index: 6}}},

@@ -172,7 +172,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"one operation becomes two messages", "exactly-once", "already", func(k *Checks) {
 			for i := range uint64(2) {
-				k.written(k.w.Leader(), chat.MessageRow(chat.Message{Index: 5 + i, Body: "once"}))
+				k.written(k.w.Leader(), chat.MessageRow(chat.Message{Index: 5 + i, Author: 2, Body: "once"}))
 			}
 		}},
 		{"a read comes from an old state", "freshness", "reads a state of", func(k *Checks) {

@@ -291,7 +291,10 @@ func commands(w *World) int {
 // Entries that are damaged and not applied yet are asked of the others, who prove by the hash chain that they
 // are the right ones. Until then this replica says nothing: it neither votes nor acknowledges.
 func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range uint64(9) {
+		if p := calm(seed); p.HasErasure() { // a sweep has its rows written at once
+			continue
+		}
 		w := underWay(t, seed, func(p *plan.Plan) { p.Knobs.Effects, p.Prefer = plan.Span(3*time.Second), false }) // so that little is applied on disk
 		s := follower(w)
 		s.crash()
