@@ -200,7 +200,9 @@ func (l *load) stop() {
 		close(quiet)
 	}()
 	wait(context.Background(), l.o.timeout+time.Second, quiet)
-	l.delivered()
+	if l.prose == nil { // else bodies have no stamp, by which deliveries are counted
+		l.delivered()
+	}
 }
 
 // delivered waits until the watchers have seen what was sent while measuring: who gets it late counts, too.
