@@ -66,7 +66,7 @@ func (c *crowd) erasureQuery(v *chatmodel.Conversation) replica.Query {
 
 func (c *crowd) tellErasureStory() {
 	if len(c.untoldErasure) == 0 {
-		c.untoldErasure = []func(){c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.erasedAuthor, c.lateTakingBack, c.steadyErasure}
+		c.untoldErasure = []func(){c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.overtakenSweep, c.overtakenSweep, c.lateTakingBack, c.steadyErasure}
 	}
 	c.tellOneOf(&c.untoldErasure)
 }
@@ -120,25 +120,43 @@ func (c *crowd) expiringRoom() {
 	c.do(admin, chat.SetRetention{Cluster: true})
 }
 
-// erasedAuthor has others change the activities that a sweep is rewriting.
+// erasedAuthor has one of the people in a busy room be erased.
 func (c *crowd) erasedAuthor() {
 	a, b := c.two()
 	v, gone := c.busyRoom(a, b, 2), c.account(pick(c, a, b))
 	if v == nil || gone == nil {
 		return
 	}
-	in, seq := chat.Where{ID: v.ID}, c.root(a, v)
-	c.do(gone.Name, chat.React{In: in, Seq: seq, Emoji: chatmodel.Emoji()[2]})
-	c.commit()
 	c.order(Order{Query: replica.Operate{Command: chat.EraseUser{Name: gone.Name, UID: gone.UID}}})
-	for i := range 8 {
-		for _, name := range []string{a, b} {
-			c.do(name, chat.React{In: in, Seq: seq, Emoji: chatmodel.Emoji()[4], Remove: i%2 == 1})
-		}
-		c.ask(c.memberOf(v), c.threadQuery(a, v, seq))
+	for range 4 {
+		c.stir(v, a, b)
 		c.commit()
 	}
-	c.look(c.memberOf(v), in)
+	c.look(c.memberOf(v), chat.Where{ID: v.ID})
+}
+
+// overtakenSweep has reactions under way to the messages whose activities a sweep is reading. Only the first command after the erasure
+// leaves the sweep anything to rewrite, so each goes to another message. The sweep begins with the oldest room.
+func (c *crowd) overtakenSweep() {
+	const messages = 12
+	a, b := c.two()
+	in, gone := chat.Where{Name: chat.General}, c.account(b)
+	c.do(a, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+	c.do(b, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+	last := c.say(a, in.Name, messages)
+	if gone == nil || last < messages {
+		return
+	}
+	for i := range uint64(messages) {
+		c.do(b, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[2]})
+	}
+	c.commit()
+	c.operate(chat.EraseUser{Name: gone.Name, UID: gone.UID})
+	for i := range uint64(messages) {
+		c.do(a, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[4]})
+		c.commit()
+	}
+	c.look(a, in)
 }
 
 // lateTakingBack tries the day of an edit with either setting.
