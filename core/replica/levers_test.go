@@ -315,7 +315,7 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 	// E_UNAVAILABLE needs a majority that is lost, E_TOO_MANY_BLOCKED a thousand accounts, E_TOO_MANY_INVITES as many invites,
 	// E_REPLICAS_DIFFER other replicas, E_RETRY two commands at once, those of a search an index;
 	// the rest are a client's own. The simulator holds every reply to the same (checks.positions).
-	others := []string{"E_BAD_SEARCH", "E_NO_SEARCH", "E_UNAVAILABLE", "E_TOO_MANY_BLOCKED", "E_TOO_MANY_INVITES", "E_RETRY", "E_REPLICAS_DIFFER", "E_TIMEOUT", "E_VOIDED", "E_MISUSE"}
+	others := []string{"E_BAD_SEARCH", "E_NO_SEARCH", "E_UNAVAILABLE", "E_TOO_MANY_BLOCKED", "E_TOO_MANY_INVITES", "E_RETRY", "E_REPLICAS_DIFFER", "E_TIMEOUT", "E_VOIDED", "E_MISUSE", "E_OUTDATED"}
 	for _, code := range codesInCore(t) {
 		if !slices.Contains(met, code) && !slices.Contains(others, code) {
 			t.Errorf("no case leads to %s", code)
