@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/session"
 	"parley/realnet/wire"
@@ -14,6 +15,7 @@ import (
 
 // learnMembers takes in the members that a server names, unless newer ones are known.
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
+	c.level = max(c.level, uint8(h.GetLevelInForce()), chat.FirstLevel)
 	before, was := c.hello, c.members
 	newer := c.supersedes(h.GetEpoch(), before.GetEpoch())
 	if before.GetEpoch() == 0 || h.GetEpoch() == before.GetEpoch() {

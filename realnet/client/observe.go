@@ -27,6 +27,8 @@ type Observation struct {
 	After uint64 // FeedOpened
 	Push  *replica.Push
 	N     uint64 // Pushed, Acked
+
+	Level uint8 // Answered: the cluster's feature level, as far as servers have told it; 0: not known
 }
 
 // ObservationKind says what was observed.
@@ -78,7 +80,7 @@ func (c *Client) observeDone(o *op, out *Outcome) {
 	if c.cfg.Record == nil || o.observe == 0 {
 		return
 	}
-	ob := Observation{Kind: Answered, Op: o.observe, DSeq: out.DSeq, Reply: out.Reply}
+	ob := Observation{Kind: Answered, Op: o.observe, DSeq: out.DSeq, Reply: out.Reply, Level: c.level}
 	if out.Err != nil {
 		ob.Kind, ob.Why = Failed, out.Err.Error()
 	}
