@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -127,7 +126,7 @@ type guarded struct {
 func startGuarded(t *testing.T) *guarded {
 	t.Parallel()
 	g := &guarded{Cluster: realnettest.Start(t, memory(byInvite(realnettest.Options{Size: 1, Tuning: replica.Config{Share: 100}}))), t: t}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	t.Cleanup(cancel)
 	g.ctx = ctx
 	g.root, g.victim = g.member("root"), g.member("victim")
