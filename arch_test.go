@@ -149,6 +149,7 @@ var rooms = []room{
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/place"},
+	{name: "cmd/internal/slackexport", ours: "core/chat realnet/slack", modules: "golang.org/x/text"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
