@@ -20,6 +20,9 @@ import (
 const (
 	asPicture = "\ufe0f"     // asks for the picture of a character that also has a form as text
 	lightest  = '\U0001f3fb' // the first of the five skin tones, which Slack numbers 2 to 6
+
+	// newerPeople take a skin tone, though the module has no names for that.
+	newerPeople = "👫👬👭💏💑🤌🤏🤝🥷🦵🦶🦸🦹🦻🧍🧎🧏🫃🫄🫅🫰🫱🫲🫳🫴🫵🫶\U0001faf7\U0001faf8"
 )
 
 type table struct {
@@ -51,6 +54,11 @@ var theTable = sync.OnceValue(func() table {
 		t.byName[name] = fullest[bare(emoji)]
 	}
 	t.byName["pencil"], t.byName["m"] = "📝", "Ⓜ"+asPicture // the module has other ones than Slack
+	for pair := range strings.FieldsSeq(slackAliases) {
+		alias, name, _ := strings.Cut(pair, "=")
+		t.byName[alias] = t.byName[name]
+	}
+	t.people = append(t.people, []rune(newerPeople)...)
 	slices.Sort(t.people)
 	t.people = slices.Compact(t.people)
 	return t
@@ -78,6 +86,45 @@ func named(name string, tone int) string {
 		return emoji + skin // a font joins the two if it can
 	}
 	return emoji[:size] + skin + strings.TrimPrefix(emoji[size:], asPicture)
+}
+
+// Code is the reverse of Typed: it gives :name: or :name::skin-tone-N: with Slack's name, or the same text if it has no name.
+// Of several skin tones it keeps the first.
+func Code(emoji string) string {
+	tone := ""
+	plain := strings.Map(func(r rune) rune {
+		if r < lightest || r > lightest+4 {
+			return r
+		}
+		tone = cmp.Or(tone, ":skin-tone-"+strconv.Itoa(int(r-lightest)+2)+":")
+		return -1
+	}, bare(emoji))
+	if name := theNames()[plain]; name != "" {
+		return ":" + name + ":" + tone
+	}
+	return emoji
+}
+
+// theNames has one name for each bare emoji.
+var theNames = sync.OnceValue(func() map[string]string {
+	names := map[string]string{}
+	for name, emoji := range theTable().byName {
+		if other, ok := names[bare(emoji)]; !ok || simplerName(name, other) {
+			names[bare(emoji)] = name
+		}
+	}
+	for name := range strings.FieldsSeq(slackPrefers) {
+		names[bare(theTable().byName[name])] = name
+	}
+	return names
+})
+
+// simplerName guesses which of two names is Slack's, because the module does not say. Only Slack writes hyphens.
+func simplerName(a, b string) bool {
+	if hyphen := strings.Contains(a, "-"); hyphen != strings.Contains(b, "-") {
+		return hyphen
+	}
+	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) < 0
 }
 
 // JSON is the table for the page: {"names": {"🎉": "party_popper tada", …}, "people": "☝⛹…"}.

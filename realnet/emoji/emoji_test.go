@@ -19,3 +19,20 @@ func TestSlackNames(t *testing.T) {
 		}
 	}
 }
+
+// Code gives the name that Slack has, among those of GitHub and Unicode, and Typed finds the same emoji by it.
+func TestCodeIsSlacksName(t *testing.T) {
+	for emoji, want := range map[string]string{
+		"👍": ":+1:", "🤔": ":thinking_face:", "✅": ":white_check_mark:", "❤": ":heart:", "❤\ufe0f": ":heart:", "🇧🇷": ":flag-br:", "🤯": ":exploding_head:",
+		"👏🏽": ":clap::skin-tone-4:", "🦸🏿\u200d♀\ufe0f": ":female_superhero::skin-tone-6:", "no emoji": "no emoji", "": "",
+	} {
+		if got := Code(emoji); got != want || bare(Typed(got)) != bare(emoji) {
+			t.Errorf("%+q has the code %s, want %s; that is %+q", emoji, got, want, Typed(got))
+		}
+	}
+	for name, emoji := range theTable().byName {
+		if back := Typed(Code(emoji)); back != emoji || emoji == "" {
+			t.Errorf("%s is %+q, whose code %s is %+q", name, emoji, Code(emoji), back)
+		}
+	}
+}
