@@ -91,6 +91,7 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
+	{name: "realnet/slack", ours: "realnet/emoji", tests: "core/chat " + examples + " " + rapid},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
 	{name: "realnet/progress", modules: "golang.org/x/term"},
@@ -135,7 +136,7 @@ var rooms = []room{
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "realnet/emoji core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
+	{name: "realnet/web", ours: "realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest realnet/sqlite core/session"},

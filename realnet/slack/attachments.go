@@ -1,0 +1,86 @@
+package slack
+
+import (
+	"cmp"
+	"strings"
+)
+
+// dots stand for the colour of an attachment's bar, where that says how things are. Other colours are mostly a sender's brand.
+var dots = map[string]string{"good": "🟢", "warning": "🟡", "danger": "🔴"}
+
+// isPreview says whether Slack has added an attachment for a link in the text. A forwarded message is no preview.
+func isPreview(a node, text string) bool {
+	if a.flag("is_share") {
+		return false
+	}
+	title := a.text("title_link")
+	return cmp.Or(a.text("from_url"), a.text("original_url"), a.text("app_unfurl_url"), a.text("service_name")) != "" ||
+		title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title)) // Slack's longest text; bounds the search
+}
+
+// attachment writes the parts in the order in which Slack shows them.
+func (n Names) attachment(a node) string {
+	author := n.link(cmp.Or(a.text("author_name"), a.text("author_subname")), a.text("author_link"))
+	parts := []string{n.title(a.text("title"), a.text("title_link")), n.mrkdwn(a.text("text"))}
+	for _, field := range a.list("fields") {
+		parts = append(parts, n.field(field))
+	}
+	parts = append(parts, n.blocks(a.list("blocks"), 0), link("", unescape(a.text("image_url"))))
+	body, pretext := lines(parts...), n.mrkdwn(a.text("pretext"))
+	if body == "" {
+		if body = n.mrkdwn(a.text("fallback")); body == pretext {
+			body = ""
+		}
+	}
+	if a.flag("is_share") {
+		return lines(pretext, quote(lines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
+	}
+	if dot := dots[a.text("color")]; dot != "" && body != "" {
+		separator := " "
+		if beginsBlock(body) {
+			separator = "\n"
+		}
+		body = dot + separator + body
+	}
+	return lines(pretext, author, body, n.actions(a.list("actions")), n.mrkdwn(a.text("footer")))
+}
+
+// beginsBlock says whether a text begins with a mark that counts only at the beginning of a line.
+func beginsBlock(text string) bool {
+	first, _, _ := strings.Cut(strings.TrimLeft(text, " "), " ")
+	return strings.HasPrefix(first, ">") || first == "-" || first == "*" || first == "•" || first == "1."
+}
+
+func (n Names) link(label, url string) string { return link(n.unformatted(label), unescape(url)) }
+
+func (n Names) title(text, url string) string {
+	label := n.unformatted(text)
+	switch {
+	case strings.TrimSpace(url) == "":
+		return bold(n.mrkdwn(text))
+	case label == "":
+		return n.link("", url)
+	case strings.ContainsAny(label, "[]"): // as in Alertmanager's [FIRING:1]
+		return lines(bold(label), n.link("", url))
+	}
+	return bold(n.link(text, url))
+}
+
+func (n Names) field(f node) string {
+	title, value := oneLine(n.unformatted(f.text("title"))), strings.TrimSpace(n.mrkdwn(cmp.Or(f.text("value"), f.text("text"))))
+	if title != "" && value != "" && !strings.HasSuffix(title, ":") {
+		title += ":"
+	}
+	if strings.Contains(value, "\n") || beginsBlock(value) {
+		return lines(bold(title), value)
+	}
+	return join(" ", bold(title), value)
+}
+
+// bold makes a title bold, unless it has such marks of its own.
+func bold(text string) string {
+	if text = oneLine(text); strings.Contains(text, "*") {
+		return text
+	}
+	return styled("*", text, ' ', ' ')
+}

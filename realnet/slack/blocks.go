@@ -1,0 +1,94 @@
+package slack
+
+import (
+	"cmp"
+	"strings"
+)
+
+// blocks converts the blocks of Block Kit, one below the other.
+func (n Names) blocks(list []node, depth int) string { return lines(n.each(list, depth)...) }
+
+func (n Names) each(list []node, depth int) (texts []string) {
+	for _, b := range list {
+		texts = append(texts, n.block(b, depth+1))
+	}
+	return texts
+}
+
+// block converts a block, an element or a text object. What takes input is left out, because nobody would get the answer.
+func (n Names) block(b node, depth int) string {
+	if b == nil || depth > maxDepth {
+		return ""
+	}
+	switch b.text("type") {
+	case "mrkdwn":
+		return n.mrkdwn(b.text("text"))
+	case "plain_text":
+		return unescape(b.text("text"))
+	case "markdown", "raw_text":
+		return b.text("text")
+	case "raw_number":
+		return cmp.Or(b.text("text"), b.text("value"))
+	case "header":
+		return bold(n.block(b.child("text"), depth+1))
+	case "section":
+		return lines(n.block(b.child("text"), depth+1), n.blocks(b.list("fields"), depth), n.actions(b.list("accessory")))
+	case "context":
+		return n.context(b.list("elements"), depth)
+	case "actions":
+		return n.actions(b.list("elements"))
+	case "image":
+		return n.link(cmp.Or(b.text("title"), b.text("alt_text")), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
+	case "video":
+		return lines(n.link(cmp.Or(b.text("title"), b.text("alt_text")), cmp.Or(b.text("title_url"), b.text("video_url"))),
+			n.block(b.child("description"), depth+1))
+	case "table", "data_table":
+		return n.table(b, depth)
+	case "rich_text":
+		return n.richText(b.list("elements"))
+	}
+	// Slack adds kinds of blocks, such as cards and alerts. They have these fields.
+	parts := []string{bold(n.block(b.child("title"), depth+1))}
+	for _, key := range []string{"subtitle", "label", "text", "body", "elements", "blocks"} {
+		parts = append(parts, n.blocks(b.list(key), depth))
+	}
+	return lines(append(parts, n.actions(b.list("actions")))...)
+}
+
+// context is a line of small print. Its pictures are icons.
+func (n Names) context(elements []node, depth int) string {
+	var parts []string
+	for _, e := range elements {
+		if e.text("type") != "image" {
+			parts = append(parts, n.block(e, depth+1))
+		}
+	}
+	return join(" · ", parts...)
+}
+
+// actions keeps the buttons and the items of menus that open a URL.
+func (n Names) actions(elements []node) string {
+	var links []string
+	for _, e := range elements {
+		for _, choice := range append(e.list("options"), e) {
+			if url := choice.text("url"); url != "" {
+				links = append(links, n.link(choice.text("text"), url))
+			}
+		}
+	}
+	return join(" · ", links...)
+}
+
+// table writes a line for each row. A code block could align the columns, but would show no links and no mentions.
+func (n Names) table(t node, depth int) string {
+	out := []string{bold(unescape(t.text("caption")))}
+	rows, _ := t["rows"].([]any)
+	for _, row := range rows {
+		cells := n.each(nodes(row), depth)
+		for i, cell := range cells {
+			cells[i] = oneLine(cell)
+		}
+		out = append(out, strings.TrimSpace(strings.Join(cells, " | ")))
+	}
+	return lines(out...)
+}

@@ -1,0 +1,305 @@
+package slack
+
+// From mrkdwn to Parley's text. Both have the same marks for styles, code and quotes. What differs is in angle brackets, and that
+// &, < and > are escaped. Brackets are read first, and each part is unescaped once, so &lt;@U1&gt; is no mention.
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+var (
+	escape   = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
+	unescape = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">").Replace
+)
+
+// mrkdwn converts a whole text.
+func (n Names) mrkdwn(text string) string {
+	var out strings.Builder
+	quoteFrom := -1 // where >>> stood, which quotes all that follows
+	for done, at := 0, 0; ; {
+		next := strings.IndexAny(text[at:], "<`&>")
+		if next < 0 {
+			out.WriteString(prose(text[done:], &out))
+			break
+		}
+		at += next
+		rest, size := text[at:], 0
+		switch {
+		case rest[0] == '`':
+			size = codeLength(rest)
+			out.WriteString(prose(text[done:at], &out) + n.unformatted(rest[:size]))
+		case rest[0] == '<':
+			var r reference
+			if r, size = n.reference(rest); size > 0 {
+				out.WriteString(prose(text[done:at], &out))
+				r.writeTo(&out, rest[size:])
+			}
+		case quoteFrom < 0 && (at == 0 || text[at-1] == '\n'):
+			if size = len(quoteAll.FindString(rest)); size > 0 {
+				out.WriteString(prose(text[done:at], &out))
+				quoteFrom = out.Len()
+			}
+		}
+		if at += max(size, 1); size > 0 {
+			done = at
+		}
+	}
+	if quoteFrom >= 0 {
+		return out.String()[:quoteFrom] + quote(out.String()[quoteFrom:])
+	}
+	return out.String()
+}
+
+// unformatted converts a text in which Parley shows no links with labels: code, or the label of a link.
+func (n Names) unformatted(text string) string {
+	var out strings.Builder
+	for {
+		at := strings.IndexByte(text, '<')
+		if at < 0 {
+			return out.String() + unescape(text)
+		}
+		r, size := n.reference(text[at:])
+		if size == 0 {
+			r.text, size = "<", 1
+		}
+		out.WriteString(unescape(text[:at]) + cmp.Or(r.text, r.url))
+		text = text[at+size:]
+	}
+}
+
+// codeLength measures from backticks to those that close them, by Parley's rule. Backticks that nothing closes stand for themselves.
+func codeLength(s string) int {
+	backticks := func(at int) int { return len(s) - at - len(strings.TrimLeft(s[at:], "`")) }
+	opening := backticks(0)
+	if opening >= 3 {
+		if code := strings.Index(s[opening:], "```"); code >= 0 {
+			return opening + code + backticks(opening+code)
+		}
+	} else if code := strings.IndexAny(s[opening:], "`\n"); code >= 0 && backticks(opening+code) == opening {
+		return opening + code + opening
+	}
+	return opening
+}
+
+var (
+	quoteAll     = regexp.MustCompile(`^(?:&gt;&gt;&gt;|>>>) ?\n?`)
+	nestedBullet = regexp.MustCompile(`(\n +)[◦▪]\x{fe0e}? `)
+	emojiNames   = regexp.MustCompile(`(?::[a-z\d_+-]+:)+`)
+	emojiName    = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6](?:-[2-6])?:)?`)
+)
+
+// prose converts what is neither code nor in brackets. It will follow what is in out.
+func prose(text string, out *strings.Builder) string {
+	text = unescape(text)
+	if strings.Contains(text, "◦") || strings.Contains(text, "▪") {
+		text = nestedBullet.ReplaceAllString(text, "$1• ")
+	}
+	if strings.Count(text, ":") < 2 {
+		return text
+	}
+	var result strings.Builder
+	done := 0
+	for _, match := range emojiNames.FindAllStringIndex(text, -1) {
+		before, after := cmp.Or(text[:match[0]], out.String()), text[match[1]:]
+		result.WriteString(text[done:match[0]] + emojiRun(before, text[match[0]:match[1]], after))
+		done = match[1]
+	}
+	return result.String() + text[done:]
+}
+
+// emojiRun keeps names such as :tada:, which Parley shows as Slack does. It puts the emoji in their place where Parley would not:
+// in thanks:pray:, and with two skin tones. It leaves job:warning:rate5m and std::thread::spawn alone.
+func emojiRun(before, names, after string) string {
+	left, right := isAlphanumeric(lastRune(before)), isAlphanumeric(firstRune(after))
+	if left && right || lastRune(before) == ':' || firstRune(after) == ':' {
+		return names
+	}
+	return emojiName.ReplaceAllStringFunc(names, func(name string) string {
+		_, tones, _ := strings.Cut(name, "::skin-tone-")
+		if !left && !right && !strings.Contains(tones, "-") {
+			return name
+		}
+		if picture, ok := Emoji(name); ok && strings.Trim(name, ":0123456789") != "" {
+			return picture
+		}
+		return name
+	})
+}
+
+// reference is what stands in angle brackets.
+type reference struct {
+	text   string // a name with its @ or #, or a label
+	url    string
+	isName bool
+}
+
+var (
+	slackID = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`)
+	someURL = regexp.MustCompile(`^(?i:[a-z][a-z\d+.-]*://\S|(?:mailto|tel|sms):\S|www\.\S)`)
+)
+
+// reference reads the brackets with which s begins, and returns their length. That is 0 if they mean nothing to Slack: senders
+// forget to escape the ones in List<String>.
+func (n Names) reference(s string) (r reference, size int) {
+	end := 1 + strings.IndexAny(s[1:], "<>")
+	if end < 2 || s[end] != '>' {
+		return r, 0
+	}
+	target, label, labelled := strings.Cut(s[1:end], "|")
+	target, label = unescape(strings.TrimSpace(target)), unescape(label)
+	name := func(sign string, find func(string) string, id string) reference {
+		known := ""
+		if find != nil {
+			known = find(id)
+		}
+		return reference{text: sign + cmp.Or(known, strings.TrimPrefix(label, sign), id), isName: true}
+	}
+	command, argument, _ := strings.Cut(target, "^")
+	switch {
+	case strings.HasPrefix(target, "@") && slackID.MatchString(target[1:]):
+		r = name("@", n.User, target[1:])
+	case strings.HasPrefix(target, "#") && slackID.MatchString(target[1:]):
+		r = name("#", n.Channel, target[1:])
+	case target == "!here", target == "!channel", target == "!everyone":
+		r = reference{text: "@" + target[1:], isName: true}
+	case target == "!group": // the old word for a private channel
+		r = reference{text: "@channel", isName: true}
+	case command == "!subteam":
+		r = name("@", n.Group, argument)
+	case command == "!date":
+		parts := strings.SplitN(argument+"^^", "^", 4) // seconds, format, link
+		r = reference{text: cmp.Or(label, date(parts[0])), url: parts[2]}
+	case someURL.MatchString(target) && !strings.Contains(target, "\n"):
+		r = reference{text: label, url: target}
+	case labelled && (target == "" || target[0] == '!'):
+		r = reference{text: label}
+	default:
+		return r, 0
+	}
+	return r, end + 1
+}
+
+// date writes seconds since 1970 in UTC, because the readers' time zones are unknown.
+func date(seconds string) string {
+	n, err := strconv.ParseInt(seconds, 10, 64)
+	if err != nil {
+		return seconds
+	}
+	return time.Unix(n, 0).UTC().Format("2006-01-02 15:04 UTC")
+}
+
+// writeTo adds a space where a name or an address would otherwise run into the words around it.
+func (r reference) writeTo(out *strings.Builder, after string) {
+	text := r.text
+	if !r.isName {
+		text = link(r.text, r.url)
+	}
+	bare := r.url != "" && (text == address(r.url) || strings.HasPrefix(text, "www.")) && isWeb(r.url)
+	if (r.isName || bare) && isAlphanumeric(lastRune(out.String())) {
+		out.WriteByte(' ')
+	}
+	out.WriteString(text)
+	var runsOn bool
+	switch {
+	case bare:
+		next := firstRune(strings.TrimLeft(after, ".,;:!?'*|~_"))
+		runsOn = isWordCharacter(next) || strings.ContainsRune("/#=+-%@$\\", next) || next == '<'
+	case r.isName && text[0] == '#':
+		runsOn = isWordCharacter(firstRune(strings.TrimLeft(after, "._-")))
+	case r.isName:
+		runsOn = isAlphanumeric(firstRune(strings.TrimLeft(after, "._-")))
+	}
+	if runsOn {
+		out.WriteByte(' ')
+	}
+}
+
+func hasPrefix(s, prefix string) bool {
+	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
+}
+
+func isWeb(url string) bool {
+	return hasPrefix(url, "http://") || hasPrefix(url, "https://") || hasPrefix(url, "www.")
+}
+
+// link writes a label and its URL, either of which may be empty. A label that Parley cannot make a link of stands before the URL.
+func link(label, url string) string {
+	if url = strings.TrimSpace(url); url == "" {
+		return label
+	}
+	label = oneLine(label)
+	scheme, rest, _ := strings.Cut(url, ":")
+	switch {
+	case isWeb(url) && (label == "" || label == url):
+		return address(url)
+	case label == "" && strings.EqualFold(scheme, "mailto"):
+		return rest
+	case label == "" || label == url:
+		return url
+	case label == rest, hasPrefix(label, "www.") && "//"+label == rest: // Slack has made the link from what was typed
+		return label
+	case strings.ContainsAny(label, "[]") || !isWeb(url) && !strings.EqualFold(scheme, "mailto"):
+		return label + " (" + address(url) + ")"
+	case hasPrefix(url, "www."):
+		url = "https://" + url
+	}
+	return "[" + label + "](" + address(url) + ")"
+}
+
+var plainParentheses = regexp.MustCompile(`^(?:[^()]|\([^()]*\))*$`)
+
+// address escapes the characters at which Parley would end a link.
+func address(url string) string {
+	ends := "<>\"`"
+	if strings.ContainsAny(url, "()") && !plainParentheses.MatchString(url) {
+		ends += "()"
+	}
+	var out strings.Builder
+	for _, r := range url {
+		if r > ' ' && r < 0x7f && !strings.ContainsRune(ends, r) || isWordCharacter(r) {
+			out.WriteRune(r)
+			continue
+		}
+		for _, b := range []byte(string(r)) {
+			fmt.Fprintf(&out, "%%%02X", b)
+		}
+	}
+	return out.String()
+}
+
+// quote marks each line as a quote, but for those in a code block, which would show the mark.
+func quote(text string) string {
+	var out strings.Builder
+	inCode := false
+	for line := range strings.Lines(text) {
+		if !inCode && !strings.HasPrefix(line, "```") && !strings.HasPrefix(line, "> ") {
+			out.WriteString("> ")
+		}
+		out.WriteString(line)
+		inCode = inCode != (strings.Count(line, "```")%2 == 1)
+	}
+	return out.String()
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// firstRune and lastRune give a space for the empty text.
+func firstRune(s string) rune {
+	r, _ := utf8.DecodeRuneInString(cmp.Or(s, " "))
+	return r
+}
+
+func lastRune(s string) rune {
+	r, _ := utf8.DecodeLastRuneInString(cmp.Or(s, " "))
+	return r
+}
+
+func isWordCharacter(r rune) bool { return unicode.In(r, unicode.L, unicode.M, unicode.N) }
+func isAlphanumeric(r rune) bool  { return r < utf8.RuneSelf && isWordCharacter(r) }

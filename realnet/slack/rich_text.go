@@ -1,0 +1,139 @@
+package slack
+
+// Rich text is what Slack's editor makes: sections, lists, quotes and code, which hold runs of styled text. The runs are first
+// written as mrkdwn, so that names and links are converted in one place.
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+)
+
+func (n Names) richText(elements []node) string {
+	var parts []string
+	for _, e := range elements {
+		runs := e.list("elements")
+		switch e.text("type") {
+		case "rich_text_list":
+			parts = append(parts, n.richList(e))
+		case "rich_text_quote":
+			parts = append(parts, quote(n.mrkdwn(styledRuns(runs, styles))))
+		case "rich_text_preformatted":
+			var code strings.Builder
+			for _, r := range runs {
+				code.WriteString(run(r))
+			}
+			parts = append(parts, codeBlock(n.unformatted(code.String())))
+		default:
+			parts = append(parts, n.mrkdwn(styledRuns(runs, styles)))
+		}
+	}
+	return lines(parts...)
+}
+
+func (n Names) richList(list node) string {
+	var items []string
+	for i, item := range list.list("elements") {
+		marker := "• "
+		if list.text("style") == "ordered" {
+			marker = fmt.Sprintf("%d. ", list.number("offset", 1e6)+i+1)
+		}
+		items = append(items, strings.Repeat("    ", list.number("indent", 8))+marker+n.mrkdwn(styledRuns(item.list("elements"), styles)))
+	}
+	return lines(items...)
+}
+
+// codeBlock keeps three backticks in the code from ending the block, by a space without width.
+func codeBlock(code string) string {
+	if strings.TrimSpace(code) == "" {
+		return ""
+	}
+	return "```\n" + strings.ReplaceAll(strings.Trim(code, "\n"), "```", "``\u200b`\u200b") + "\n```"
+}
+
+type style struct{ name, mark string }
+
+// styles go from the outside in.
+var styles = []style{{"bold", "*"}, {"italic", "_"}, {"strike", "~"}, {"code", "`"}}
+
+// styledRuns writes runs as mrkdwn. Neighbours that share a style share its marks.
+func styledRuns(runs []node, styles []style) string { return styledBetween(runs, styles, ' ', ' ') }
+
+// styledBetween is styledRuns for runs that stand between two characters.
+func styledBetween(runs []node, styles []style, before, after rune) string {
+	var out strings.Builder
+	if len(styles) == 0 {
+		for _, r := range runs {
+			out.WriteString(run(r))
+		}
+		return out.String()
+	}
+	has := func(r node) bool { return r.child("style").flag(styles[0].name) }
+	for len(runs) > 0 {
+		end, next := 1, after
+		for end < len(runs) && has(runs[end]) == has(runs[0]) {
+			end++
+		}
+		if end < len(runs) {
+			next = firstRune(run(runs[end]))
+		}
+		text := styledBetween(runs[:end], styles[1:], before, next)
+		if has(runs[0]) {
+			text = styled(styles[0].mark, text, before, next)
+		}
+		out.WriteString(text)
+		if runs = runs[end:]; text != "" {
+			before = lastRune(text)
+		}
+	}
+	return out.String()
+}
+
+// styled puts marks around each line of a text that stands between two characters. It leaves them out where Parley would show
+// the marks and not the style, as within a word.
+func styled(mark, text string, before, after rune) string {
+	isEdge := func(r rune, also string) bool {
+		return r >= 0x80 && !isWordCharacter(r) || strings.ContainsRune("\t\n \"'*_~"+also, r)
+	}
+	all := strings.Split(text, "\n")
+	for i, line := range all {
+		words := strings.TrimSpace(line)
+		left, right, _ := strings.Cut(line, words)
+		opens := (i > 0 || left != "" || isEdge(before, "([{")) && !strings.ContainsRune(")]},;./", firstRune(words))
+		closes := i < len(all)-1 || right != "" || isEdge(after, ")]}.,;:!?-")
+		if words != "" && (opens && closes && mark != "`" || mark == "`" && !strings.Contains(words, mark)) {
+			all[i] = left + mark + words + mark + right
+		}
+	}
+	return strings.Join(all, "\n")
+}
+
+// run writes one element of a section as mrkdwn, without its style.
+func run(r node) string {
+	brackets := func(target, label string) string {
+		return "<" + escape(strings.ReplaceAll(target, "|", "%7C")) + "|" + escape(label) + ">"
+	}
+	switch r.text("type") {
+	case "user":
+		return brackets("@"+r.text("user_id"), "")
+	case "channel":
+		return brackets("#"+r.text("channel_id"), "")
+	case "usergroup":
+		return brackets("!subteam^"+r.text("usergroup_id"), "")
+	case "broadcast":
+		return brackets("!"+r.text("range"), "@"+r.text("range"))
+	case "date":
+		return brackets("!date^"+r.text("timestamp")+"^^"+r.text("url"), r.text("fallback"))
+	case "emoji":
+		name := r.text("name")
+		if tone := r.text("skin_tone"); tone != "" && !strings.Contains(name, "::") {
+			name += "::skin-tone-" + tone
+		}
+		picture, _ := Emoji(name)
+		return escape(picture)
+	}
+	if url := r.text("url"); someURL.MatchString(url) {
+		return brackets(url, r.text("text"))
+	}
+	return escape(cmp.Or(r.text("text"), r.text("url"), r.text("value")))
+}

@@ -1,0 +1,86 @@
+// Package slack turns what a message says in Slack's format into Parley's text, and back. Webhooks, the import and the export use it.
+// docs/webhooks.md lists what becomes of each part, and docs/formatting.md describes Parley's text.
+//
+// Senders disagree about types, so nothing here fails: a part that cannot be read is left out. Nothing is fetched.
+package slack
+
+import (
+	"encoding/json"
+	"strings"
+)
+
+// Content is what a message says. Embed it in the struct into which a message or a webhook's payload is decoded.
+type Content struct {
+	Body        String          `json:"text"` // in mrkdwn, which is Slack's markup
+	Attachments json.RawMessage `json:"attachments,omitempty"`
+	Blocks      json.RawMessage `json:"blocks,omitempty"`
+}
+
+// String is a JSON string that may also be a number or a boolean. Any other value is decoded as "".
+type String string
+
+// UnmarshalJSON takes every JSON value.
+func (s *String) UnmarshalJSON(data []byte) error {
+	if *s = ""; len(data) > 0 && data[0] == '"' {
+		return json.Unmarshal(data, (*string)(s))
+	}
+	if len(data) > 0 && !strings.ContainsRune("[{n", rune(data[0])) {
+		*s = String(data)
+	}
+	return nil
+}
+
+// Names gives Parley's names for Slack's ids, without @ or #. If a function is nil or returns "", the text keeps its label or the id.
+type Names struct {
+	User, Channel, Group func(id string) string
+}
+
+// Text gives the message as Parley's text, or "" if it shows nothing. The text is valid UTF-8 without NUL and without Slack's
+// tokens, and may have any length. The previews of links are kept only if the message is from a program.
+func (c Content) Text(names Names, fromProgram bool) string {
+	text := ""
+	if fromProgram || strings.TrimSpace(string(c.Body)) == "" || !onlyRichText(c.Blocks) {
+		text = names.blocks(decodeList(c.Blocks), 0)
+	}
+	if text == "" { // beside blocks, Slack shows the text only in notifications
+		text = names.mrkdwn(string(c.Body))
+	}
+	parts := []string{text}
+	for _, a := range decodeList(c.Attachments) {
+		if fromProgram || text == "" || !isPreview(a, string(c.Body)) {
+			parts = append(parts, names.attachment(a))
+		}
+	}
+	return strings.TrimSpace(Redact(clean(lines(parts...))))
+}
+
+// onlyRichText says whether blocks are such as Slack's own editor makes. It writes the same into the text, which is faster to read.
+func onlyRichText(blocks json.RawMessage) bool {
+	var list []struct{ Type String }
+	if len(blocks) > 0 && json.Unmarshal(blocks, &list) != nil {
+		return false
+	}
+	for _, block := range list {
+		if block.Type != "rich_text" {
+			return false
+		}
+	}
+	return true
+}
+
+func clean(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ToValidUTF8(text, "\ufffd"), "\x00", ""), "\r\n", "\n")
+}
+
+// lines puts each part that is not blank on lines of its own.
+func lines(parts ...string) string { return join("\n", parts...) }
+
+func join(separator string, parts ...string) string {
+	var kept []string
+	for _, part := range parts {
+		if strings.TrimSpace(part) != "" {
+			kept = append(kept, strings.Trim(part, "\r\n"))
+		}
+	}
+	return strings.Join(kept, separator)
+}

@@ -1,0 +1,113 @@
+package slack
+
+// From Parley's text to mrkdwn, for the export. Code, links and names are found as core/chat/mention.go finds them.
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	labelledLink = regexp.MustCompile(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
+	bareAddress  = regexp.MustCompile("^(?i:https?://|www\\.)[\\pL\\pN\\[][!#-;=?-_a-~\\pL\\pM\\pN]*")
+	accountName  = regexp.MustCompile(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
+	roomName     = regexp.MustCompile(`^#[\pL\pN][\pL\pM\pN._-]*`)
+	// Slack has one mark for each style. The groups are what stands before, the words, and what follows.
+	doubleBold   = regexp.MustCompile(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
+	doubleStruck = regexp.MustCompile(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
+)
+
+// Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id or "".
+// Either may be nil.
+func Mrkdwn(text string, userID, channelID func(name string) string) string {
+	var out strings.Builder
+	done := 0
+	for at := 0; at < len(text); {
+		converted, size := piece(text[at:], lastRune(text[:at]), userID, channelID)
+		if size == 0 {
+			at++
+			continue
+		}
+		out.WriteString(escape(singleMarks(text[done:at])) + converted)
+		at += size
+		done = at
+	}
+	return out.String() + escape(singleMarks(text[done:]))
+}
+
+func singleMarks(text string) string {
+	for range 2 { // neighbours share the character between them
+		if strings.Contains(text, "**") {
+			text = doubleBold.ReplaceAllString(text, "$1*$2*$3")
+		}
+		if strings.Contains(text, "~~") {
+			text = doubleStruck.ReplaceAllString(text, "$1~$2~$3")
+		}
+	}
+	return text
+}
+
+// piece converts the code, link or name with which s begins, and returns its length in s. That is 0 if there is none.
+func piece(s string, before rune, userID, channelID func(string) string) (string, int) {
+	switch {
+	case s[0] == '`':
+		code := s[:codeLength(s)]
+		return escape(code), len(code)
+	case s[0] == '[':
+		if m := labelledLink.FindStringSubmatch(s); m != nil {
+			return "<" + escapeURL(m[2]) + "|" + escape(m[1]) + ">", len(m[0])
+		}
+	case isAlphanumeric(before):
+	case s[0] == '@':
+		name := accountName.FindString(s)
+		if all := strings.ToLower(strings.TrimRight(name, "._-")); all == "@here" || all == "@channel" || all == "@everyone" {
+			return "<!" + all[1:] + ">", len(all)
+		}
+		if id, name := findID(name, userID); id != "" {
+			return "<@" + id + ">", len(name)
+		}
+	case s[0] == '#' && before != '&' && before != '/':
+		if id, name := findID(roomName.FindString(s), channelID); id != "" {
+			return "<#" + id + "|" + name[1:] + ">", len(name)
+		}
+	case hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
+		if url := addressAt(s); url != "" {
+			return "<https://" + escapeURL(url) + "|" + escape(url) + ">", len(url)
+		}
+	case hasPrefix(s, "http"):
+		if url := addressAt(s); url != "" {
+			return "<" + escapeURL(url) + ">", len(url)
+		}
+	}
+	return "", 0
+}
+
+// findID looks up a name with its @ or #. A name may end in a full stop, and so may a sentence.
+func findID(typed string, find func(string) string) (id, name string) {
+	if typed == "" || find == nil {
+		return "", ""
+	}
+	if id := find(typed[1:]); id != "" {
+		return id, typed
+	}
+	name = strings.TrimRight(typed, "._-")
+	return find(name[1:]), name
+}
+
+// addressAt gives the address with which s begins, without the punctuation of the sentence around it.
+func addressAt(s string) string {
+	url, depth := bareAddress.FindString(s), 0
+	for i, r := range url {
+		if strings.ContainsRune("([{", r) {
+			depth++
+		} else if strings.ContainsRune(")]}", r) {
+			if depth--; depth < 0 {
+				url = url[:i]
+				break
+			}
+		}
+	}
+	return strings.TrimRight(url, ".,;:!?'*|~_")
+}
+
+func escapeURL(url string) string { return escape(strings.ReplaceAll(url, "|", "%7C")) }
