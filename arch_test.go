@@ -150,7 +150,8 @@ var rooms = []room{
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/place"},
-	{name: "cmd/internal/slackexport", ours: "core/chat realnet/slack", modules: "golang.org/x/text"},
+	{name: "cmd/internal/safename"},
+	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "golang.org/x/text"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
@@ -159,7 +160,7 @@ var rooms = []room{
 	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
-	{name: "cmd/parley/internal/localfile", modules: "golang.org/x/sys"},
+	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
 	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
@@ -180,7 +181,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/linemode", ours: inParley("app cluster editor event exit format problem profile render safe textinput") +
 		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
-		"cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
+		"cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/hinttest golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"parley/cmd/internal/safename"
 )
 
 // Draft is a download that has no name yet. It gets one only when it is whole, so nobody sees a part of it.
@@ -16,16 +18,21 @@ type Draft struct {
 }
 
 // NewDraft begins a file in a folder.
-func NewDraft(dir string) (*Draft, error) {
-	if f := openUnnamed(dir); f != nil {
+func NewDraft(dir string) (*Draft, error) { return newDraft(dir, 0o666) }
+
+// NewPrivateDraft begins a file that only its owner may read.
+func NewPrivateDraft(dir string) (*Draft, error) { return newDraft(dir, 0o600) }
+
+func newDraft(dir string, mode fs.FileMode) (*Draft, error) {
+	if f := openUnnamed(dir, mode); f != nil {
 		return &Draft{file: f, dir: dir}, nil
 	}
-	return newHiddenDraft(dir)
+	return newHiddenDraft(dir, mode)
 }
 
-func newHiddenDraft(dir string) (*Draft, error) {
+func newHiddenDraft(dir string, mode fs.FileMode) (*Draft, error) {
 	temp := filepath.Join(dir, ".parley-"+rand.Text()+".part")
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return nil, err
 	}
@@ -43,12 +50,12 @@ func (d *Draft) Close() {
 	}
 }
 
-// Save gives the file the SafeName of name, with a number if that is taken, and returns its path.
+// Save gives the file the safe form of name, with a number if that is taken, and returns its path.
 func (d *Draft) Save(name string) (path string, err error) {
-	name = SafeName(name)
+	name = safename.Of(name)
 	for n := 0; ; n++ {
-		if err = d.SaveAs(numbered(name, n)); !errors.Is(err, fs.ErrExist) {
-			return filepath.Join(d.dir, numbered(name, n)), err
+		if err = d.SaveAs(safename.Numbered(name, n)); !errors.Is(err, fs.ErrExist) {
+			return filepath.Join(d.dir, safename.Numbered(name, n)), err
 		}
 	}
 }

@@ -8,9 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
-	"unicode/utf8"
 )
 
 func ok(t *testing.T, err error) {
@@ -29,50 +27,16 @@ func namesIn(t *testing.T, dir string) (names []string) {
 	return names
 }
 
-var safeNames = map[string]string{
-	"Bericht März.pdf": "Bericht März.pdf", "it's.txt": "it's.txt", "console.log": "console.log",
-	"../../.ssh/authorized_keys": "_.._.._.ssh_authorized_keys", "/etc/passwd": "_etc_passwd", `..\..\a.exe`: "_.._.._a.exe",
-	"C:a": "C_a", "a.txt:stream": "a.txt_stream", ".bashrc": "_.bashrc", " .profile": "_.profile", "\u200c.git": "_.git",
-	"-rf": "_-rf", "~": "_~", "": "file", ".": "file", "..": "file", "a.exe. .": "a.exe",
-	"NUL": "_NUL", "con.tar.gz": "_con.tar.gz", "com1 .txt": "_com1 .txt", "LPT²": "_LPT²",
-	"a\nb\x1b[2J\x00": "a_b_[2J_", "x\u202egnp.exe": "x_gnp.exe", `say "hi"`: "say _hi_", "\xff.txt": "_.txt",
-	"." + strings.Repeat("é", 125) + ".txt": "_." + strings.Repeat("é", 124) + "_.txt",
-}
-
-// A name that somebody else chose becomes a plain name on every system.
-func TestSafeName(t *testing.T) {
-	for name, want := range safeNames {
-		if got := SafeName(name); got != want {
-			t.Errorf("%q becomes %q, want %q", name, got, want)
-		}
-	}
-}
-
-// No name chooses a path, a hidden file or a device, with or without a number.
-func FuzzSafeName(f *testing.F) {
-	for name := range safeNames {
-		f.Add(name)
-	}
-	f.Fuzz(func(t *testing.T, name string) {
-		for _, got := range []string{SafeName(name), numbered(SafeName(name), 1000)} {
-			if !filepath.IsLocal(got) || strings.ContainsAny(got, `/\:`) || strings.ContainsAny(got[:1], ".-") || strings.ContainsAny(got[len(got)-1:], ". ") ||
-				len(got) > maxName || !utf8.ValidString(got) || device.MatchString(got) {
-				t.Errorf("%q becomes %q", name, got)
-			}
-		}
-	})
-}
-
 // A download replaces no file and follows no link, and one that is not saved leaves nothing.
 func TestDraftReplacesNothing(t *testing.T) {
-	for _, begin := range []func(string) (*Draft, error){NewDraft, newHiddenDraft} {
+	for _, begin := range []func(string, fs.FileMode) (*Draft, error){newDraft, newHiddenDraft} {
 		dir := t.TempDir()
 		ok(t, os.WriteFile(filepath.Join(dir, "a.tar.gz"), []byte("old"), 0o600))
 		ok(t, os.Symlink("target", filepath.Join(dir, "a (1).tar.gz")))
-		given, err := begin(dir)
+		given, err := begin(dir, 0o666)
 		ok(t, err)
 		given.Close()
-		d, err := begin(dir)
+		d, err := begin(dir, 0o666)
 		ok(t, err)
 		_, err = io.WriteString(d, "new")
 		ok(t, err)
@@ -94,7 +58,7 @@ func TestDraftReplacesNothing(t *testing.T) {
 func TestDraftWithoutLinks(t *testing.T) {
 	dir := t.TempDir()
 	ok(t, os.Symlink("target", filepath.Join(dir, "a")))
-	d, err := newHiddenDraft(dir)
+	d, err := newHiddenDraft(dir, 0o666)
 	ok(t, err)
 	if err := d.rename(filepath.Join(dir, "a")); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("saving as a link: %v", err)

@@ -8,8 +8,8 @@ import (
 )
 
 // openUnnamed makes a file without a name in a folder, or gives nil if that cannot be done there.
-func openUnnamed(dir string) *os.File {
-	f, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, 0o666)
+func openUnnamed(dir string, mode os.FileMode) *os.File {
+	f, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, mode)
 	if err != nil {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/overview"
+	"parley/cmd/internal/safename"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
@@ -196,7 +197,7 @@ func destination(output string) (dir, name string, _ error) {
 
 // save downloads a file into a folder. Without a name, it takes a free one that is made from the file's.
 func save(ctx context.Context, s *cluster.Session, f event.File, dir, name string) (path string, err error) {
-	path = filepath.Join(dir, cmp.Or(name, localfile.SafeName(f.Name)))
+	path = filepath.Join(dir, cmp.Or(name, safename.Of(f.Name)))
 	draft, err := localfile.NewDraft(dir)
 	if err != nil {
 		return "", unwritable(path, err)

@@ -1,4 +1,5 @@
-package localfile
+// Package safename makes names of files out of names that other people chose.
+package safename
 
 import (
 	"fmt"
@@ -13,9 +14,9 @@ const maxName = 255
 // device matches the names that Windows takes for a device, whatever their extension.
 var device = regexp.MustCompile(`(?i)^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)`)
 
-// SafeName makes a name that somebody else chose fit for this machine. The result is no path, no hidden file, no flag of a command
+// Of makes a name that somebody else chose fit for a disk. The result is no path, no hidden file, no flag of a command
 // and no device. The rules are those of all systems together, because a folder here may be on another system's disk.
-func SafeName(name string) string {
+func Of(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if strings.ContainsRune(`/\:*?"<>|`, r) || unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) {
 			return '_'
@@ -31,14 +32,14 @@ func SafeName(name string) string {
 	case strings.ContainsAny(name[:1], ".-~"), device.MatchString(name):
 		name = "_" + name
 	}
-	return numbered(name, 0)
+	return Numbered(name, 0)
 }
 
 // extension matches what a number goes in front of.
 var extension = regexp.MustCompile(`(\.tar)?\.[^. ]{1,16}$`)
 
-// numbered is the n-th choice for a name: "log.txt", "log (1).txt" and so on. It is shortened to fit.
-func numbered(name string, n int) string {
+// Numbered is the n-th choice for a name: "log.txt", "log (1).txt" and so on. It is shortened to fit.
+func Numbered(name string, n int) string {
 	end := extension.FindString(name)
 	stem := strings.TrimSuffix(name, end)
 	if n > 0 {
