@@ -220,8 +220,11 @@ func marksIn(b []byte) map[int]bool {
 // purge demands that no dead text is left afterwards, and that the search is not blind.
 func (c *churn) purge() {
 	c.t.Helper()
-	if len(c.found(c.dead)) == 0 {
-		c.t.Fatal("there is nothing to purge")
+	for saves := 0; len(c.found(c.dead)) == 0; saves++ { // a checkpoint may just have removed all of them
+		if saves == 10 {
+			c.t.Fatal("there is nothing to purge")
+		}
+		c.saves(1, 50)
 	}
 	c.must(c.store.Purge(c.t.Context(), c.applied))
 	if left := c.found(c.dead); len(left) > 0 {
