@@ -14,7 +14,7 @@ type account struct {
 	name      string // as it was spelt at Signup
 	key       string // the name, folded: unique among the living
 	recreated int64  // date at which an earlier account of this name was deleted; 0: none
-	ended     uint64 // index of the entry that deleted it; 0: it lives
+	ended     uint64 // index of the entry that deleted it; 0: it lives. See also neverLived
 
 	// epoch grows with every Login under exclusive, and fences the devices that have an older one.
 	epoch uint64
@@ -37,6 +37,7 @@ type account struct {
 
 	admin     bool
 	suspended bool // it has no devices, and gets none
+	program   bool // see program.go
 
 	dirty, busy bool // the account row, the mailbox row differs from what was flushed
 }
@@ -144,14 +145,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 		out.Result.Code = NameTaken
 		return
 	}
-	name := strings.Clone(c.Name)
-	a := &account{
-		uid: UID(at.Index), name: name, key: fold(name), recreated: s.deleted[key],
-		epoch: 1, version: at.Index, hash: ev.Hash,
-	}
-	s.addAccount(a)
-	s.touch(a)
-	s.touchMailbox(a)
+	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
 	s.open(at, a, dev, c.Label)
 	if invited {
 		s.useInvite(ev.Invite, a)
@@ -159,6 +153,16 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	s.joinGeneral(a)
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
+}
+
+// newAccount makes a living account. Its name must be free.
+func (s *State) newAccount(at Stamp, name, credential string) *account {
+	key := fold(name)
+	a := &account{uid: UID(at.Index), name: name, key: key, recreated: s.deleted[key], epoch: 1, version: at.Index, hash: credential}
+	s.addAccount(a)
+	s.touch(a)
+	s.touchMailbox(a)
+	return a
 }
 
 // addAccount enters a new account into the indexes; uids only grow.
@@ -246,6 +250,10 @@ func (c Passwd) apply(s *State, x execution) { s.passwd(x.at, x.device, c, x.evi
 
 func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome) {
 	a := d.owner
+	if a.program {
+		out.Result.Code = IsBot
+		return
+	}
 	if s.stale(a, ev) {
 		out.Result.Code = Retry
 		return

@@ -136,7 +136,9 @@ func (c ResetPassword) appendTo(b []byte) []byte { return appendText(b, c.Name) 
 func (ResetPassword) decode(r *reader) Command { return ResetPassword{Name: r.text()} }
 
 func (c ResetPassword) apply(s *State, x execution) {
-	if a := s.target(x.by(), c.Name, x.out); a != nil {
+	if a := s.target(x.by(), c.Name, x.out); a != nil && a.program {
+		x.out.Result = Result{Code: IsBot}
+	} else if a != nil {
 		s.setPassword(x.at, a, x.evidence.Hash)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 	}
@@ -250,6 +252,13 @@ type Account struct {
 	Queued    uint64 `json:"queued"`
 	Recreated int64  `json:"recreated_ms,omitempty"` // date at which an earlier account of this name was deleted
 	Guest     bool   `json:"guest,omitempty"`
+	Bot       bool   `json:"bot,omitempty"`
+	HasToken  bool   `json:"has_token,omitempty"` // it is a bot that can log in
+	Unclaimed bool   `json:"unclaimed,omitempty"` // it is a person's, and has no password yet
+}
+
+func (s *State) isUnclaimed(a *account) bool {
+	return a.ended == 0 && a.hash == "" && !a.program && !s.settings.OpenAuth
 }
 
 // Accounts lists up to limit accounts by name, from the given one on.
@@ -258,6 +267,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 	for _, a := range s.byKey[i:min(i+limit, len(s.byKey))] {
 		shown := Account{Name: a.name, UID: a.uid, Admin: a.admin, Suspended: a.suspended, Online: a.holder() != nil, Queued: a.queued()}
 		shown.Recreated, shown.Guest = a.recreated, a.isGuest()
+		shown.Bot, shown.HasToken, shown.Unclaimed = a.program, a.program && a.hash != "", s.isUnclaimed(a)
 		for _, d := range a.devices {
 			if !s.fenced(d) {
 				shown.Devices++

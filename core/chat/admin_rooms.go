@@ -15,6 +15,7 @@ type RoomOverview struct {
 	Archived bool           `json:"archived"`
 
 	RetentionSec int64 `json:"retention_sec,omitempty"` // its own, as in SetRetention
+	Importing    bool  `json:"importing,omitempty"`     // nobody can read it until its import is finished
 }
 
 // MaxShownOwners bounds RoomOverview.Owners.
@@ -30,6 +31,7 @@ func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, 
 			return list, true
 		}
 		shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private, Archived: r.archived, RetentionSec: r.retention}
+		shown.Importing = r.importing
 		for _, m := range r.members {
 			if m.owner && len(shown.Owners) < MaxShownOwners {
 				shown.Owners = append(shown.Owners, m.account.name)

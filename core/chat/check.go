@@ -113,7 +113,7 @@ func (s *State) checkAccount(a *account) error {
 
 func (a *account) checkEnded() error {
 	switch {
-	case a.ended <= uint64(a.uid):
+	case a.ended < uint64(a.uid):
 		return fmt.Errorf("ended at %d, before it began", a.ended)
 	case a.epoch != 0 || a.version != 0 || a.hash != "":
 		return fmt.Errorf("ended at %d, but has epoch %d and credential %d", a.ended, a.epoch, a.version)

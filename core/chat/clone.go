@@ -46,7 +46,7 @@ func (s *State) cloneAccount(a *account) {
 	s.accounts = append(s.accounts, &twin)
 	if a.ended != 0 {
 		twin.editExtras().endedDate = a.extras().endedDate
-		s.deleted[a.key] = a.extras().endedDate
+		s.noteDeleted(a)
 		return
 	}
 	s.names[a.key] = &twin

@@ -32,6 +32,8 @@ var commands = []Command{
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
 	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{}, DeleteErased{}, BlankErased{},
+	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{},
+	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	Heard{}, Expire{}, CloseIdle{}, Raise{}, ByOperator{},
 }
 
@@ -53,7 +55,7 @@ var byKind = func() (list [256]Command) {
 // Info is what other layers need to know of a command. They ask InfoOf instead of listing types.
 // Every command sets the first five fields: their zero values are invalid.
 type Info struct {
-	Kind  byte   // the first of its bytes. Kinds from 64 on are the leader's own. None is ever used again
+	Kind  byte   // the first of its bytes. Kinds 64 to 127 are the leader's own. None is ever used again
 	Name  string // one word in lower case, for logs
 	Level uint8  // no entry of a lower feature level may hold it. A new command, or a new field, has the level that brought it
 	From  Senders

@@ -20,6 +20,9 @@ const (
 	eventBytes = 10
 )
 
+// dayOfHooks is added to the uid of an account for the day that its hooks share. That one outlives the account, as they do.
+const dayOfHooks UID = 1 << 62
+
 // writingDay begins with the first text that an account writes after its last day has ended.
 type writingDay struct {
 	since int64 // cluster time
@@ -41,16 +44,29 @@ func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 // applyWithinDay applies a command that costs so many bytes, if its caller has them left.
 func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
 	uid := x.caller().uid
+	if day, ok := s.dayWith(x, uid, cost); ok {
+		cmd.apply(s, x)
+		s.keepDay(uid, day, x.out)
+	}
+}
+
+// dayWith gives the day of an account with so many bytes more, or refuses.
+func (s *State) dayWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
 	day, begun := s.days[uid]
 	if !begun || x.at.Time-day.since >= dayNs {
 		day = writingDay{since: x.at.Time}
 	}
 	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
 		x.out.Result = s.refusedBy(limitDailyBytes, DailyLimit)
-		return
+		return day, false
 	}
-	if cmd.apply(s, x); x.out.Result.Code == OK {
-		day.bytes += eventBytes * int64(len(x.out.Events)+s.reachedMembers(x.out)) // known only now, so the last text of a day may overdraw
+	return day, true
+}
+
+// keepDay counts a command that has succeeded.
+func (s *State) keepDay(uid UID, day writingDay, out *Outcome) {
+	if out.Result.Code == OK {
+		day.bytes += eventBytes * int64(len(out.Events)+s.reachedMembers(out)) // known only now, so the last text of a day may overdraw
 		s.days[uid] = day
 		s.touchRow(writingDayTable, rowKey{uint64(uid)})
 	}
@@ -62,9 +78,11 @@ var writingDayState = &table{
 	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere, // when they are loaded
 	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
 	rows: func(s *State, each func(row.Row)) {
-		for _, a := range s.accounts {
-			if r, ok := s.dayAt(rowKey{uint64(a.uid)}); ok {
-				each(r)
+		for _, kind := range [...]UID{0, dayOfHooks} {
+			for _, a := range s.accounts {
+				if r, ok := s.dayAt(rowKey{uint64(a.uid | kind)}); ok {
+					each(r)
+				}
 			}
 		}
 	},
@@ -85,10 +103,10 @@ func (s *State) dayAt(key rowKey) (row.Row, bool) {
 }
 
 func (s *State) loadDay(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	if a == nil || a.ended != 0 || v[2].Int < 1 {
+	uid := UID(v[0].Int)
+	if a := s.byUID(uid &^ dayOfHooks); a == nil || a.ended != 0 && a.uid == uid || v[2].Int < 1 {
 		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
 	}
-	s.days[a.uid] = writingDay{v[1].Int, v[2].Int}
+	s.days[uid] = writingDay{v[1].Int, v[2].Int}
 	return nil
 }

@@ -44,6 +44,8 @@ func decodeCommand(r *reader) (Command, error) {
 
 func (r *reader) where() Where { return Where{Name: r.text(), ID: ConversationID(r.number())} }
 
+func (r *reader) uids() []UID { return readList(r, 1, func() UID { return UID(r.number()) }) }
+
 // readList reads a list whose items have at least size bytes each. An empty list is nil, so that what was encoded and what is
 // decoded compare equal.
 func readList[T any](r *reader, size int, item func() T) []T {

@@ -47,7 +47,7 @@ func (s *State) endAccount(at Stamp, a *account, out *Outcome) {
 	}
 	*a = account{
 		uid: a.uid, name: a.name, key: a.key, recreated: a.recreated,
-		ended: at.Index, extra: &extras{endedDate: at.Date}, dirty: a.dirty, busy: a.busy,
+		ended: at.Index, extra: &extras{endedDate: at.Date}, dirty: a.dirty, busy: a.busy, program: a.program,
 	}
 }
 

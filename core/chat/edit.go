@@ -80,16 +80,12 @@ func (s *State) revise(x execution, c Edit, unsend bool) {
 // rewrite gives the message of the evidence a new text, or none, and tells its readers.
 func (s *State) rewrite(x execution, v view, msg Message) {
 	at, out := x.at, x.out
-	msg.Edited = at.Index
+	msg.Edited, msg.Program = at.Index, s.IsProgram(msg.Author)
 	out.said, out.Edited = msg, &out.said
 	out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq, Date: at.Date}
 
-	id := uint64(msg.Conversation)
-	edit := numberRow(editTable, id, msg.Seq, at.Index, msg.Index)
-	edit.Values[4].Str = msg.Body
-	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: edit},
-		row.Effect{Op: row.Put, Row: editedRow(edit)},
-		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, id, msg.Seq)})
+	out.Effects = append(appendEdit(out.Effects, at, &msg),
+		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, uint64(msg.Conversation), msg.Seq)})
 	if msg.Unsent() {
 		s.unsend(x, v, msg)
 	} else if at.Level >= Teams {
@@ -104,6 +100,13 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		s.reviseMentions(at, v.room, v.viewer, &msg, out)
 	}
 	s.tellEdit(v, &msg, out)
+}
+
+// appendEdit appends the rows that give a message its present text.
+func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
+	edit := numberRow(editTable, uint64(msg.Conversation), msg.Seq, at.Index, msg.Index)
+	edit.Values[4].Str = msg.Body
+	return append(effects, row.Effect{Op: row.Put, Row: edit}, row.Effect{Op: row.Put, Row: editedRow(edit)})
 }
 
 // unsend erases the first text of a message, and what is attached to it. Its thread stays.
@@ -360,6 +363,20 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 }
 
 func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
+
+// Revised gives a stored message as it is now, with its files. The revisions are sorted as RevisionsOf sorts them.
+func (s *State) Revised(msg Message, revisions []Revision) Message {
+	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
+		rev := &revisions[i]
+		if msg.Body, msg.Edited, msg.AuthorErased = rev.Body, rev.Index, rev.AuthorErased; rev.RemovedBy != 0 {
+			msg.RemovedBy = s.ShownName(rev.RemovedBy)
+		}
+	}
+	if msg.Program = s.IsProgram(msg.Author); !msg.Unsent() {
+		msg.Files = s.Attachments(msg.Index)
+	}
+	return msg
+}
 
 // EditLogRange asks for the revisions at the positions from…to, without their bodies.
 func EditLogRange(from, to uint64) row.Range {

@@ -45,6 +45,14 @@ func AppendCommand(b []byte, cmd Command) []byte { return cmd.appendTo(append(b,
 
 func appendWhere(b []byte, w Where) []byte { return appendNumber(appendText(b, w.Name), uint64(w.ID)) }
 
+func appendUIDs(b []byte, list []UID) []byte {
+	b = appendNumber(b, uint64(len(list)))
+	for _, uid := range list {
+		b = appendNumber(b, uint64(uid))
+	}
+	return b
+}
+
 // Fingerprint tells commands apart that were sent under one number: the first half of the checksum of the
 // command's bytes, without the token at their end, so that nothing made of a secret is kept.
 func Fingerprint(command []byte) uint64 {

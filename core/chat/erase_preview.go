@@ -31,7 +31,7 @@ func (s *State) PreviewRoom(w Where) (Preview, Code) {
 // PreviewAccount is for an EraseUser by an administrator, or with 0 by an operator. A name means the last account that has or had it, so a
 // script that runs twice meets nobody else. With deleted it means the last deleted one that is not erased.
 func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
-	bearers := slices.DeleteFunc(s.bearers(name), func(a *account) bool { return deleted && (a.ended == 0 || s.IsErased(a.uid)) })
+	bearers := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool { return deleted && (a.ended == 0 || s.IsErased(a.uid)) })
 	if len(bearers) == 0 || s.IsErased(bearers[len(bearers)-1].uid) {
 		return Preview{}, NoSuchUser
 	}
@@ -63,6 +63,7 @@ func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging,
 	}
 	return Preview{Room: c.Room, Name: s.RoomName(c.Room), Seconds: *s.ownRetention(r)}, s.aging(now, func(in *room) int64 {
 		switch {
+		case in != nil && in.importing:
 		case c.Cluster && (in == nil || in.retention == 0):
 			return seconds
 		case !c.Cluster && in == r:

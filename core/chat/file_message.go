@@ -83,18 +83,24 @@ func (s *State) sendFiles(x execution, c Send) {
 		return
 	}
 	c.Files = ""
-	if c.apply(s, x); x.out.Result.Code != OK {
+	if c.apply(s, x); x.out.Result.Code == OK {
+		s.attachFiles(list, x.out.Message, x.out)
+	}
+}
+
+// attachFiles gives files that wait to a new message, and to its author.
+func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
+	if len(list) == 0 {
 		return
 	}
-	msg := x.out.Message
 	for i, f := range list {
-		s.changeFile(f, x.out, func() {
-			f.use, f.upload, f.until = inMessage, 0, 0
+		s.changeFile(f, out, func() {
+			f.use, f.owner, f.upload, f.until = inMessage, msg.Author, 0, 0
 			f.conversation, f.seq, f.message, f.place = msg.Conversation, msg.Seq, msg.Index, uint64(i)
 		})
 	}
 	msg.Files = s.Attachments(msg.Index)
-	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: list[0].listRow()})
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: list[0].listRow()})
 }
 
 func (s *State) filesOfSend(from *account, c *Send) (list []*file, code Code) {
@@ -110,7 +116,7 @@ func (s *State) filesOfSend(from *account, c *Send) (list []*file, code Code) {
 		}
 		list, names = append(list, f), append(names, f.Name)
 	}
-	if _, named := cutFileLines(c.Body, names); !named {
+	if _, named := cutFileLines(c.Body, names); !named && len(names) > 0 {
 		return nil, BadFile
 	}
 	return list, OK

@@ -80,7 +80,7 @@ func (s *State) keeps(f *file) bool {
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := s.byUID(f.owner)
-	return a != nil && a.ended == 0
+	return a != nil && a.ended == 0 || f.owner == 0 && f.use == waits
 }
 
 func (s *State) checkFiles() error {

@@ -10,10 +10,11 @@ import (
 // From an upload to a stored file that waits for its message. Servers give these commands, because only they have seen the bytes.
 
 const (
-	maxWaitingFiles = 100       // of one account
-	maxClusterFiles = 1_000_000 // their rows are in memory
-	maxFileType     = 100       // bytes
-	maxFileWaitNs   = 365 * dayNs
+	maxWaitingFiles   = 100       // of one account
+	maxWaitingImports = 1000      // of operators
+	maxClusterFiles   = 1_000_000 // their rows are in memory
+	maxFileType       = 100       // bytes
+	maxFileWaitNs     = 365 * dayNs
 )
 
 // FileIDs is a list of ids that can be compared with ==, as commands can.
@@ -46,7 +47,7 @@ type ReserveFile struct {
 
 // Upload tells one upload from all others. It stays the same when the client tries again at another server.
 type Upload struct {
-	Owner UID
+	Owner UID    // 0: an operator, for an import
 	Key   uint64 // drawn by the client
 	Size  int64
 	Sum   [32]byte
@@ -111,20 +112,24 @@ func (s *State) RefuseUpload(owner UID, key uint64, size int64) Result {
 func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Result {
 	fs, settings := &s.files, &s.settings
 	over := func(quota, used int64) bool { return quota != 0 && used+size > quota }
+	quota, mayWait := settings.FileQuota, maxWaitingFiles
+	if owner == 0 {
+		quota, mayWait = 0, maxWaitingImports
+	}
 	switch a := s.byUID(owner); {
-	case a == nil || a.ended != 0:
+	case owner != 0 && (a == nil || a.ended != 0):
 		return Result{Code: NoSuchUser}
 	case size <= 0:
 		return Result{Code: Empty}
 	case isAttempt != nil && slices.ContainsFunc(fs.waiting, isAttempt):
 	case size > settings.LargestFile():
 		return Result{Code: TooLarge, Label: "max-file=" + formatSize(settings.LargestFile())}
-	case over(settings.FileQuota, fs.bytesOf[owner]):
+	case over(quota, fs.bytesOf[owner]):
 		return Result{Code: Quota, Label: "file-quota=" + formatSize(settings.FileQuota)}
 	case over(settings.ClusterFileQuota, fs.totals.All.Bytes):
 		return Result{Code: Quota, Label: "file-quota-cluster=" + formatSize(settings.ClusterFileQuota)}
-	case count(fs.waiting, func(f *file) bool { return f.owner == owner }) >= maxWaitingFiles:
-		return Result{Code: Quota, Label: fmt.Sprint("waiting-files=", maxWaitingFiles)}
+	case count(fs.waiting, func(f *file) bool { return f.owner == owner }) >= mayWait:
+		return Result{Code: Quota, Label: fmt.Sprint("waiting-files=", mayWait)}
 	case len(fs.all) >= maxClusterFiles:
 		return Result{Code: Quota, Label: fmt.Sprint("cluster-files=", maxClusterFiles)}
 	}

@@ -125,12 +125,19 @@ func (l *loader) account(v []row.Value) error {
 	// As addAccount, but byKey is sorted once, at the end.
 	s.accounts = append(s.accounts, a)
 	if a.ended != 0 {
-		s.deleted[a.key] = a.extras().endedDate
+		s.noteDeleted(a)
 		return nil
 	}
 	s.names[a.key] = a
 	s.byKey = append(s.byKey, a)
 	return nil
+}
+
+// noteDeleted notes when the name of an account that has ended became free, if it ever took it.
+func (s *State) noteDeleted(a *account) {
+	if !a.neverLived() {
+		s.deleted[a.key] = a.extras().endedDate
+	}
 }
 
 func (l *loader) mailbox(v []row.Value) error {

@@ -29,6 +29,8 @@ type Outcome struct {
 	RetentionChanged bool
 	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
 
+	Joined []UID // FinishImport: those who have the conversation from now on, without an event
+
 	said Message // what Message or Edited points at
 }
 
@@ -86,6 +88,7 @@ type Identity struct {
 	Queued uint64 // events above it
 	Admin  bool
 	Guest  bool
+	Bot    bool
 }
 
 // Attachment is what a feed needs to know of the device that wants it.

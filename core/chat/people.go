@@ -159,11 +159,12 @@ type Person struct {
 	Admin       bool
 	Guest       bool
 	Photo       FileKey // zero: there is none
+	Bot         bool
 }
 
 func (s *State) person(a *account) Person {
 	p := a.profile()
-	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a)}
+	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a), a.program}
 }
 
 // People gives a page of the people whom an account sees, by name.

@@ -33,7 +33,7 @@ func (React) decode(r *reader) Command {
 
 func (c React) apply(s *State, x execution) {
 	sub, code := s.publicSubject(x, c.In, c.Seq)
-	if code == OK && !validEmoji(c.Emoji) {
+	if code == OK && !validEmoji(c.Emoji) && sub.findReaction(c.Emoji) < 0 { // an import brings custom ones
 		code = BadEmoji
 	}
 	if x.out.Result.Code = code; code != OK {
@@ -92,12 +92,17 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 		return s.refusedBy(limitReactions, TooManyReactions)
 	case total >= mostReactions:
 		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", mostReactions)}
-	case i < 0:
+	}
+	a.addReaction(emoji, by)
+	return Result{}
+}
+
+func (a *activity) addReaction(emoji string, by UID) {
+	if i := a.findReaction(emoji); i < 0 {
 		a.reactions = append(a.reactions, reaction{emoji, []UID{by}})
-	default:
+	} else if !slices.Contains(a.reactions[i].by, by) {
 		a.reactions[i].by = append(a.reactions[i].by, by)
 	}
-	return Result{}
 }
 
 func (a *activity) removeReaction(emoji string, by UID) {
@@ -121,17 +126,16 @@ func (s *State) showReactions(viewer UID, reactions []reaction) (list []Reaction
 func appendReactions(b []byte, list []reaction) []byte {
 	b = appendNumber(b, uint64(len(list)))
 	for _, r := range list {
-		b = appendNumber(appendText(b, r.emoji), uint64(len(r.by)))
-		for _, uid := range r.by {
-			b = appendNumber(b, uint64(uid))
-		}
+		b = appendReaction(b, r)
 	}
 	return b
 }
 
+func appendReaction(b []byte, r reaction) []byte { return appendUIDs(appendText(b, r.emoji), r.by) }
+
 func (r *reader) reactions() []reaction {
 	return readList(r, 2, func() reaction {
-		return reaction{emoji: r.text(), by: readList(r, 1, func() UID { return UID(r.number()) })}
+		return reaction{emoji: r.text(), by: r.uids()}
 	})
 }
 

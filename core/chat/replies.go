@@ -108,11 +108,14 @@ func (s *State) sendReply(x execution, c *Send) {
 	if x.out.Result = refusal; refusal.Code != OK {
 		return
 	}
-	if s.send(x.at, x.device, c, x.out); x.out.Result.Code != OK {
-		return
+	if s.send(x.at, x.device, c, x.out); x.out.Result.Code == OK {
+		s.updateFollowers(x, root, x.out.Message)
+		s.keepReply(x, root, x.out.Message)
 	}
-	msg := x.out.Message
-	s.updateFollowers(x, root, msg)
+}
+
+// keepReply counts the last message of a conversation for its thread.
+func (s *State) keepReply(x execution, root *subject, msg *Message) {
 	root.threadOfReplies.count(msg)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
 	s.keepActivity(x, root)

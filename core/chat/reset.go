@@ -18,8 +18,11 @@ const (
 	NoPasswords Code = "E_NO_PASSWORDS"  // CreateReset: the cluster's auth is open
 )
 
-// MaxResetLifeNs is how long a reset link may last.
-const MaxResetLifeNs = 7 * dayNs
+// How long a reset link may last. For an account without a password it is a personal invite, which must outlast a holiday.
+const (
+	MaxResetLifeNs = 7 * dayNs
+	MaxClaimLifeNs = 30 * dayNs
+)
 
 // CreateReset makes the code with this hash the account's reset link, for LifeNs of cluster time. An earlier link ends. The password
 // and the devices stay until the link is used.
@@ -46,7 +49,9 @@ func (c CreateReset) apply(s *State, x execution) {
 	case a == nil:
 	case s.settings.OpenAuth:
 		x.out.Result = Result{Code: NoPasswords}
-	case c.Hash == InviteHash{}, c.LifeNs < 1, c.LifeNs > MaxResetLifeNs:
+	case a.program:
+		x.out.Result = Result{Code: IsBot}
+	case c.Hash == InviteHash{}, c.LifeNs < 1, c.LifeNs > MaxClaimLifeNs, c.LifeNs > MaxResetLifeNs && !s.isUnclaimed(a):
 		x.out.Result = Result{Code: BadReset}
 	case a.suspended:
 		x.out.Result = Result{Code: Suspended}

@@ -103,8 +103,11 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 	return true
 }
 
-// retentionIn is the one in force in a room, or with nil in a direct conversation. 0: none.
+// retentionIn is the one in force in a room, or with nil in a direct conversation. 0: none. A room that is being imported has none yet.
 func (s *State) retentionIn(r *room) int64 {
+	if r != nil && r.importing {
+		return 0
+	}
 	return max(cmp.Or(*s.ownRetention(r), s.erasure.retention), 0)
 }
 
@@ -203,8 +206,9 @@ var retentionState = &table{
 	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are set or loaded
 	loadRow: (*State).loadRetention, salvage: (*mender).retentions,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		seconds := *s.ownRetention(s.roomByID(ConversationID(key[0])))
-		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0
+		r := s.roomByID(ConversationID(key[0]))
+		seconds := *s.ownRetention(r)
+		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0 && (r != nil || key[0] == 0) // see roomAt
 	},
 	rows: func(s *State, each func(row.Row)) {
 		if seconds := s.erasure.retention; seconds != 0 {

@@ -24,6 +24,7 @@ type room struct {
 	oldNames []*oldName // the oldest first
 
 	retention int64 // its own, as in SetRetention
+	importing bool  // it is hidden, archived and without members: see import.go
 }
 
 // membership is one account's part in a room, from a join until it leaves.
@@ -91,13 +92,15 @@ func (s *State) room(w Where) *room {
 
 func (r *room) member(a *account) *membership { return lookup(r.members, a.uid, compareMember) }
 
-func (r *room) readableBy(a *account) bool { return !r.private && !a.isGuest() || r.member(a) != nil }
+func (r *room) readableBy(a *account) bool {
+	return !r.private && !a.isGuest() && !r.importing || r.member(a) != nil
+}
 
 func (r *room) managedBy(a *account) bool {
 	if m := r.member(a); m != nil && m.owner {
 		return true
 	}
-	return a.admin && !r.isGroup() && !slices.ContainsFunc(r.members, func(m *membership) bool { return m.owner })
+	return a.admin && !r.isGroup() && !r.importing && !slices.ContainsFunc(r.members, func(m *membership) bool { return m.owner })
 }
 
 // first is the first number that the member may read.

@@ -99,7 +99,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 func (s *State) bearers(name string) (list []*account) {
 	key := fold(name)
 	for _, a := range s.accounts {
-		if a.key == key {
+		if a.key == key && !a.neverLived() {
 			list = append(list, a)
 		}
 	}

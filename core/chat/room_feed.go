@@ -38,7 +38,7 @@ func (s *State) post(at Stamp, r *room, from *account, msg Message, out *Outcome
 	t.chain = checksum.Of(s.chained).Bytes()
 	s.place(t, at.Index, out)
 	s.touchRoom(r)
-	msg.Index, msg.Time, msg.Date = at.Index, at.Time, at.Date
+	msg.Index, msg.Time, msg.Date, msg.Program = at.Index, at.Time, at.Date, from.program
 	msg.Conversation, msg.Seq, msg.Author, msg.Chain = t.id, t.last, from.uid, t.chain
 	out.said, out.Message = msg, &out.said
 	out.Effects = append(out.Effects, s.insertMessage(out.Message))

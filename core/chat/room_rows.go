@@ -61,7 +61,10 @@ func (s *State) membershipRows(each func(row.Row)) {
 }
 
 func (s *State) roomAt(key rowKey) (row.Row, bool) {
-	return s.roomByID(ConversationID(key[0])).row(), true
+	if r := s.roomByID(ConversationID(key[0])); r != nil {
+		return r.row(), true
+	}
+	return row.Row{}, false // an import has made a direct conversation of it
 }
 
 func (s *State) membershipAt(key rowKey) (row.Row, bool) {

@@ -1,10 +1,6 @@
 package chat
 
-import (
-	"slices"
-
-	"parley/core/row"
-)
+import "parley/core/row"
 
 // What a search index needs to know of the rows, and of an account's rights.
 
@@ -40,8 +36,14 @@ func AudienceOf(r row.Row) (ConversationID, Audience) {
 	return ConversationID(v[0].Int), Audience{Pair: [2]UID{UID(v[1].Int), UID(v[2].Int)}}
 }
 
-// PrivateRooms lists what an account may read of private rooms.
+// PrivateRooms lists what an account may read of private rooms. Its imported direct conversations are among them, because an index may
+// have met them as hidden rooms.
 func (s *State) PrivateRooms(uid UID) (list []Span) {
+	for _, c := range s.byUID(uid).conversations {
+		if s.imported(c.id) != nil {
+			list = append(list, Span{c.id, 1})
+		}
+	}
 	for _, m := range s.byUID(uid).rooms {
 		if m.room.private {
 			list = append(list, Span{m.room.thread.id, m.first()})
@@ -52,16 +54,25 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 
 // LastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.
 func (s *State) LastCalled(name string) (UID, bool) {
-	key := fold(name)
-	if _, deleted := s.deleted[key]; !deleted || s.names[key] != nil {
-		return s.Lookup(name)
+	if uid, lives := s.Lookup(name); lives {
+		return uid, true
 	}
-	for _, a := range slices.Backward(s.accounts) {
-		if a.key == key {
-			return a.uid, true
-		}
+	if list := s.authorsCalled(name); len(list) > 0 {
+		return list[len(list)-1].uid, true
 	}
 	return 0, false
+}
+
+// authorsCalled gives the bearers of a name, and before them the accounts of that name that never lived. So nobody can put a hook in the
+// place of a person.
+func (s *State) authorsCalled(name string) (list []*account) {
+	key := fold(name)
+	for _, a := range s.accounts {
+		if a.neverLived() && a.key == key {
+			list = append(list, a)
+		}
+	}
+	return append(list, s.bearers(name)...)
 }
 
 // Blocks says whether one account blocks another.

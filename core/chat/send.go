@@ -242,16 +242,16 @@ func (s *State) conversation(at Stamp, a, b *account) *conversation {
 	return c
 }
 
-// addConversation enters c into the indexes; ids only grow.
+// addConversation enters c into the indexes. Ids grow, except that an imported one has its id from when its import began.
 func (s *State) addConversation(c *conversation) {
-	s.conversations = append(s.conversations, c)
+	s.conversations = insert(s.conversations, c, c.id, compareConversation)
 	s.byID[c.id] = c
 	s.pairs[c.uids()] = c
 	for i, a := range c.members {
 		if i == 1 && a == c.members[0] || a.ended != 0 {
 			continue
 		}
-		a.conversations = append(a.conversations, c)
+		a.conversations = insert(a.conversations, c, c.id, compareConversation)
 		if c.side(a).deferred != 0 {
 			a.editExtras().deferred = append(a.extras().deferred, c)
 		}
@@ -269,7 +269,7 @@ func (s *State) say(at Stamp, conv *conversation, from *account, c *Send) Messag
 	s.touchConversation(conv)
 	return Message{
 		Index: at.Index, Conversation: conv.id, Seq: conv.last, Author: from.uid,
-		Time: at.Time, Date: at.Date, Body: c.Body, ReplyTo: c.ReplyTo, Chain: conv.chain, Placement: c.Placement,
+		Time: at.Time, Date: at.Date, Body: c.Body, ReplyTo: c.ReplyTo, Chain: conv.chain, Placement: c.Placement, Program: from.program,
 	}
 }
 

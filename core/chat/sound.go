@@ -25,6 +25,19 @@ type Said struct {
 	Time, Date int64
 }
 
+// SaidIn gives what a command has said, if it is a message.
+func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
+	switch c := cmd.(type) {
+	case Send:
+		return Said{dev, c, time, date}, true
+	case Post:
+		return Said{dev, Send{Body: c.Body}, time, c.Date}, true
+	case ImportMessage:
+		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, time, c.Date}, true
+	}
+	return Said{}, false
+}
+
 // Lost is something that is not among the remains, as far as anything points at it.
 type Lost struct {
 	What         LostKind
@@ -107,7 +120,7 @@ func Reached(rows []row.Row) (at uint64) {
 		}
 	}
 	at = max(at, messages, m.lastFile)
-	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable], by[reportTable], by[actionTable]) {
+	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable], by[reportTable], by[actionTable], by[importedAccountTable]) {
 		at = max(at, uint64(r.Values[0].Int))
 	}
 	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable]) {

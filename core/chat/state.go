@@ -12,8 +12,8 @@
 // command.go lists the commands, and tables.go the kinds of stored state. Each command stands with its bytes and rules in the file of
 // its feature: account, login, lease, send, feed, delete, blocking, invite, admin, operator, level, settings_change, room,
 // room_clean, room_configure, group, edit, unread, reaction, pin, replies, people, file, bucket, warning, notify_settings,
-// web_push, subscription, remove, report, room_delete, retention, erase_account (see erase.go).
-// read and view say what may be asked.
+// web_push, subscription, remove, report, room_delete, retention, erase_account (see erase.go), bot, hook, post (see program.go), import,
+// export. read and view say what may be asked.
 package chat
 
 import "parley/core/row"
@@ -64,6 +64,9 @@ type State struct {
 
 	erasure erasure
 	reports []*report // the open ones, by position
+
+	programs programs
+	imports  imports
 
 	changed changes
 	chained []byte      // scratch of Chain

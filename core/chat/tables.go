@@ -24,6 +24,7 @@ var tables = []*table{
 	bucketState, fileState, sharedFileState,
 	webPushState, notifySettingState, notifyLevelState, subscriptionState, alertState,
 	erasedState, erasedAccountState, erasureState, retentionState, removalState, referenceState, reportState, actionState,
+	programState, postState, importedAccountState, importedState, openThreadState,
 }
 
 // Tables lists the row kinds of the chat.

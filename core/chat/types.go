@@ -165,6 +165,8 @@ type Message struct {
 	// A message without a text was taken back by its author, unless one of these is set.
 	RemovedBy    string // the name of who gave a RemoveMessage
 	AuthorErased bool
+
+	Program bool // its author is a bot, a hook, or an imported integration
 }
 
 // Unsent says that the message has lost its text: it was taken back or removed, or its author was erased.

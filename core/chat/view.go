@@ -108,13 +108,16 @@ func (sum *Summary) count(c *conversation, m readMark) {
 }
 
 func (a *account) shownName() string {
-	if a.ended != 0 {
+	switch {
+	case a.isLabel():
+		return a.name + " (bot)"
+	case a.ended != 0:
 		return a.name + " (deleted)"
 	}
 	return a.name
 }
 
-// ShownName is an author's name as people see it: "alice", "alice (deleted)", or "system" if there never was such an account.
+// ShownName is an author's name as people see it: "alice", "alice (deleted)", "alerts (bot)" for a label, or "system" if there never was such an account.
 func (s *State) ShownName(uid UID) string {
 	if a := s.byUID(uid); a != nil {
 		return a.shownName()

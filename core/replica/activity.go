@@ -70,7 +70,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 
 // present gives a fetched message as an account sees it now. One without a text keeps only its thread.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
-	msg = m.revised(msg, f.edits)
+	msg = m.chat.Revised(msg, f.edits)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int { return cmp.Compare(a.Message, index) }); found {
 		if msg.Activity = m.chat.Activity(uid, &f.activities[i]); msg.Unsent() {
 			msg.Activity.Reactions, msg.Activity.PinnedBy = nil, ""

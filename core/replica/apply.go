@@ -64,15 +64,7 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 			m.passed(e, 0)
 		}
 		m.closeDevices(at)
-		if c, ok := cmd.(chat.ByOperator); ok {
-			m.operated(c, out)
-		}
-		if c, ok := cmd.(chat.ReserveFile); ok {
-			m.reservationApplied(&c, out)
-		}
-		if _, ok := cmd.(chat.LoseFiles); ok && len(m.outcome.Files) > 0 {
-			m.noteAdministered("the leader", chat.Audit(cmd, &m.outcome), out)
-		}
+		m.internalApplied(cmd, out)
 		for _, d := range m.outcome.Lapsed {
 			out.Notes = append(out.Notes, Note{Kind: LeaseEnded, Device: d, Index: e.Index})
 		}
@@ -85,6 +77,24 @@ func (m *Machine) applyCommand(e *raft.Entry, out *Output) {
 	}
 	m.passed(e, ent.date)
 	m.applyNumbered(at, &ent, cmd, ev, out)
+}
+
+// internalApplied tells those who wait for a command without a number.
+func (m *Machine) internalApplied(cmd chat.Command, out *Output) {
+	switch c := cmd.(type) {
+	case chat.ByOperator:
+		m.operated(c, out)
+	case chat.ReserveFile:
+		m.reservationApplied(&c, out)
+	case chat.Post:
+		m.postApplied(&c, out)
+	case chat.ImportMessage:
+		m.importApplied(out)
+	case chat.LoseFiles:
+		if len(m.outcome.Files) > 0 {
+			m.noteAdministered("the leader", chat.Audit(cmd, &m.outcome), out)
+		}
+	}
 }
 
 // applyNumbered is the preamble of chat semantics: steps 1 to 4 and 7 are the session table's,

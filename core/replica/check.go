@@ -62,6 +62,7 @@ func (m *Machine) Clone() *Machine {
 	c.shares.full = maps.Clone(m.shares.full)
 	c.reads.pending = slices.Clone(m.reads.pending)
 	c.operations, c.operatorEntries = slices.Clone(m.operations), slices.Clone(m.operatorEntries)
+	c.relays = m.relays.clone()
 	c.log.marks, c.files, c.notifier = slices.Clone(m.log.marks), m.files.clone(), m.notifier.clone()
 	return &c
 }
@@ -102,6 +103,14 @@ func (m *Machine) Hash() uint64 {
 	}
 	for _, o := range m.operations {
 		fmt.Fprint(f, o.command.Seq, o.sendAt, o.until)
+	}
+	for _, w := range m.relays.waiting {
+		fmt.Fprint(f, w.name(), w.sendAt, w.until)
+	}
+	for _, p := range m.relays.proposed {
+		if p.index > m.applied {
+			fmt.Fprint(f, p)
+		}
 	}
 	fmt.Fprint(f, m.files.summary(), m.notifier.summary())
 	if m.chat.LastErasure() != 0 || m.expirer.lookAt != 0 && m.expirer.lookAt != never {

@@ -72,7 +72,7 @@ func (m *Machine) deposed() {
 
 func (m *Machine) leads() bool { return m.role.Kind == raft.Leader }
 
-// decides says that this replica may propose entries about files, notifications and erasure.
+// decides says that this replica may propose entries about files, notifications, erasure, posts and imports.
 func (m *Machine) decides() bool {
 	return m.leads() && m.ready && !m.resigning && !m.unfit() && !m.comparing.split && m.chat.Level() >= chat.Teams
 }
@@ -98,6 +98,8 @@ func (m *Machine) peer(now time.Duration, p *PeerMessage, out *Output) {
 		m.filesReported(p.From, p.Files)
 	case p.Reserve != nil:
 		m.proposeReservation(p.Reserve, out)
+	case p.Relay != nil:
+		m.proposeRelay(p.Relay, out)
 	case p.Operator != nil:
 		m.proposeOperation(now, *p.Operator, out)
 	case p.Change != nil:

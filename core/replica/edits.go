@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"slices"
 
 	"parley/core/chat"
@@ -59,19 +58,6 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 // edits are the newest revisions of some messages, by the position of the message.
 type edits []chat.Revision
 
-// revised gives a message as it is now, with its files.
-func (m *Machine) revised(msg chat.Message, e edits) chat.Message {
-	if i, found := slices.BinarySearchFunc(e, msg.Index, func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }); found {
-		if msg.Body, msg.Edited, msg.AuthorErased = e[i].Body, e[i].Index, e[i].AuthorErased; e[i].RemovedBy != 0 {
-			msg.RemovedBy = m.chat.ShownName(e[i].RemovedBy)
-		}
-	}
-	if !msg.Unsent() {
-		msg.Files = m.chat.Attachments(msg.Index)
-	}
-	return msg
-}
-
 // after says whether one of them was made after a position. An answer for that position must not show it.
 func (e edits) after(pos Pos) bool {
 	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
@@ -115,7 +101,7 @@ func (m *Machine) leadsTo(uid chat.UID, name string, id chat.ConversationID) boo
 // shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the event, it
 // gets chat.ReplacedBody, or below level Teams the first one: those between are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits) *chat.Message {
-	msg := m.revised(first, edits)
+	msg := m.chat.Revised(first, edits)
 	switch {
 	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
 	case m.chat.Level() >= chat.Teams:

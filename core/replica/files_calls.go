@@ -18,6 +18,8 @@ type MayUpload struct {
 	Key       uint64 // as in Upload
 	Size      int64
 	Receiving int64 // bytes that other uploads at this server have yet to write
+
+	ByOperator bool // as in Upload
 }
 
 // Upload says that the shell has received and synced a file. The answer is Reply.File, once the file is stored.
@@ -30,12 +32,16 @@ type Upload struct {
 	Name          string // it is made fit here
 	Type          string
 	Width, Height uint32
+
+	ByOperator bool // it is for an import, and needs no device
 }
 
 // OpenFile asks for a file that the person may read. The answer is Reply.File, once there is a copy on this disk.
 type OpenFile struct {
 	ID       chat.FileID
 	Describe bool // the answer comes at once, because the bytes may not be needed
+
+	ByOperator bool // it needs no device, and may be any file
 }
 
 // SurveyFiles asks for the files behind After that are lost, or that some member is not known to hold. It needs no device.
@@ -74,9 +80,13 @@ func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 // forPerson says that a query of the shell needs a device all the same.
 func forPerson(q Query) bool {
-	switch q.(type) {
-	case MayUpload, Upload, OpenFile:
-		return true
+	switch q := q.(type) {
+	case MayUpload:
+		return !q.ByOperator
+	case Upload:
+		return !q.ByOperator
+	case OpenFile:
+		return !q.ByOperator
 	}
 	return false
 }
@@ -171,7 +181,7 @@ func (q OpenFile) answer(m *Machine, a asking) {
 		return
 	}
 	switch f := m.chat.File(q.ID); {
-	case f == nil || f.State == chat.FileReserved || !m.chat.MayReadFile(a.uid, q.ID):
+	case f == nil || f.State == chat.FileReserved || !q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID):
 		m.rejectQuery(a.call, chat.NoSuchFile, a.out)
 	case m.files.holds(f) || q.Describe:
 		if m.inBucket(f) && m.files.holds(f) {

@@ -245,6 +245,8 @@ type Reply struct {
 	Preview *chat.Preview // PreviewErasure
 	Reports *ReportList   // ListReports
 	Actions *ActionList   // ListActions
+
+	Hooks *HookList // ListHooks
 }
 
 // Page is a page of names in key order.
@@ -356,6 +358,7 @@ type PeerMessage struct {
 
 	Files   *FileReport       // to all: see files_reports.go
 	Reserve *chat.ReserveFile // to the leader: see files_calls.go
+	Relay   *Relay            // to the leader: see relay.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level

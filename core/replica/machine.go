@@ -56,6 +56,7 @@ type Machine struct {
 	operations      []operation
 	operatorEntries []raft.Index // where this leader has put commands of operators; some may be applied by now
 	changes         changes
+	relays          relays
 
 	files    files
 	notifier notifier
@@ -252,6 +253,7 @@ func (m *Machine) settle(now time.Duration, out *Output) {
 	m.expire(out)
 	m.sweep(out)
 	m.forwardOperations(now, out)
+	m.forwardRelays(out)
 	m.tickChanges(out)
 	if m.cfg.CutWithRows {
 		m.sealIfDue(now) // so that compact sees the batch
@@ -278,7 +280,7 @@ func (m *Machine) Deadline() time.Duration {
 		m.leadDeadline(), m.handOverDeadline(), m.presenceDeadline(), m.courierDeadline(),
 		m.refillDeadline(), m.digestDeadline(), m.punctuateDeadline(), m.scrubDeadline(), m.yieldDeadline(), m.operationDeadline(),
 		m.releaseDeadline(), m.raiseDeadline(), m.turnDeadline(), m.shares.deadline(), m.changeDeadline(), m.filesDeadline(),
-		m.notifyDeadline(), m.expireDeadline(), m.sweepDeadline(), m.purgeDeadline(),
+		m.notifyDeadline(), m.expireDeadline(), m.sweepDeadline(), m.purgeDeadline(), m.relayDeadline(),
 	} {
 		d = min(d, t)
 	}

@@ -139,7 +139,7 @@ func (m *Machine) revisedMessage(rows []row.Row) (chat.Message, error) {
 	}
 	msg, err := chat.MessageOf(rows[0])
 	revisions, revisionErr := chat.RevisionsOf(rows[1:])
-	return m.revised(msg, revisions), cmp.Or(err, revisionErr)
+	return m.chat.Revised(msg, revisions), cmp.Or(err, revisionErr)
 }
 
 // wallClock is the shell's last answer to a ClockQuery.

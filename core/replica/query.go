@@ -25,6 +25,7 @@ var queries = []Query{
 	ListDevices{}, ListAccounts{}, ListAllRooms{}, ListSettings{},
 	ListMessages{}, ListPeople{}, Typing{}, ShowNotify{}, TryNotify{},
 	ListErased{}, PreviewErasure{}, PreviewForOperator{}, ListReports{}, ListActions{},
+	ListHooks{}, Post{}, ImportMessages{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
 }

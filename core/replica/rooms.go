@@ -135,6 +135,9 @@ func (m *Machine) pushReads(out *Output) {
 		}
 	}
 	m.pushRead(caller, o.Result.Conversation, out)
+	for _, uid := range o.Joined {
+		m.pushRead(uid, o.Result.Conversation, out)
+	}
 }
 
 func (m *Machine) pushRead(uid chat.UID, id chat.ConversationID, out *Output) {

@@ -28,13 +28,9 @@ func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raf
 			continue
 		}
 		left.Level = max(left.Level, e.level)
-		if !e.numbered {
-			continue
-		}
 		if cmd, err := chat.DecodeCommand(e.command); err == nil {
-			if said, ok := cmd.(chat.Send); ok {
-				left.Said[uint64(log[i].Index)] = chat.Said{Device: chat.DeviceID(e.request.Device), Send: said,
-					Time: int64(log[i].Time), Date: e.date}
+			if said, ok := chat.SaidIn(cmd, chat.DeviceID(e.request.Device), int64(log[i].Time), e.date); ok {
+				left.Said[uint64(log[i].Index)] = said
 			}
 		}
 	}

@@ -1,0 +1,117 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A bot has one token. That is its password, so it logs in as people do, and all rules for accounts hold for it.
+
+// The refusals about bots.
+const (
+	NotBot Code = "E_NOT_A_BOT"
+	IsBot  Code = "E_IS_BOT" // it has a token in place of a password
+)
+
+const tokenPrefix = "$token$"
+
+// TokenCredential is what a bot has in place of a password's hash. A token is too long to guess, so it needs no salt and no slow hash.
+func TokenCredential(hash InviteHash) string { return fmt.Sprintf("%s%x", tokenPrefix, hash[:]) }
+
+// TokenOf reads a TokenCredential. The password fits if this is its SHA-256.
+func TokenOf(credential string) (hash InviteHash, ok bool) {
+	var read []byte
+	if _, err := fmt.Sscanf(credential, tokenPrefix+"%x", &read); err != nil {
+		return hash, false
+	}
+	copy(hash[:], read)
+	return hash, credential == TokenCredential(hash)
+}
+
+// CreateBot makes a bot whose token has this hash. It is in no room. If that bot is there already, nothing happens.
+type CreateBot struct {
+	Name string
+	Hash InviteHash
+}
+
+func (CreateBot) info() Info {
+	return Info{Kind: 60, Name: "createbot", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+func (c CreateBot) appendTo(b []byte) []byte { return append(appendText(b, c.Name), c.Hash[:]...) }
+
+func (CreateBot) decode(r *reader) Command {
+	return CreateBot{Name: r.text(), Hash: InviteHash(r.token())}
+}
+
+func (c CreateBot) apply(s *State, x execution) {
+	switch bearer, holder := s.recipient(c.Name), s.programs.byHash[c.Hash]; {
+	case !validName(c.Name):
+		x.out.Result.Code = BadName
+	case holder != nil && holder.account == bearer:
+		x.out.Result.UID = bearer.uid
+	case bearer != nil:
+		x.out.Result.Code = NameTaken
+	case !s.isFreeToken(c.Hash):
+		x.out.Result.Code = BadToken
+	default:
+		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
+		s.setToken(s.markProgram(a), c.Hash)
+		x.out.Result, x.out.Name = Result{UID: a.uid, Recreated: a.recreated}, a.name
+	}
+}
+
+func (CreateBot) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "made the bot " + out.Name
+}
+
+// SetBotToken replaces a bot's token, or with a zero hash revokes it. That closes its devices. If it is so already, nothing happens.
+type SetBotToken struct {
+	Name string
+	Hash InviteHash
+}
+
+func (SetBotToken) info() Info {
+	return Info{Kind: 61, Name: "setbottoken", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c SetBotToken) appendTo(b []byte) []byte { return append(appendText(b, c.Name), c.Hash[:]...) }
+
+func (SetBotToken) decode(r *reader) Command {
+	return SetBotToken{Name: r.text(), Hash: InviteHash(r.token())}
+}
+
+func (c SetBotToken) apply(s *State, x execution) {
+	a := s.target(x.by(), c.Name, x.out)
+	if a == nil {
+		return
+	}
+	switch p := s.program(a.uid); {
+	case p == nil:
+		x.out.Result = Result{Code: NotBot}
+	case p.hash == c.Hash:
+	case s.programs.byHash[c.Hash] != nil:
+		x.out.Result = Result{Code: BadToken}
+	default:
+		credential := ""
+		if s.setToken(p, c.Hash); p.hasToken() {
+			credential = TokenCredential(c.Hash)
+		}
+		s.setPassword(x.at, a, credential)
+		s.closeAll(a, nil, DeviceClosed, x.out)
+		x.out.Name = a.name
+	}
+}
+
+func (c SetBotToken) audit(out *Outcome) string {
+	switch {
+	case out.Name == "":
+		return ""
+	case c.Hash == InviteHash{}:
+		return "revoked the token of the bot " + out.Name
+	}
+	return "gave the bot " + out.Name + " a new token"
+}

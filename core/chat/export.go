@@ -1,0 +1,207 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// An operator's export reads a state and the rows of the same position. It gets what a member of every conversation would.
+
+// RecordExport only writes into the record of actions that an export begins.
+type RecordExport struct {
+	Private       bool // it has private rooms, groups and direct conversations
+	Conversations uint64
+}
+
+func (RecordExport) info() Info {
+	return Info{Kind: 132, Name: "export", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c RecordExport) appendTo(b []byte) []byte {
+	return appendNumber(appendFlag(b, c.Private), c.Conversations)
+}
+
+func (RecordExport) decode(r *reader) Command { return RecordExport{r.flag(), r.number()} }
+
+func (RecordExport) apply(*State, execution) {}
+
+func (c RecordExport) audit(*Outcome) string {
+	if c.Private {
+		return "exported " + countOf(int64(c.Conversations), "conversation") + ", with all private ones"
+	}
+	return "exported " + countOf(int64(c.Conversations), "public room")
+}
+
+// Exportable is all accounts and conversations. Deleted rooms, and those that are being imported, are left out.
+type Exportable struct {
+	Accounts      []ExportedAccount      // by uid
+	Conversations []ExportedConversation // by id
+}
+
+// ExportedAccount is an account, living or not.
+type ExportedAccount struct {
+	UID         UID
+	Name        string
+	Role        ImportRole
+	DisplayName string
+	Title       string
+	Admin       bool
+	Suspended   bool
+	Program     bool // also if it is deleted
+}
+
+// ExportedConversation is a room, a group or a direct conversation.
+type ExportedConversation struct {
+	ID          ConversationID
+	Name        string // of a room or a group; empty: it is a direct conversation
+	Topic       string
+	Group       bool
+	Private     bool // also groups and direct conversations are
+	Shared      bool // all members may read all of it
+	Archived    bool
+	Members     []UID // of a group, also those that are deleted. A conversation with oneself has one
+	Owners      []UID
+	First, Last uint64 // the messages that are not erased
+}
+
+// Exportable describes the state.
+func (s *State) Exportable() (e Exportable) {
+	for _, a := range s.accounts {
+		p := a.profile()
+		e.Accounts = append(e.Accounts, ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended, a.program})
+	}
+	for _, c := range s.conversations {
+		pair := c.uids()
+		e.Conversations = append(e.Conversations, ExportedConversation{
+			ID: c.id, Private: true, Shared: true, Members: slices.Compact(pair[:]), First: c.erasedPart().through + 1, Last: c.last,
+		})
+	}
+	for _, r := range s.rooms.all {
+		if !r.importing && !r.isDeleted() {
+			e.Conversations = append(e.Conversations, s.exportedRoom(r))
+		}
+	}
+	slices.SortFunc(e.Conversations, func(a, b ExportedConversation) int { return cmp.Compare(a.ID, b.ID) })
+	return e
+}
+
+func (s *State) exportedRoom(r *room) ExportedConversation {
+	t := &r.thread
+	c := ExportedConversation{
+		ID: t.id, Name: r.name, Topic: r.topic, Group: r.isGroup(), Private: r.private, Shared: !r.private || r.shared || r.isGroup(),
+		Archived: r.archived, Members: r.memberUIDs(), First: t.erasedPart().through + 1, Last: t.last,
+	}
+	for _, m := range r.members {
+		if m.owner {
+			c.Owners = append(c.Owners, m.account.uid)
+		}
+	}
+	if c.Group && r.archived {
+		c.Members = s.foundersOf(r)
+	}
+	return c
+}
+
+// foundersOf finds the people in the name of a group. For one who has gone, that is the last bearer of the name before the group was made.
+func (s *State) foundersOf(r *room) (list []UID) {
+	for name := range strings.SplitSeq(r.name, ",") {
+		if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.account.name == name }); i >= 0 {
+			list = append(list, r.members[i].account.uid)
+			continue
+		}
+		earlier := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool { return a.isLabel() || uint64(a.uid) > uint64(r.thread.id) })
+		if len(earlier) > 0 {
+			list = append(list, earlier[len(earlier)-1].uid)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// ExportedMessage is a message as it is now. Its Activity is nil: these have all of it that is not about one reader.
+type ExportedMessage struct {
+	Message
+	Reactions []ImportedReaction
+	PinnedBy  UID
+	Replies   uint64
+}
+
+// ReadMessages gives the messages from…to of a conversation, which must be among those that Exportable names. fetch gives the rows of
+// all ranges, in their order.
+func (s *State) ReadMessages(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]ExportedMessage, error) {
+	rows, err := s.messageRows(id, from, to, fetch)
+	if err != nil {
+		return nil, fmt.Errorf("read messages %d to %d of conversation %d: %w", from, to, id, err)
+	}
+	revisions, activities, err := s.changesOf(id, from, to, fetch)
+	if err != nil {
+		return nil, fmt.Errorf("read edits and activities of conversation %d: %w", id, err)
+	}
+	revisions = s.WithErasedAuthors(rows, revisions)
+	list := make([]ExportedMessage, len(rows))
+	for i, r := range rows {
+		msg, err := MessageOf(r)
+		if err != nil || msg.Conversation != id || msg.Seq != from+uint64(i) {
+			return nil, fmt.Errorf("message %d of conversation %d is not in its place", from+uint64(i), id)
+		}
+		e := &list[i]
+		if e.Message = s.Revised(msg, revisions); len(activities) > 0 && activities[0].Message == msg.Index {
+			a := s.pruned(activities[0].activity, msg.Author)
+			if e.Replies, activities = a.replies, activities[1:]; !e.Unsent() {
+				e.Reactions, e.PinnedBy = importedReactions(a.reactions), a.pinnedBy
+			}
+		}
+	}
+	return list, nil
+}
+
+func (s *State) messageRows(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]row.Row, error) {
+	places := s.Places(id, from, to)
+	if stored := to - uint64(len(places)); stored >= from {
+		blocks, err := fetch([]row.Range{ThreadRange(id, from, stored)})
+		if err != nil {
+			return nil, err
+		}
+		older, err := PlacesOf(blocks, id, from, stored)
+		if err != nil {
+			return nil, err
+		}
+		places = append(older, places...)
+	}
+	ranges := make([]row.Range, len(places))
+	for i, index := range places {
+		ranges[i] = MessageAt(index)
+	}
+	rows, err := fetch(ranges)
+	if err == nil && len(rows) != len(places) {
+		err = fmt.Errorf("%d rows where %d belong", len(rows), len(places))
+	}
+	return rows, err
+}
+
+func (s *State) changesOf(id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error)) ([]Revision, []StoredActivity, error) {
+	var ranges []row.Range
+	if edits := EditRange(id, from, to); s.HasEdits(id) {
+		ranges = append(ranges, edits, EditedRange(edits), RemovalRange(edits))
+	}
+	if s.HasActivity(id) {
+		ranges = append(ranges, ActivityRanges(id, from, to)...)
+	}
+	if ranges == nil {
+		return nil, nil, nil
+	}
+	rows, err := fetch(ranges)
+	if err != nil {
+		return nil, nil, err
+	}
+	activities, rows, err := ActivitiesOf(rows)
+	if err != nil {
+		return nil, nil, err
+	}
+	revisions, err := RevisionsOf(rows)
+	return revisions, activities, err
+}

@@ -1,0 +1,162 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A hook is a token that writes into one room. It outlives its maker, so that alerts go on when somebody leaves the team.
+
+// The refusals about hooks.
+const (
+	NoSuchHook   Code = "E_NO_SUCH_HOOK" // or not any more, or not one that the caller may know of
+	TooManyHooks Code = "E_TOO_MANY_HOOKS"
+)
+
+const (
+	maxRoomHooks = 20
+	maxOwnHooks  = 1000 // that one account has ever made: their labels stay
+)
+
+// CreateHook lets the token with this hash write into a room, under a name. The caller must manage the room. Result.UID is the hook's id.
+type CreateHook struct {
+	Room Where
+	Name string
+	Hash InviteHash
+}
+
+const hookNotice = "added the webhook "
+
+func (c CreateHook) info() Info {
+	return Info{Kind: 58, Name: "createhook", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room, Bytes: len(hookNotice) + len(c.Name)}
+}
+
+func (c CreateHook) appendTo(b []byte) []byte {
+	return append(appendText(appendWhere(b, c.Room), c.Name), c.Hash[:]...)
+}
+
+func (CreateHook) decode(r *reader) Command {
+	return CreateHook{Room: r.where(), Name: r.text(), Hash: InviteHash(r.token())}
+}
+
+func (c CreateHook) apply(s *State, x execution) {
+	r, caller := s.room(c.Room), x.caller()
+	if x.out.Result = s.refuseHook(r, caller, c); x.out.Result.Code != OK {
+		return
+	}
+	p := s.markProgram(s.addAuthor(x.at, strings.Clone(c.Name)))
+	p.room, p.maker, p.date = r.thread.id, caller.uid, x.at.Date
+	s.setToken(p, c.Hash)
+	s.post(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
+	if x.out.Result.UID = p.account.uid; !r.ownedBy(caller) {
+		x.out.Name = c.Name + " of " + r.name
+	}
+}
+
+// audit tells of a hook that only the caller's role as an administrator has allowed.
+func (CreateHook) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "made the webhook " + out.Name
+}
+
+func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
+	tooMany := func(limit string, most int) Result {
+		return Result{Code: TooManyHooks, Label: fmt.Sprintf("%s=%d", limit, most)}
+	}
+	switch {
+	case r == nil || r.archived || !r.readableBy(caller):
+		return Result{Code: NoSuchRoom}
+	case !r.managedBy(caller) && r.member(caller) == nil:
+		return Result{Code: NotMember}
+	case !r.managedBy(caller) || caller.isGuest():
+		return Result{Code: NotAllowed}
+	case !validName(c.Name):
+		return Result{Code: BadName}
+	case !s.isFreeToken(c.Hash):
+		return Result{Code: BadToken}
+	case count(s.programs.all, r.hasHook) >= maxRoomHooks:
+		return tooMany("room-hooks", maxRoomHooks)
+	case count(s.programs.all, func(p *program) bool { return p.maker == caller.uid }) >= maxOwnHooks:
+		return tooMany("own-hooks", maxOwnHooks)
+	}
+	return Result{}
+}
+
+func (p *program) isHook() bool { return p.room != 0 && p.hasToken() }
+
+func (r *room) hasHook(p *program) bool { return p.room == r.thread.id && p.hasToken() }
+
+func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
+
+// RevokeHook ends a hook. Its messages stay. Whoever manages its room may, and so may every administrator.
+type RevokeHook struct{ ID UID }
+
+func (RevokeHook) info() Info {
+	return Info{Kind: 59, Name: "revokehook", Level: Teams, From: FromAccounts, Rate: Unlimited, WhenDiskIsShort: true}
+}
+
+func (c RevokeHook) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.ID)) }
+
+func (RevokeHook) decode(r *reader) Command { return RevokeHook{UID(r.number())} }
+
+func (c RevokeHook) apply(s *State, x execution) {
+	p, caller := s.program(c.ID), x.caller()
+	if p == nil || !p.isHook() || !caller.admin && !s.roomByID(p.room).ownedBy(caller) {
+		x.out.Result.Code = NoSuchHook
+		return
+	}
+	s.endProgram(p.account)
+	x.out.Result = Result{UID: c.ID, Conversation: p.room}
+	if r := s.roomByID(p.room); !r.ownedBy(caller) {
+		x.out.Name = p.account.name + " of " + r.name
+	}
+}
+
+// audit is as that of CreateHook.
+func (RevokeHook) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return "revoked the webhook " + out.Name
+}
+
+func (s *State) endHooks(r *room) {
+	for _, p := range s.programs.all {
+		if r.hasHook(p) {
+			s.endProgram(p.account)
+		}
+	}
+}
+
+// Hook is what owners and administrators see of a hook.
+type Hook struct {
+	ID       UID
+	Name     string
+	Room     ConversationID
+	RoomName string
+	Maker    string // as it is shown
+	Date     int64
+	LastDate int64 // of its last post; 0: it has had none
+}
+
+// Hooks lists those of a room, the oldest first, for an owner or an administrator. With the zero Where it lists all, for an administrator.
+func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
+	a, r := s.byUID(uid), s.room(w)
+	switch all := w == (Where{}); {
+	case all && !a.admin:
+		return nil, NotAdmin
+	case all:
+	case r == nil || r.isGroup() || !a.admin && !r.readableBy(a):
+		return nil, NoSuchRoom
+	case !a.admin && !r.ownedBy(a):
+		return nil, NotAllowed
+	}
+	for _, p := range s.programs.all {
+		if p.isHook() && (r == nil || r.hasHook(p)) {
+			list = append(list, Hook{p.account.uid, p.account.name, p.room, s.RoomName(p.room), s.ShownName(p.maker), p.date, p.lastDate})
+		}
+	}
+	return list, OK
+}

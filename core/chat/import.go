@@ -1,0 +1,196 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// An import brings accounts (import_account.go) and conversations from another chat. Only operators give its commands. Each names what it
+// brings by its id in the export, its source, and the state remembers the sources. So every command can be repeated, and an importer
+// that was interrupted needs no memory of its own.
+//
+// A conversation is built as a hidden room, a message an entry (import_message.go). Nobody else can write there, so its numbers are
+// known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). docs/import-rules.md has the rules.
+
+// BadImport refuses a command of an import whose fields do not fit together.
+const BadImport Code = "E_BAD_IMPORT"
+
+const maxSource = 200 // bytes, also of a mark
+
+// imports is what the state knows of all imports.
+type imports struct {
+	accounts      []importedAccount // by entry
+	conversations []*imported       // by id
+
+	accountOf      map[string]UID // by source; looked up only, as the next
+	conversationOf map[string]*imported
+}
+
+// imported is a conversation that an import has begun.
+type imported struct {
+	id       ConversationID
+	source   string
+	pair     [2]UID // of a direct conversation, sorted; else zero
+	done     bool
+	messages uint64
+	mark     string        // of the last message
+	threads  []*openThread // by root
+}
+
+func compareImported(c *imported, id ConversationID) int { return cmp.Compare(c.id, id) }
+
+func (s *State) imported(id ConversationID) *imported {
+	return lookup(s.imports.conversations, id, compareImported)
+}
+
+func validSource(source string) bool {
+	return source != "" && len(source) <= maxSource && validText(source)
+}
+
+// RecordImport only writes into the record of actions that an import begins.
+type RecordImport struct{ Accounts, Conversations uint64 }
+
+func (RecordImport) info() Info {
+	return Info{Kind: 128, Name: "import", Level: Teams, From: FromOperators, Rate: Unlimited}
+}
+
+func (c RecordImport) appendTo(b []byte) []byte {
+	return appendNumber(appendNumber(b, c.Accounts), c.Conversations)
+}
+
+func (RecordImport) decode(r *reader) Command { return RecordImport{r.number(), r.number()} }
+
+func (RecordImport) apply(*State, execution) {}
+
+func (c RecordImport) audit(*Outcome) string {
+	return fmt.Sprintf("began an import of %s and %s", countOf(int64(c.Accounts), "account"), countOf(int64(c.Conversations), "conversation"))
+}
+
+// BeginImport makes the hidden room for a conversation, unless its source has one. Result.Conversation is its id. A DeleteRoom
+// abandons it.
+type BeginImport struct {
+	Source  string
+	Name    string // for administrators' lists, until it is finished. It need not be free
+	Private bool   // this cannot change any more, because search indexes rely on it
+	Pair    [2]UID // the two of a direct conversation, who alone may write in it; else zero
+}
+
+func (BeginImport) info() Info {
+	return Info{Kind: 130, Name: "beginimport", Level: Teams, From: FromOperators, Rate: Unlimited}
+}
+
+func (c BeginImport) appendTo(b []byte) []byte {
+	b = appendFlag(appendText(appendText(b, c.Source), c.Name), c.Private)
+	return appendNumber(appendNumber(b, uint64(c.Pair[0])), uint64(c.Pair[1]))
+}
+
+func (BeginImport) decode(r *reader) Command {
+	return BeginImport{Source: r.text(), Name: r.text(), Private: r.flag(), Pair: [2]UID{UID(r.number()), UID(r.number())}}
+}
+
+func (c BeginImport) apply(s *State, x execution) {
+	direct := c.Pair != [2]UID{}
+	switch known := s.imports.conversationOf[c.Source]; {
+	case known != nil:
+		x.out.Result.Conversation = known.id
+	case !validSource(c.Source):
+		x.out.Result.Code = BadImport
+	case !validRoomName(c.Name, Teams):
+		x.out.Result.Code = BadName
+	case direct && !s.canTalk(c.Pair[:]...):
+		x.out.Result.Code = NoSuchUser
+	default:
+		name := strings.Clone(c.Name)
+		r := &room{thread: conversation{id: ConversationID(x.at.Index)}, name: name, key: fold(name), private: c.Private || direct, archived: true}
+		s.addRoom(r)
+		s.touchRoom(r)
+		s.addImported(&imported{id: r.thread.id, source: strings.Clone(c.Source), pair: pairOf(c.Pair[0], c.Pair[1])})
+		s.touchImported(r.thread.id)
+		x.out.Result.Conversation = r.thread.id
+	}
+}
+
+// canTalk says whether all of these are accounts that can be, or can have been, members of a conversation.
+func (s *State) canTalk(uids ...UID) bool {
+	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isLabel() })
+}
+
+func (s *State) addImported(c *imported) {
+	if s.imports.conversationOf == nil {
+		s.imports.conversationOf = map[string]*imported{}
+	}
+	s.imports.conversations, s.imports.conversationOf[c.source] = append(s.imports.conversations, c), c
+	if !c.done {
+		s.roomByID(c.id).importing = true
+	}
+}
+
+// forgetImport lets a room that is deleted be imported again.
+func (s *State) forgetImport(r *room) {
+	if c := s.imported(r.thread.id); c != nil {
+		s.endImport(r, c)
+		s.imports.conversations = without(s.imports.conversations, c.id, compareImported)
+		delete(s.imports.conversationOf, c.source)
+	}
+}
+
+func (s *State) endImport(r *room, c *imported) {
+	for _, t := range c.threads {
+		s.touchOpenThread(t)
+	}
+	r.importing, c.done, c.threads = false, true, nil
+	s.touchImported(c.id)
+}
+
+var importedTable = &row.Table{
+	Name: "imported_conversation", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("conversation", "done", "messages", "low", "high"),
+		row.Column{Name: "source", Kind: row.Text}, row.Column{Name: "mark", Kind: row.Text}),
+}
+
+var importedState = &table{
+	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadImported, salvage: (*mender).imports,
+	rows: func(s *State, each func(row.Row)) {
+		for _, c := range s.imports.conversations {
+			each(c.row())
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if c := s.imported(ConversationID(key[0])); c != nil {
+			return c.row(), true
+		}
+		return row.Row{}, false
+	},
+}
+
+func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, rowKey{uint64(id)}) }
+
+func (c *imported) row() row.Row {
+	r := numberRow(importedTable, uint64(c.id), bit(c.done), c.messages, uint64(c.pair[0]), uint64(c.pair[1]))
+	r.Values[5].Str, r.Values[6].Str = c.source, c.mark
+	return r
+}
+
+func (s *State) loadImported(v []row.Value) error {
+	c := &imported{
+		id: ConversationID(v[0].Int), done: v[1].Int != 0, messages: uint64(v[2].Int), pair: [2]UID{UID(v[3].Int), UID(v[4].Int)},
+		source: strings.Clone(v[5].Str), mark: strings.Clone(v[6].Str),
+	}
+	r := s.roomByID(c.id)
+	hidden := r != nil && r.archived && len(r.members) == 0 && r.thread.last == c.messages && (c.pair == [2]UID{} || s.canTalk(c.pair[:]...))
+	if s.threadOf(c.id) == nil || !c.done && !hidden || s.imports.conversationOf[c.source] != nil {
+		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another", c.id, c.messages, c.source)
+	}
+	s.addImported(c)
+	return nil
+}
+
+// imports gives up those that were not finished: their threads may have lost replies. Their rooms stay, archived.
+func (m *mender) imports(rows []row.Row) {
+	salvagedAtTeams((*State).loadImported)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Values[1].Int == 0 }))
+}

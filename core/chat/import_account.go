@@ -1,0 +1,156 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// ImportAccount makes an account without a password, unless its source has one. Result.UID is the account. Its holder claims it with
+// a reset link.
+type ImportAccount struct {
+	Source      string
+	Name        string
+	Role        ImportRole
+	DisplayName string
+	Title       string
+	Existing    UID // if not 0, no account is made: the source stands for this one, which must be called Name
+}
+
+// ImportRole says what an imported account is.
+type ImportRole uint8
+
+// The last two never live, so their names need not be free.
+const (
+	AsMember ImportRole = iota + 1
+	AsGuest
+	AsBot     // without a token
+	AsDeleted // somebody who has left
+	AsLabel   // a program that had no account
+)
+
+// Lives says whether an account of this role takes its name.
+func (r ImportRole) Lives() bool { return r < AsDeleted }
+
+// importedAccount ties a source to an account. Several may lead to one.
+type importedAccount struct {
+	entry  uint64
+	uid    UID
+	source string
+}
+
+func (ImportAccount) info() Info {
+	return Info{Kind: 129, Name: "importaccount", Level: Teams, From: FromOperators, Rate: Unlimited}
+}
+
+func (c ImportAccount) appendTo(b []byte) []byte {
+	b = append(appendText(appendText(b, c.Source), c.Name), byte(c.Role))
+	return appendNumber(appendText(appendText(b, c.DisplayName), c.Title), uint64(c.Existing))
+}
+
+func (ImportAccount) decode(r *reader) Command {
+	return ImportAccount{r.text(), r.text(), ImportRole(r.byte()), r.text(), r.text(), UID(r.number())}
+}
+
+func (c ImportAccount) apply(s *State, x execution) {
+	if x.out.Result.UID = s.imports.accountOf[c.Source]; x.out.Result.UID != 0 {
+		return
+	}
+	p := profile{displayName: strings.Clone(c.DisplayName), title: strings.Clone(c.Title), guest: c.Role == AsGuest}
+	if x.out.Result = s.refuseAccount(c, p); x.out.Result.Code != OK {
+		return
+	}
+	if x.out.Result.UID = c.Existing; c.Existing == 0 {
+		x.out.Result.UID = s.importAccount(x.at, strings.Clone(c.Name), c.Role, p).uid
+	} else {
+		x.out.Name = s.byUID(c.Existing).name
+	}
+	s.addImportedAccount(importedAccount{x.at.Index, x.out.Result.UID, strings.Clone(c.Source)})
+	s.touchRow(importedAccountTable, rowKey{x.at.Index})
+}
+
+// audit tells of an account that gets somebody's history.
+func (c ImportAccount) audit(out *Outcome) string {
+	if out.Name == "" {
+		return ""
+	}
+	return fmt.Sprintf("gave %s the history of %q in an import", out.Name, c.Source)
+}
+
+func (s *State) refuseAccount(c ImportAccount, p profile) Result {
+	switch bearer := s.recipient(c.Name); {
+	case !validSource(c.Source):
+		return Result{Code: BadImport}
+	case c.Existing != 0 && (bearer == nil || bearer.uid != c.Existing):
+		return Result{Code: NoSuchUser}
+	case c.Existing != 0:
+		return Result{}
+	case c.Role < AsMember || c.Role > AsLabel:
+		return Result{Code: BadImport}
+	case !validName(c.Name):
+		return Result{Code: BadName}
+	case bearer != nil && c.Role.Lives():
+		return Result{Code: NameTaken}
+	}
+	return p.refusal()
+}
+
+func (s *State) importAccount(at Stamp, name string, role ImportRole, p profile) (a *account) {
+	if role.Lives() {
+		a = s.newAccount(at, name, "")
+		s.putProfile(a, p)
+	} else {
+		a = s.addAuthor(at, name)
+	}
+	switch role {
+	case AsMember:
+		s.joinGeneral(a)
+	case AsBot, AsLabel:
+		s.markProgram(a)
+	}
+	return a
+}
+
+func (s *State) addImportedAccount(a importedAccount) {
+	if s.imports.accountOf == nil {
+		s.imports.accountOf = map[string]UID{}
+	}
+	s.imports.accounts, s.imports.accountOf[a.source] = append(s.imports.accounts, a), a.uid
+}
+
+var importedAccountTable = &row.Table{
+	Name: "imported_account", Key: 1, Hot: true, Later: true, Columns: append(numberColumns("entry", "account"), row.Column{Name: "source", Kind: row.Text}),
+}
+
+var importedAccountState = &table{
+	Table: importedAccountTable, check: checkedElsewhere, // when they are loaded
+	forget:  outlivesAccounts, // or a second import would bring the account back
+	loadRow: (*State).loadImportedAccount, salvage: salvagedAtTeams((*State).loadImportedAccount),
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.imports.accounts {
+			each(a.row())
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		i, _ := slices.BinarySearchFunc(s.imports.accounts, key[0], func(a importedAccount, entry uint64) int { return cmp.Compare(a.entry, entry) })
+		return s.imports.accounts[i].row(), true
+	},
+}
+
+func (a importedAccount) row() row.Row {
+	r := numberRow(importedAccountTable, a.entry, uint64(a.uid))
+	r.Values[2].Str = a.source
+	return r
+}
+
+func (s *State) loadImportedAccount(v []row.Value) error {
+	a := importedAccount{uint64(v[0].Int), UID(v[1].Int), strings.Clone(v[2].Str)}
+	if s.byUID(a.uid) == nil || s.imports.accountOf[a.source] != 0 {
+		return fmt.Errorf("no account %d, or its source %q has another", a.uid, a.source)
+	}
+	s.addImportedAccount(a)
+	return nil
+}

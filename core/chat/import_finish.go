@@ -1,0 +1,176 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+)
+
+// FinishImport shows an imported conversation to its members. They have read all of it, and get no event. If it is finished already,
+// nothing happens.
+//
+// With a Name it becomes a room. Without, it becomes the direct conversation of its pair, or else the group of Members. If that one is
+// there already, the answer is E_NAME_TAKEN, as for a name. Only a #general without messages gives way.
+type FinishImport struct {
+	Conversation ConversationID
+	Name         string
+	Topic        string
+	Archived     bool
+	Members      []UID // deleted ones are left out
+	Owners       []UID // among them
+}
+
+func (FinishImport) info() Info {
+	return Info{Kind: 131, Name: "finishimport", Level: Teams, From: FromOperators, Rate: Unlimited}
+}
+
+func (c FinishImport) appendTo(b []byte) []byte {
+	b = appendFlag(appendText(appendText(appendNumber(b, uint64(c.Conversation)), c.Name), c.Topic), c.Archived)
+	return appendUIDs(appendUIDs(b, c.Members), c.Owners)
+}
+
+func (FinishImport) decode(r *reader) Command {
+	return FinishImport{ConversationID(r.number()), r.text(), r.text(), r.flag(), r.uids(), r.uids()}
+}
+
+func (c FinishImport) apply(s *State, x execution) {
+	from, r, out := s.imported(c.Conversation), s.roomByID(c.Conversation), x.out
+	switch {
+	case from == nil:
+		out.Result.Code = NoSuchRoom
+	case from.done:
+	case !s.canTalk(c.Members...):
+		out.Result.Code = NoSuchUser
+	case c.Name != "":
+		out.Result = s.finishRoom(x.at, r, c, out)
+	case r.thread.last == 0:
+		out.Result.Code = Empty
+	case from.pair != [2]UID{}:
+		out.Result.Code = s.finishDirect(r, from.pair, out)
+	default:
+		out.Result = s.finishGroup(r, c, out)
+	}
+	if out.Result.Code == OK && !from.done {
+		s.endImport(r, from)
+		out.RetentionChanged = true // it has had none so far
+	}
+	out.Result.Conversation = c.Conversation
+}
+
+func (s *State) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Result {
+	if !validRoomName(c.Name, Teams) {
+		return Result{Code: BadName}
+	}
+	if code := refuseTopic(c.Topic); code != OK {
+		return Result{Code: code}
+	}
+	old := s.room(Where{Name: c.Name})
+	replaces := old != nil && old.key == General && old.thread.last == 0 && !r.private && !c.Archived
+	for i := 0; replaces && i < len(old.members); i++ {
+		c.Members = append(slices.Clip(c.Members), old.members[i].account.uid)
+	}
+	members := s.living(c.Members)
+	c.Archived = c.Archived || r.private && len(members) == 0 // nobody could get in
+	if old != nil && !c.Archived && !replaces {
+		return Result{Code: NameTaken}
+	}
+	if refusal := s.limitImported(members); refusal.Code != OK {
+		return refusal
+	}
+	if replaces {
+		s.putRetention(r, old.retention)
+		for len(old.members) > 0 {
+			s.leave(at, old.members[0], out)
+		}
+		s.deleteRoom(at, old, out)
+	}
+	r.topic = strings.Clone(c.Topic)
+	s.showRoom(r, strings.Clone(c.Name), c.Archived, members, out)
+	for _, m := range r.members {
+		m.owner = slices.Contains(c.Owners, m.account.uid)
+	}
+	return Result{}
+}
+
+func (s *State) finishGroup(r *room, c FinishImport, out *Outcome) Result {
+	var people []*account
+	for _, uid := range c.Members {
+		a := s.byUID(uid)
+		if len(c.Members) > MaxGroup || lookup(people, a.key, compareKey) != nil {
+			return Result{Code: BadGroup}
+		}
+		people = insert(people, a, a.key, compareKey)
+	}
+	members := s.living(c.Members)
+	archived := c.Archived || len(members) < len(people)
+	switch {
+	case len(people) < MinGroup || !r.private:
+		return Result{Code: BadGroup}
+	case !archived && s.room(Where{Name: groupName(people)}) != nil:
+		return Result{Code: NameTaken}
+	}
+	refusal := s.limitImported(members)
+	if refusal.Code == OK {
+		s.putRetention(r, 0)
+		s.showRoom(r, groupName(people), archived, members, out)
+	}
+	return refusal
+}
+
+// living gives those of some accounts that live, each once.
+func (s *State) living(uids []UID) (list []*account) {
+	for _, uid := range slices.Compact(slices.Sorted(slices.Values(uids))) {
+		if a := s.byUID(uid); a.ended == 0 {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// limitImported checks the cluster's limits for a room with these members. It counts against no account.
+func (s *State) limitImported(members []*account) Result {
+	switch {
+	case s.reached(limitMembers, len(members)-1):
+		return s.refusedBy(limitMembers, RoomFull)
+	case s.reached(limitClusterRooms, len(s.rooms.live)):
+		return s.refusedBy(limitClusterRooms, TooManyRooms)
+	case s.reached(limitClusterMemberships, s.rooms.memberships+len(members)-1):
+		return s.refusedBy(limitClusterMemberships, TooManyRooms)
+	}
+	return Result{}
+}
+
+func (s *State) showRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
+	r.name, r.key, r.archived, r.shared = name, fold(name), archived, r.private
+	if !archived {
+		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
+	}
+	s.touchRoom(r)
+	if r.shared {
+		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
+	}
+	for _, a := range members {
+		s.join(r, a)
+		out.Joined = append(out.Joined, a.uid)
+	}
+}
+
+// finishDirect moves the messages out of their room. Rows of messages name only their conversation, so they stay as they are.
+func (s *State) finishDirect(r *room, pair [2]UID, out *Outcome) Code {
+	if s.pairs[pair] != nil {
+		return NameTaken
+	}
+	s.putRetention(r, 0)
+	s.rooms.all = without(s.rooms.all, r.thread.id, compareRoomID)
+	s.touchRoom(r)
+	c := &r.thread
+	c.members = [2]*account{s.byUID(pair[0]), s.byUID(pair[1])}
+	for _, a := range c.members {
+		c.side(a).delivered = c.last
+	}
+	s.addConversation(c)
+	s.touchConversation(c)
+	for _, a := range s.living(pair[:]) {
+		out.Joined = append(out.Joined, a.uid)
+	}
+	return OK
+}

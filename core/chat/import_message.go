@@ -1,0 +1,299 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// ImportMessage is the leader's, for an operator: it adds message Seq to a conversation that is being imported. If that one is there
+// already, nothing happens. If it is not the next, the answer is E_RETRY. It makes no event and mentions nobody.
+type ImportMessage struct {
+	Conversation ConversationID
+	Seq          uint64
+	Mark         string // its id in the export. That of the last message is kept, so an importer can tell whether it has the same export
+
+	Author UID // 0: the system
+	Date   int64
+	Body   string // empty: it was deleted
+	Notice bool
+	Edited bool
+	Quote  uint64 // the message that it quotes
+
+	Root        uint64 // of the thread that it is a reply in. That message came with OpensThread, and no reply since with EndsThread
+	Placement   Placement
+	OpensThread bool
+	EndsThread  bool
+
+	Reactions []ImportedReaction
+	PinnedBy  UID
+	Files     FileIDs // stored ones that an operator has uploaded. Body must name them: see WithFiles
+}
+
+// ImportedReaction is an emoji, and who gave it in which order.
+type ImportedReaction struct {
+	Emoji string // see ValidImportedEmoji
+	By    []UID
+}
+
+const (
+	// MaxImportedEmoji and MaxImportedReactions bound the reactions to one message.
+	MaxImportedEmoji     = 200
+	MaxImportedReactions = mostReactions
+
+	maxOpenThreads = 100_000 // of one conversation
+)
+
+// ValidImportedEmoji says whether a text is one emoji, or the name of a custom one between colons. Those have no pictures here.
+func ValidImportedEmoji(emoji string) bool {
+	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
+	custom := name != "" && len(name) == len(emoji)-2 && len(emoji) <= maxEmoji && validLine(name) &&
+		!strings.ContainsFunc(name, func(r rune) bool { return !visible(r) || r == ':' })
+	return custom || validEmoji(emoji)
+}
+
+// Size is at least how many bytes the command has.
+func (c *ImportMessage) Size() int {
+	n := 100 + len(c.Mark) + len(c.Body) + len(c.Files)
+	for _, r := range c.Reactions {
+		n += 4 + len(r.Emoji) + 10*len(r.By)
+	}
+	return n
+}
+
+func (c ImportMessage) info() Info {
+	return Info{Kind: 77, Name: "importmessage", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
+}
+
+func (c ImportMessage) appendTo(b []byte) []byte {
+	b = appendText(appendNumber(appendNumber(b, uint64(c.Conversation)), c.Seq), c.Mark)
+	b = appendText(appendNumber(appendNumber(b, uint64(c.Author)), zigzag(c.Date)), c.Body)
+	b = appendNumber(appendFlag(appendFlag(b, c.Notice), c.Edited), c.Quote)
+	b = appendFlag(appendFlag(append(appendNumber(b, c.Root), byte(c.Placement)), c.OpensThread), c.EndsThread)
+	b = appendNumber(b, uint64(len(c.Reactions)))
+	for _, r := range c.Reactions {
+		b = appendReaction(b, reaction{r.Emoji, r.By})
+	}
+	return appendText(appendNumber(b, uint64(c.PinnedBy)), string(c.Files))
+}
+
+func (ImportMessage) decode(r *reader) Command {
+	return ImportMessage{
+		Conversation: ConversationID(r.number()), Seq: r.number(), Mark: r.text(),
+		Author: UID(r.number()), Date: unzigzag(r.number()), Body: r.text(), Notice: r.flag(), Edited: r.flag(), Quote: r.number(),
+		Root: r.number(), Placement: Placement(r.byte()), OpensThread: r.flag(), EndsThread: r.flag(),
+		Reactions: importedReactions(r.reactions()), PinnedBy: UID(r.number()), Files: FileIDs(r.text()),
+	}
+}
+
+func importedReactions(reactions []reaction) (list []ImportedReaction) {
+	for _, r := range reactions {
+		list = append(list, ImportedReaction{r.emoji, r.by})
+	}
+	return list
+}
+
+// HasImported says whether message seq of a conversation is imported.
+func (s *State) HasImported(id ConversationID, seq uint64) bool {
+	c := s.imported(id)
+	return c != nil && 1 <= seq && seq <= c.messages
+}
+
+// ImportWaits says that messages cannot be imported now. A walk carries activities as the leader has read them, and would undo a reply
+// that came in between.
+func (s *State) ImportWaits() bool { return s.erasure.walk.began != 0 }
+
+// WithoutErased gives a message without what must not be stored: an erased account may have more in an export. A server asks this before
+// the message enters the log.
+func (s *State) WithoutErased(c ImportMessage) ImportMessage {
+	if s.IsErased(c.Author) || c.Body == "" {
+		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
+	}
+	return c
+}
+
+func (c ImportMessage) apply(s *State, x execution) {
+	x.at.Date = c.Date
+	switch to := s.imported(c.Conversation); {
+	case to == nil:
+		x.out.Result.Code = NoSuchRoom
+	case s.HasImported(c.Conversation, c.Seq):
+	case to.done:
+		x.out.Result.Code = NotAllowed
+	case c.Seq != to.messages+1 || s.ImportWaits():
+		x.out.Result.Code = Retry
+	default:
+		code := s.importMessage(x, to, s.WithoutErased(c))
+		x.out.Result, x.out.Message, x.out.Activity = Result{Code: code}, nil, nil // nobody is to hear of it
+	}
+	x.out.Result.Conversation, x.out.Result.Seq = c.Conversation, c.Seq
+}
+
+func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
+	root := lookup(to.threads, c.Root, compareOpenThread)
+	attached, refusedActivity := s.importedActivity(&c)
+	files, refusedFiles := s.filesOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	if code := cmp.Or(s.refuseImported(to, &c, root), refusedActivity, refusedFiles); code != OK {
+		return code
+	}
+	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
+	s.post(x.at, s.roomByID(to.id), v.viewer, Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
+	msg := x.out.Message
+	to.messages, to.mark = c.Seq, strings.Clone(c.Mark)
+	s.touchImported(to.id)
+	if c.Edited || c.Body == "" && !s.IsErased(c.Author) { // the message's row has the same text, so the search index needs no log of it
+		x.out.Effects, v.thread.edited = appendEdit(x.out.Effects, x.at, msg), true
+	}
+	s.attachFiles(files, msg, x.out)
+
+	own := s.subjectIn(v, Evidence{Message: msg})
+	own.activity = attached
+	s.keepActivity(x, own)
+	if c.OpensThread {
+		t := &openThread{Message{Index: msg.Index, Conversation: to.id, Seq: c.Seq, Author: c.Author}, bytesOf(x.out.Activity)}
+		to.threads = append(to.threads, t)
+		s.touchOpenThread(t)
+	}
+	if root != nil {
+		s.importReply(x, v, root, c.EndsThread)
+	}
+	return OK
+}
+
+func (s *State) refuseImported(to *imported, c *ImportMessage, root *openThread) Code {
+	direct := to.pair != [2]UID{}
+	switch reply := c.Root != 0; {
+	case len(c.Mark) > maxSource || !validText(c.Mark), !c.Placement.Known(), reply != (c.Placement != InConversation),
+		reply && (c.Quote != 0 || c.OpensThread || c.Notice), direct && c.Notice:
+		return BadImport
+	case c.Author != 0 && s.byUID(c.Author) == nil:
+		return NoSuchUser
+	case direct && !slices.Contains(to.pair[:], c.Author):
+		return NotMember
+	case reply && root == nil, c.Quote >= c.Seq:
+		return NoSuchMessage
+	case c.Seq >= maxReplySeq, c.OpensThread && len(to.threads) >= maxOpenThreads:
+		return TooLarge
+	case c.Body == "":
+		return OK
+	}
+	return s.refuseBody(c.Body)
+}
+
+// importedActivity has the reactions and the pin of a message. What it is given twice counts once.
+func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
+	total := 0
+	for _, r := range c.Reactions {
+		switch total += len(r.By); {
+		case len(c.Reactions) > MaxImportedEmoji || total > MaxImportedReactions:
+			return a, TooManyReactions
+		case !ValidImportedEmoji(r.Emoji):
+			return a, BadEmoji
+		case slices.ContainsFunc(r.By, func(uid UID) bool { return s.byUID(uid) == nil }):
+			return a, NoSuchUser
+		}
+		for _, uid := range r.By {
+			a.addReaction(r.Emoji, uid)
+		}
+	}
+	if c.PinnedBy != 0 && s.byUID(c.PinnedBy) == nil {
+		return a, NoSuchUser
+	}
+	a.pinnedBy = c.PinnedBy
+	return s.pruned(a, c.Author), OK
+}
+
+// importReply counts the message that was just imported for its thread. With the last one, those who wrote there follow it, and have read it.
+func (s *State) importReply(x execution, v view, t *openThread, last bool) {
+	msg := x.out.Message
+	root := s.subjectIn(v, Evidence{Message: &t.root, Activity: t.activity})
+	if last {
+		for _, r := range append([]reply{{author: t.root.Author}, {author: msg.Author}}, root.recent...) {
+			if a := s.byUID(r.author); a != nil && a.ended == 0 {
+				root.follow(a.uid, msg.Seq)
+			}
+		}
+		to := s.imported(msg.Conversation)
+		to.threads = without(to.threads, t.root.Seq, compareOpenThread)
+	}
+	s.keepReply(x, root, msg)
+	t.activity = bytesOf(x.out.Activity)
+	s.touchOpenThread(t)
+}
+
+// bytesOf gives the bytes of an activity that may be nil.
+func bytesOf(a *StoredActivity) string {
+	if a == nil {
+		return ""
+	}
+	return a.Bytes
+}
+
+// openThread is one whose replies are not all imported yet. It has what a reply would get as evidence, so that no reply waits for a read.
+type openThread struct {
+	root     Message // its position, conversation, number and author
+	activity string  // as in the root's row
+}
+
+func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.root.Seq, seq) }
+
+// pruneOpenThreads does to them what the walk for an erased account will do to the rows of their activities.
+func (s *State) pruneOpenThreads() {
+	for _, c := range s.imports.conversations {
+		for _, t := range c.threads {
+			if a, _ := decodeActivity(t.activity); t.activity != "" {
+				a = s.pruned(a, t.root.Author)
+				t.activity = string(a.appendTo(nil))
+				s.touchOpenThread(t)
+			}
+		}
+	}
+}
+
+var openThreadTable = &row.Table{
+	Name: "imported_thread", Key: 2, Hot: true, Later: true,
+	Columns: append(numberColumns("conversation", "seq", "message", "author"), blobColumns("activity")...),
+}
+
+var openThreadState = &table{
+	Table: openThreadTable, forget: outlivesAccounts, check: checkedElsewhere, // when they are loaded
+	loadRow: (*State).loadOpenThread, salvage: salvagedElsewhere, // their imports are given up
+	rows: func(s *State, each func(row.Row)) {
+		for _, c := range s.imports.conversations {
+			for _, t := range c.threads {
+				each(t.row())
+			}
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if c := s.imported(ConversationID(key[0])); c != nil {
+			if t := lookup(c.threads, key[1], compareOpenThread); t != nil {
+				return t.row(), true
+			}
+		}
+		return row.Row{}, false
+	},
+}
+
+func (s *State) touchOpenThread(t *openThread) {
+	s.touchRow(openThreadTable, rowKey{uint64(t.root.Conversation), t.root.Seq})
+}
+
+func (t *openThread) row() row.Row {
+	r := numberRow(openThreadTable, uint64(t.root.Conversation), t.root.Seq, t.root.Index, uint64(t.root.Author))
+	r.Values[4].Str = t.activity
+	return r
+}
+
+func (s *State) loadOpenThread(v []row.Value) error {
+	root := Message{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int), Index: uint64(v[2].Int), Author: UID(v[3].Int)}
+	c := s.imported(root.Conversation)
+	if _, err := decodeActivity(v[4].Str); err != nil || !s.HasImported(root.Conversation, root.Seq) || c.done {
+		return fmt.Errorf("no import of conversation %d that can have a thread at message %d", root.Conversation, root.Seq)
+	}
+	c.threads = append(c.threads, &openThread{root, strings.Clone(v[4].Str)})
+	return nil
+}

@@ -1,0 +1,183 @@
+package chat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"parley/core/row"
+)
+
+// A post is a message that a program sends with its token alone. It has no device and no number. A key tells it from others, so its
+// sender can repeat it at any server, and that server can repeat it to the leader.
+
+// KeptPosts is how many keys are kept for each program.
+const KeptPosts = 1000
+
+// PostKey tells the posts of one program apart.
+type PostKey [16]byte
+
+// Post is the leader's: it sends a message as the program whose token has this hash. If a post with that key is stored already, nothing
+// happens. Result.UID is the program.
+type Post struct {
+	Hash InviteHash
+	Key  PostKey
+	To   string // as in Send. A hook has its room
+	Body string
+	Date int64 // of the server that took it: a leader that no client calls does not know the date
+	// Since is a position at which no post had this key. If a later key is forgotten, it may have been this one, and the answer is E_RETRY.
+	// So no copy is stored twice, however late it comes.
+	Since uint64
+}
+
+// post is one that was stored.
+type post struct {
+	index        uint64
+	conversation ConversationID
+	seq          uint64
+	key          PostKey
+}
+
+func (c Post) info() Info {
+	return Info{Kind: 78, Name: "post", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
+}
+
+func (c Post) appendTo(b []byte) []byte {
+	b = appendText(appendText(append(append(b, c.Hash[:]...), c.Key[:]...), c.To), c.Body)
+	return appendNumber(appendNumber(b, zigzag(c.Date)), c.Since)
+}
+
+func (Post) decode(r *reader) Command {
+	return Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(), Date: unzigzag(r.number()), Since: r.number()}
+}
+
+// Posted says whose token has this hash, and where its post with this key stands. Seq is 0 if none is known.
+func (s *State) Posted(hash InviteHash, key PostKey) Result {
+	p := s.programs.byHash[hash]
+	if p == nil {
+		return Result{Code: NoSuchHook}
+	}
+	for i := range p.posts {
+		if known := &p.posts[i]; known.key == key {
+			return Result{UID: p.account.uid, Conversation: known.conversation, Seq: known.seq}
+		}
+	}
+	return Result{UID: p.account.uid}
+}
+
+func (c Post) apply(s *State, x execution) {
+	if x.out.Result = s.Posted(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
+		return
+	}
+	p := s.programs.byHash[c.Hash]
+	x.at.Date = c.Date
+	switch answerable := s.byUID(cmp.Or(p.maker, p.account.uid)); {
+	case c.Since < p.forgotten:
+		x.out.Result = Result{Code: Retry}
+	case answerable.suspended:
+		x.out.Result = Result{Code: Suspended}
+	case s.settings.SendPerSec == 0:
+		s.sendPost(x, p, &c)
+	default:
+		if day, ok := s.dayWith(x, p.payer(), int64(len(c.Body))+rowBytes); ok {
+			s.sendPost(x, p, &c)
+			s.keepDay(p.payer(), day, x.out)
+		}
+	}
+}
+
+// payer is whose daily limit a post counts against. All hooks of one maker share one, so making more of them gains nothing, and a hook
+// that floods does not silence its maker.
+func (p *program) payer() UID {
+	if p.room == 0 {
+		return p.account.uid
+	}
+	return p.maker | dayOfHooks
+}
+
+func (s *State) sendPost(x execution, p *program, c *Post) {
+	out := x.out
+	if r := s.roomByID(p.room); r == nil {
+		s.send(x.at, &device{owner: p.account}, &Send{To: c.To, Body: c.Body}, out)
+	} else if r.archived {
+		out.Result = Result{Code: NoSuchRoom}
+	} else if out.Result = (Result{Code: s.refuseBody(c.Body)}); out.Result.Code == OK {
+		s.post(x.at, r, p.account, Message{Body: c.Body}, out)
+		s.mention(x.at, r, p.account, out)
+	}
+	if out.Result.Code != OK {
+		return
+	}
+	noteReferences(x.at, out)
+	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Seq: out.Result.Seq}
+	p.posts, p.lastDate = append(p.posts, post{x.at.Index, out.Result.Conversation, out.Result.Seq, c.Key}), c.Date
+	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
+	s.forgetPosts(p, max(len(p.posts)-KeptPosts, 0))
+}
+
+// forgetPosts drops the n oldest keys.
+func (s *State) forgetPosts(p *program, n int) {
+	for _, old := range p.posts[:n] {
+		p.forgotten = old.index
+		s.touchRow(postTable, rowKey{uint64(p.account.uid), old.index})
+	}
+	p.posts = p.posts[n:]
+	s.touchProgram(p)
+}
+
+// CutText shortens a text to at most so many bytes, and marks the cut.
+func CutText(text string, most int) string {
+	mark := "…"
+	if len(text) <= most {
+		return text
+	}
+	if most < len(mark) {
+		mark = ""
+	}
+	end := most - len(mark)
+	for end > 0 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + mark
+}
+
+var postTable = &row.Table{
+	Name: "post", Key: 2, Hot: true, Later: true, Columns: append(numberColumns("account", "entry", "conversation", "seq"), blobColumns("post_key")...),
+}
+
+var postState = &table{
+	Table: postTable, check: checkedElsewhere, // when they are loaded
+	forget:  outlivesAccounts, // they go with the program's token
+	loadRow: (*State).loadPost, salvage: salvagedAtTeams((*State).loadPost),
+	rows: func(s *State, each func(row.Row)) {
+		for _, p := range s.programs.all {
+			for i := range p.posts {
+				each(p.postRow(i))
+			}
+		}
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		p := s.program(UID(key[0]))
+		if i, found := slices.BinarySearchFunc(p.posts, key[1], func(p post, index uint64) int { return cmp.Compare(p.index, index) }); found {
+			return p.postRow(i), true
+		}
+		return row.Row{}, false
+	},
+}
+
+func (p *program) postRow(i int) row.Row {
+	known := &p.posts[i]
+	r := numberRow(postTable, uint64(p.account.uid), known.index, uint64(known.conversation), known.seq)
+	r.Values[4].Str = string(known.key[:])
+	return r
+}
+
+func (s *State) loadPost(v []row.Value) error {
+	p := s.program(UID(v[0].Int))
+	if p == nil || len(p.posts) == KeptPosts || v[3].Int < 1 || len(v[4].Str) != len(PostKey{}) {
+		return fmt.Errorf("no program %d that can have made the post of entry %d", v[0].Int, v[1].Int)
+	}
+	p.posts = append(p.posts, post{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})
+	return nil
+}

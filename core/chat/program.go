@@ -1,0 +1,154 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// A program is an account that is marked as one, for ever. There are two kinds:
+//
+//   - A bot lives as any account does, and logs in with its token (bot.go).
+//   - A label only stands over messages. It never lives, so it takes no name and nobody can write to it. Each hook has one (hook.go),
+//     and so have the integrations of an import.
+//
+// Both can post with a token alone (post.go). As with an invite, only the hash of a token enters a machine.
+
+// BadToken refuses a token whose hash is zero, or that of another program.
+const BadToken Code = "E_BAD_TOKEN"
+
+// program is what such an account has beside its row.
+type program struct {
+	account *account
+	hash    InviteHash // of its token; zero: it has none
+
+	// These are for a hook.
+	room  ConversationID
+	maker UID
+	date  int64
+
+	lastDate  int64  // of its last post
+	posts     []post // the last KeptPosts, in order
+	forgotten uint64 // position of the newest post that is not among them
+}
+
+// programs are all that ever were.
+type programs struct {
+	all    []*program              // by uid
+	byHash map[InviteHash]*program // looked up only
+}
+
+func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
+
+func (s *State) program(uid UID) *program { return lookup(s.programs.all, uid, compareProgram) }
+
+// IsProgram says whether an account is a bot or a label.
+func (s *State) IsProgram(uid UID) bool { return s.program(uid) != nil }
+
+// neverLived says that the account was made only to stand over messages: it is a label, or somebody who had left before an import.
+func (a *account) neverLived() bool { return a.ended == uint64(a.uid) }
+
+func (a *account) isLabel() bool { return a.program && a.neverLived() }
+
+// addAuthor makes an account that never lives.
+func (s *State) addAuthor(at Stamp, name string) *account {
+	a := &account{uid: UID(at.Index), name: name, key: fold(name), ended: at.Index}
+	s.accounts = append(s.accounts, a)
+	s.touch(a)
+	return a
+}
+
+// markProgram marks the newest account.
+func (s *State) markProgram(a *account) *program {
+	p := &program{account: a}
+	s.addProgram(p)
+	s.touchProgram(p)
+	return p
+}
+
+func (s *State) addProgram(p *program) {
+	if s.programs.byHash == nil {
+		s.programs.byHash = map[InviteHash]*program{}
+	}
+	p.account.program = true
+	if s.programs.all = append(s.programs.all, p); p.hasToken() {
+		s.programs.byHash[p.hash] = p
+	}
+}
+
+func (p *program) hasToken() bool { return p.hash != InviteHash{} }
+
+func (s *State) isFreeToken(hash InviteHash) bool {
+	return hash != InviteHash{} && s.programs.byHash[hash] == nil
+}
+
+// setToken gives a program another token, or with a zero hash none.
+func (s *State) setToken(p *program, hash InviteHash) {
+	delete(s.programs.byHash, p.hash)
+	if p.hash = hash; p.hasToken() {
+		s.programs.byHash[hash] = p
+	}
+	s.touchProgram(p)
+}
+
+// endProgram takes the token of an account for good, if it is a program.
+func (s *State) endProgram(a *account) {
+	if p := s.program(a.uid); p != nil {
+		s.setToken(p, InviteHash{})
+		s.forgetPosts(p, len(p.posts))
+	}
+}
+
+var programTable = &row.Table{
+	Name: "program", Key: 1, Hot: true, Later: true,
+	Columns: append(numberColumns("account", "room", "maker", "date", "last_date", "forgotten"), blobColumns("hash")...),
+}
+
+var programState = &table{
+	Table: programTable, check: checkedElsewhere, // when they are loaded
+	forget:  func(s *State, d deletion) { s.endProgram(d.account) },
+	loadRow: (*State).loadProgram, salvage: (*mender).programs,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.program(UID(key[0])).row(), true },
+	rows: func(s *State, each func(row.Row)) {
+		for _, p := range s.programs.all {
+			each(p.row())
+		}
+	},
+}
+
+func (s *State) touchProgram(p *program) { s.touchRow(programTable, rowKey{uint64(p.account.uid)}) }
+
+func (p *program) row() row.Row {
+	r := numberRow(programTable, uint64(p.account.uid), uint64(p.room), uint64(p.maker), uint64(p.date), uint64(p.lastDate), p.forgotten)
+	r.Values[6].Str = string(p.hash[:])
+	return r
+}
+
+func (s *State) loadProgram(v []row.Value) error {
+	p := &program{
+		account: s.byUID(UID(v[0].Int)), room: ConversationID(v[1].Int), maker: UID(v[2].Int),
+		date: v[3].Int, lastDate: v[4].Int, forgotten: uint64(v[5].Int),
+	}
+	if copy(p.hash[:], v[6].Str); p.account == nil || len(v[6].Str) != len(p.hash) || p.hasToken() && !s.mayHaveToken(p) {
+		return fmt.Errorf("no account %d, or it cannot have this token", v[0].Int)
+	}
+	s.addProgram(p)
+	return nil
+}
+
+func (s *State) mayHaveToken(p *program) bool {
+	if p.room == 0 {
+		return s.isFreeToken(p.hash) && p.account.hash == TokenCredential(p.hash)
+	}
+	return s.isFreeToken(p.hash) && p.account.neverLived() && s.room(Where{ID: p.room}) != nil && s.byUID(p.maker) != nil
+}
+
+// programs keeps the mark of a program whose token cannot stand.
+func (m *mender) programs(rows []row.Row) {
+	salvagedAtTeams(func(s *State, v []row.Value) error {
+		if s.loadProgram(v) == nil {
+			return nil
+		}
+		return s.loadProgram(append(v[:6:6], row.S(string(make([]byte, len(InviteHash{}))))))
+	})(m, rows)
+}

@@ -1,0 +1,67 @@
+package replica
+
+import (
+	"time"
+
+	"parley/core/chat"
+	"parley/core/session"
+)
+
+// ImportMessages has some messages of an import applied, in their order. Only the shell asks it, for an operator. It can be repeated.
+// If one is refused, the result names it, and those before it are applied. E_RETRY then means that it is not the next of its conversation.
+type ImportMessages struct{ List []chat.ImportMessage }
+
+// One ImportMessages has at most so many messages, and should have about so many bytes. People's messages wait while it is written.
+const (
+	MaxImportMessages = 512
+	MaxImportBytes    = 256 << 10
+)
+
+func (ImportMessages) fromShell()                           {}
+func (ImportMessages) level() uint8                         { return chat.FirstLevel }
+func (ImportMessages) price(*Machine) (messages, bytes int) { return 0, 0 }
+
+func (q ImportMessages) answer(m *Machine, a asking) {
+	if !m.takesRelay(a) {
+		return
+	}
+	size := 0
+	for i := range q.List {
+		size += q.List[i].Size()
+	}
+	switch list := m.notImported(q.List); {
+	case len(q.List) > MaxImportMessages || size > chat.MaxCommand:
+		m.rejectQuery(a.call, chat.TooLarge, a.out)
+	case len(list) == 0:
+		m.answerNow(a, Reply{})
+	case m.chat.ImportWaits():
+		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied), AfterMs: time.Second.Milliseconds(),
+			Why: "the import waits until the messages of an erased account are swept"}, a.out)
+	default:
+		m.relay(a.call, Relay{Messages: list})
+	}
+}
+
+// notImported gives a list from its first message on that is not applied.
+func (m *Machine) notImported(list []chat.ImportMessage) []chat.ImportMessage {
+	for len(list) > 0 && m.chat.HasImported(list[0].Conversation, list[0].Seq) {
+		list = list[1:]
+	}
+	return list
+}
+
+// importApplied answers those whose last message was just applied, or whose next one was refused.
+func (m *Machine) importApplied(out *Output) {
+	result := m.outcome.Result
+	m.answerRelays(out, func(w *relayWaiter) (r Reply, decided bool) {
+		if w.Post != nil {
+			return r, false
+		}
+		if w.Messages = m.notImported(w.Messages); len(w.Messages) == 0 {
+			return Reply{Class: session.Applied}, true
+		}
+		r.setResult(result)
+		next := &w.Messages[0]
+		return r, next.Conversation == result.Conversation && next.Seq == result.Seq && !m.chat.ImportWaits()
+	})
+}

@@ -1,0 +1,177 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/session"
+)
+
+// Posts of programs and messages of an import come without a device, to any replica. Only their first copy has an effect. So that replica
+// sends them to the leader again and again, until it applies them itself. It answers Unknown if that takes too long, and its caller
+// repeats the call, here or elsewhere.
+
+// Relay is what a replica wants the leader to propose: a post, or some messages.
+type Relay struct {
+	Post     *chat.Post
+	Messages []chat.ImportMessage
+}
+
+// relays are those under way.
+type relays struct {
+	waiting  []relayWaiter
+	proposed []proposedRelay // by this leader; some may be applied by now
+}
+
+type relayWaiter struct {
+	Relay  // without the messages that are applied
+	call   *Call
+	sendAt time.Duration
+	until  time.Duration
+}
+
+type proposedRelay struct {
+	name  relayName
+	index raft.Index // of its last entry
+}
+
+// relayName is the same for all copies of a Relay.
+type relayName struct {
+	hash         chat.InviteHash
+	key          chat.PostKey
+	conversation chat.ConversationID // of its last message
+	seq          uint64
+}
+
+func (r *Relay) name() relayName {
+	if r.Post != nil {
+		return relayName{hash: r.Post.Hash, key: r.Post.Key}
+	}
+	last := &r.Messages[len(r.Messages)-1]
+	return relayName{conversation: last.Conversation, seq: last.Seq}
+}
+
+const (
+	maxRelays        = 256 // that wait at a replica, and that a leader has proposed and not applied
+	maxImportBatches = 2   // among the latter, so that people's messages wait behind few entries
+)
+
+// takesRelay answers a query if nothing can be relayed now.
+func (m *Machine) takesRelay(a asking) bool {
+	switch {
+	case a.call.Stale:
+		m.rejectQuery(a.call, chat.Code(session.Misuse), a.out)
+	case m.chat.Level() < chat.Teams:
+		m.refuseBelow(chat.Teams, a.call, a.out)
+	case m.comparing.split:
+		m.refuseFor(a.call, Differ, time.Second, a.out)
+	case m.room.short:
+		m.refuseFor(a.call, NoSpace, spaceAfter, a.out)
+	case len(m.relays.waiting) >= maxRelays:
+		m.refuseFor(a.call, Busy, busyAfter, a.out)
+	default:
+		return true
+	}
+	return false
+}
+
+func (m *Machine) relay(c *Call, r Relay) {
+	m.relays.waiting = append(m.relays.waiting, relayWaiter{r, new(*c), m.now, m.now + operateWithin})
+}
+
+// forwardRelays gives up those that cannot be answered here, and sends those that are due to the leader.
+func (m *Machine) forwardRelays(out *Output) {
+	m.relays.waiting = slices.DeleteFunc(m.relays.waiting, func(w relayWaiter) bool {
+		over := m.now >= w.until || m.resigning || m.unfit() || m.comparing.split
+		if over {
+			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, out)
+		}
+		return over
+	})
+	var due []Relay
+	for i := range m.relays.waiting {
+		if w := &m.relays.waiting[i]; w.sendAt <= m.now {
+			due, w.sendAt = append(due, w.Relay), m.now+forwardEvery
+		}
+	}
+	for i := range due { // proposing may apply entries, which changes the list of those that wait
+		if m.leads() {
+			m.proposeRelay(&due[i], out)
+		} else if m.role.Leader != 0 {
+			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Relay: &due[i]})
+		}
+	}
+}
+
+// proposeRelay is the leader's part. What it cannot take now is sent again.
+func (m *Machine) proposeRelay(r *Relay, out *Output) {
+	rs := &m.relays
+	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
+	if r.Post == nil && len(r.Messages) == 0 || !m.decides() || m.room.short || len(rs.proposed) >= maxRelays ||
+		slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool { return p.name == r.name() }) {
+		return
+	}
+	var data [][]byte
+	for _, cmd := range m.toPropose(r) {
+		e := entry{level: m.chat.Level(), date: m.date, command: chat.EncodeCommand(cmd)}
+		if len(e.command) > chat.MaxCommand {
+			return
+		}
+		data = append(data, e.encode())
+	}
+	if len(data) == 0 {
+		return
+	}
+	if m.stepRaft(m.now, raft.Propose{Data: data}, out); m.rout.Proposed.Refused == raft.NotRefused {
+		rs.proposed = append(rs.proposed, proposedRelay{r.name(), m.raft.Status().Last.Index})
+	}
+}
+
+// toPropose gives the commands of a Relay that are not applied, if there is room for them. An import leaves half of what may wait for the
+// disk to the people who chat.
+func (m *Machine) toPropose(r *Relay) (list []chat.Command) {
+	if r.Post != nil {
+		if m.chat.Posted(r.Post.Hash, r.Post.Key).Seq != 0 || m.applied > m.store.durable+maxBehind {
+			return nil
+		}
+		return []chat.Command{*r.Post}
+	}
+	batches := 0
+	for _, p := range m.relays.proposed {
+		batches += int(flag(p.name.conversation != 0))
+	}
+	if batches >= maxImportBatches || m.applied > m.store.durable+maxBehind/2 || m.chat.ImportWaits() {
+		return nil
+	}
+	for _, msg := range m.notImported(r.Messages) {
+		list = append(list, m.chat.WithoutErased(msg))
+	}
+	return list
+}
+
+// answerRelays answers those for which decided gives a reply. It may change a waiter for which it gives none.
+func (m *Machine) answerRelays(out *Output, decided func(*relayWaiter) (Reply, bool)) {
+	left := m.relays.waiting[:0]
+	for _, w := range m.relays.waiting {
+		if r, ok := decided(&w); ok {
+			r.Pos = m.pos(m.applied)
+			m.reply(w.call, r, out)
+		} else {
+			left = append(left, w)
+		}
+	}
+	clear(m.relays.waiting[len(left):])
+	m.relays.waiting = left
+}
+
+func (m *Machine) relayDeadline() time.Duration {
+	d := never
+	for i := range m.relays.waiting {
+		d = min(d, m.relays.waiting[i].sendAt, m.relays.waiting[i].until)
+	}
+	return d
+}
+
+func (r *relays) clone() relays { return relays{slices.Clone(r.waiting), slices.Clone(r.proposed)} }
