@@ -151,7 +151,7 @@ var rooms = []room{
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/place"},
 	{name: "cmd/internal/safename"},
-	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "golang.org/x/text"},
+	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},

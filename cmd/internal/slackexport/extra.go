@@ -1,5 +1,3 @@
-// Package slackexport writes conversations as a zip in the format of Slack's exports, for parleyd export and parley export.
-// docs/export.md describes the result.
 package slackexport
 
 // A record may have the key "parley", for what Slack's format cannot say. Other readers ignore it, and the importer prefers it.

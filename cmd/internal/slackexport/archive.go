@@ -1,0 +1,130 @@
+package slackexport
+
+import (
+	"archive/zip"
+	"bufio"
+	"compress/flate"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+// archive is a zip whose entries are lists in JSON, or the bytes of files.
+type archive struct {
+	out *bufio.Writer
+	zip *zip.Writer
+
+	packers map[int]*flate.Writer // by level; each has a megabyte
+	level   int                   // of the next entry
+
+	list    io.Writer // the one that is open, or nil
+	records int       // in it
+}
+
+func newArchive(out io.Writer) *archive {
+	a := &archive{out: bufio.NewWriterSize(out, 256<<10), packers: map[int]*flate.Writer{}}
+	a.zip = zip.NewWriter(a.out)
+	a.zip.RegisterCompressor(zip.Deflate, func(to io.Writer) (_ io.WriteCloser, err error) {
+		if a.packers[a.level] == nil {
+			a.packers[a.level], err = flate.NewWriter(to, a.level)
+		}
+		a.packers[a.level].Reset(to)
+		return a.packers[a.level], err
+	})
+	return a
+}
+
+// create begins an entry. Each is deflated, if only at level 0, because some readers cannot find the end of a stored one in a stream.
+func (a *archive) create(name string, date time.Time, level int) (io.Writer, error) {
+	if err := a.endList(); err != nil {
+		return nil, err
+	}
+	head := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: date.UTC()}
+	head.SetMode(0o600)
+	a.level = level
+	return a.zip.CreateHeader(head)
+}
+
+func (a *archive) beginList(name string, date time.Time) (err error) {
+	if a.list, err = a.create(name, date, flate.BestSpeed); err == nil {
+		a.records = 0
+		_, err = io.WriteString(a.list, "[\n")
+	}
+	return err
+}
+
+// add puts a record into the open list, on a line of its own.
+func (a *archive) add(record any) error {
+	if a.records++; a.records > 1 {
+		if _, err := io.WriteString(a.list, ","); err != nil {
+			return err
+		}
+	}
+	enc := json.NewEncoder(a.list)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(record)
+}
+
+func (a *archive) endList() (err error) {
+	if a.list != nil {
+		_, err = io.WriteString(a.list, "]\n")
+		a.list = nil
+	}
+	return err
+}
+
+// addFile does not compress: most files are compressed already, and one that shrinks to nothing looks like an attack to a reader.
+func (a *archive) addFile(name string, date time.Time, from io.Reader, size int64) error {
+	to, err := a.create(name, date, flate.NoCompression)
+	if err == nil {
+		_, err = io.CopyN(to, from, size)
+	}
+	if err != nil {
+		return fmt.Errorf("write %q: %w", name, err)
+	}
+	return nil
+}
+
+func (a *archive) close() error {
+	if err := a.endList(); err != nil {
+		return err
+	}
+	if err := a.zip.Close(); err != nil {
+		return err
+	}
+	return a.out.Flush()
+}
+
+// tempFile is a private file that is filled, read, and filled again.
+type tempFile struct {
+	*os.File
+	hasName bool // Windows cannot remove a file that is open
+}
+
+func newTempFile(dir string) (*tempFile, error) {
+	f, err := os.CreateTemp(dir, ".parley-export-")
+	if err != nil {
+		return nil, err
+	}
+	return &tempFile{f, os.Remove(f.Name()) != nil}, nil // without a name it goes with the process, however that ends
+}
+
+func (f *tempFile) empty() error {
+	if err := f.Truncate(0); err != nil {
+		return err
+	}
+	return f.rewind()
+}
+
+func (f *tempFile) rewind() error {
+	_, err := f.Seek(0, io.SeekStart)
+	return err
+}
+
+func (f *tempFile) remove() {
+	if _ = f.Close(); f.hasName { // nothing in it is needed
+		_ = os.Remove(f.Name())
+	}
+}

@@ -1,0 +1,300 @@
+package slackexport
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/gob"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/safename"
+	"parley/core/chat"
+	"parley/realnet/slack"
+)
+
+// outline is what must be known of a whole conversation before its first message is written. A place counts its records from 0.
+type outline struct {
+	*Conversation
+	id, folder string
+
+	authors []chat.UID // by place
+	ts      []int64    // by place: first the dates, then what timestamps makes of them
+	replies map[int][]int
+	quoted  map[int]string // the beginning of each quoted message, once that is written
+	pins    []pinRecord
+}
+
+// spooled is a message between the two passes.
+type spooled struct {
+	Message
+	Target  int // 1 + the place of its root or of what it quotes; 0: it has none
+	Records []fileRecord
+}
+
+func (w *writer) conversation(c *Conversation) error {
+	o := &outline{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID], replies: map[int][]int{}, quoted: map[int]string{}}
+	if err := w.gather(o); err != nil {
+		return err
+	}
+	o.ts = timestamps(o.ts)
+	if err := w.writeDays(o); err != nil {
+		return err
+	}
+	w.lists[c.Type] = append(w.lists[c.Type], w.channelRecord(o))
+	w.summary.countConversation(c.Type)
+	return nil
+}
+
+// gather is the first pass. It fills the spool and the outline, and writes the files.
+func (w *writer) gather(o *outline) error {
+	if err := w.spool.empty(); err != nil {
+		return err
+	}
+	buffer := bufio.NewWriter(w.spool)
+	enc := gob.NewEncoder(buffer)
+	var seqs []uint64            // by place; a stand-in has that of the reply behind it
+	standIns := map[uint64]int{} // the Target for each root that is not exported
+	put := func(s *spooled, seq uint64) (target int, _ error) {
+		seqs, o.authors, o.ts = append(seqs, seq), append(o.authors, s.Author), append(o.ts, s.Date)
+		return len(seqs), enc.Encode(s)
+	}
+	for m, err := range w.Messages(o.Conversation) {
+		if err = cmp.Or(err, w.ctx.Err()); err != nil {
+			return err
+		}
+		s := spooled{Message: m.withoutRemains(), Target: standIns[m.ReplyTo]}
+		if behind, _ := slices.BinarySearch(seqs, m.ReplyTo+1); behind > 0 && seqs[behind-1] == m.ReplyTo {
+			s.Target = behind
+		}
+		if m.Placement != chat.InConversation && s.Target == 0 {
+			if s.Target, err = put(&spooled{Message: o.standIn(&m)}, m.Seq); err != nil {
+				return err
+			}
+			standIns[m.ReplyTo] = s.Target
+		}
+		if m.Placement != chat.InConversation {
+			o.replies[s.Target-1] = append(o.replies[s.Target-1], len(seqs))
+		} else if s.Target != 0 {
+			o.quoted[s.Target-1] = ""
+		}
+		if s.Records, err = w.writeFiles(o, &s.Message); err != nil {
+			return err
+		}
+		if _, err := put(&s, m.Seq); err != nil {
+			return err
+		}
+	}
+	return buffer.Flush()
+}
+
+// withoutRemains drops all that a deleted message may still have.
+func (m Message) withoutRemains() Message {
+	if m.Deleted {
+		return Message{Seq: m.Seq, Author: m.Author, Date: m.Date, Deleted: true, Placement: m.Placement, ReplyTo: m.ReplyTo}
+	}
+	return m
+}
+
+// standIn begins a thread whose root has expired, or is older than what the person may read. Readers drop replies without a root.
+func (o *outline) standIn(reply *Message) Message {
+	m := Message{Date: reply.Date - 1, Deleted: true}
+	if o.Type == Direct { // only its members can write there
+		m.Author = reply.Author
+	}
+	return m
+}
+
+// writeFiles puts the files of a message where slackdump does, and where Mattermost's importer looks for them.
+func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error) {
+	for _, f := range m.Files {
+		r := fileRecord{ID: w.names.id('F', uint64(f.ID)), Name: f.Name, Title: f.Name, Mode: "hosted", Mimetype: f.Type, Size: f.Size,
+			Filetype: strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), ".")), Created: m.Date / 1000, Timestamp: m.Date / 1000, User: w.names.user(m.Author)}
+		name := path.Join("__uploads", r.ID, safename.Of(f.Name))
+		missing, err := w.writeFile(f, name, m.Date)
+		switch {
+		case err != nil:
+			return nil, err
+		case missing != "":
+			r.Mode = "tombstone"
+			w.summary.Missing = append(w.summary.Missing, MissingFile{f.ID, f.Name, f.Size, o.folder, m.Seq, f.State == chat.FileLost, missing})
+		default:
+			r.URL = (&url.URL{Path: name}).EscapedPath()
+			w.summary.Files++
+			w.summary.FileBytes += f.Size
+		}
+		list = append(list, r)
+	}
+	return list, nil
+}
+
+// writeFile fetches the whole file first, because a zip cannot take back a part of one.
+func (w *writer) writeFile(f chat.File, name string, date int64) (missing string, err error) {
+	if f.State == chat.FileLost {
+		return "it is lost", nil
+	}
+	if err := w.fileCopy.empty(); err != nil {
+		return "", err
+	}
+	if missing, err = w.Fetch(f, w.fileCopy); missing != "" || err != nil {
+		return missing, err
+	}
+	if err := w.fileCopy.rewind(); err != nil {
+		return "", err
+	}
+	return "", w.zip.addFile(name, time.UnixMilli(date), w.fileCopy, f.Size)
+}
+
+// writeDays is the second pass. Days are those of UTC.
+func (w *writer) writeDays(o *outline) error {
+	if err := w.spool.rewind(); err != nil {
+		return err
+	}
+	dec, day := gob.NewDecoder(w.spool), ""
+	for place, ts := range o.ts {
+		var s spooled
+		if err := cmp.Or(w.ctx.Err(), dec.Decode(&s)); err != nil {
+			return err
+		}
+		if date := time.UnixMilli(ts).UTC(); date.Format(time.DateOnly) != day {
+			day = date.Format(time.DateOnly)
+			if err := w.zip.beginList(o.folder+"/"+day+".json", date); err != nil {
+				return err
+			}
+		}
+		if err := w.zip.add(w.messageRecord(o, place, &s)); err != nil {
+			return err
+		}
+		if s.Deleted {
+			w.summary.Deleted++
+		} else {
+			w.summary.Messages++
+		}
+	}
+	return nil
+}
+
+// deletedText is what Slack writes for a deleted message.
+const deletedText = "This message was deleted."
+
+func (w *writer) messageRecord(o *outline, place int, s *spooled) *messageRecord {
+	author := w.names.account(s.Author)
+	r := &messageRecord{Type: "message", TS: formatTS(o.ts[place]), User: w.names.user(s.Author), Files: s.Records,
+		Extra: MessageExtra{Notice: s.Notice, Deleted: s.Deleted}}
+	var exact bool
+	if r.Text, exact = w.names.mrkdwn(s.Text, author.Kind); !exact {
+		r.Extra.Text = s.Text
+	}
+	if s.Deleted {
+		r.Text = deletedText
+	}
+	if o.ts[place] != s.Date {
+		r.Extra.Date = s.Date
+	}
+	if author.Kind.isProgram() {
+		r.BotID, r.Username = r.User, author.Name
+	}
+	if s.Edited { // Parley keeps no date of an edit
+		r.Edited = &byRecord{r.User, r.TS}
+	}
+	w.addThread(o, place, s, r)
+	w.addQuote(o, place, s, r)
+	w.addActivity(o, place, s, r)
+	r.Subtype = subtype(s, author.Kind, r.ReplyCount > 0)
+	return r
+}
+
+func subtype(s *spooled, by Kind, hasReplies bool) string {
+	switch {
+	case s.Placement == chat.InBoth:
+		return "thread_broadcast"
+	case s.Deleted && !hasReplies: // Mattermost's importer skips a tombstone, and with it all replies
+		return "tombstone"
+	case s.Notice:
+		return "me_message"
+	case by == Label:
+		return "bot_message"
+	}
+	return ""
+}
+
+// maxReplyUsers is how many Slack lists.
+const maxReplyUsers = 5
+
+func (w *writer) addThread(o *outline, place int, s *spooled, r *messageRecord) {
+	if s.Placement != chat.InConversation {
+		r.ThreadTS, r.ParentUser = formatTS(o.ts[s.Target-1]), w.names.user(o.authors[s.Target-1])
+	}
+	seen := map[string]bool{}
+	for _, reply := range o.replies[place] {
+		by := byRecord{w.names.user(o.authors[reply]), formatTS(o.ts[reply])}
+		if !seen[by.User] && len(seen) < maxReplyUsers {
+			r.ReplyUsers = append(r.ReplyUsers, by.User)
+		}
+		seen[by.User] = true
+		r.ThreadTS, r.LatestReply, r.Replies = r.TS, by.TS, append(r.Replies, by)
+	}
+	r.ReplyCount, r.ReplyUsersCount = len(r.Replies), len(seen)
+}
+
+// maxQuote is how many bytes of a quoted message are repeated.
+const maxQuote = 200
+
+func (w *writer) addQuote(o *outline, place int, s *spooled, r *messageRecord) {
+	if _, is := o.quoted[place]; is {
+		text := cmp.Or(s.Text, chat.WithFiles("", (&chat.Attachments{List: s.Files}).Names()...), deletedText)
+		if len(text) > maxQuote {
+			text = strings.ToValidUTF8(text[:maxQuote], "") + "…"
+		}
+		o.quoted[place] = text
+	}
+	if s.Placement != chat.InConversation || s.Target == 0 {
+		return
+	}
+	r.Extra.Quote = formatTS(o.ts[s.Target-1])
+	if s.Text == "" { // without an exact text, the importer would take the attachment for it
+		return
+	}
+	name, text := w.names.account(o.authors[s.Target-1]).Name, slack.Mrkdwn(o.quoted[s.Target-1], nil, nil)
+	r.Attachments = []attachmentRecord{{IsShare: true, TS: r.Extra.Quote, AuthorName: name, Text: text, Fallback: name + ": " + text}}
+	r.Extra.Text = s.Text
+}
+
+func (w *writer) addActivity(o *outline, place int, s *spooled, r *messageRecord) {
+	for _, reaction := range s.Reactions {
+		record := reactionRecord{Name: slack.EmojiName(reaction.Emoji), Users: w.names.users(reaction.By), Count: max(reaction.Count, len(reaction.By))}
+		if back, _ := slack.Emoji(record.Name); back != reaction.Emoji {
+			record.Extra.Emoji = reaction.Emoji
+		}
+		r.Reactions = append(r.Reactions, record)
+	}
+	if s.Pinned { // Parley keeps no date of a pin
+		by, date := w.names.user(s.PinnedBy), o.ts[place]/1000
+		r.PinnedTo, r.PinnedInfo = []string{o.id}, &pinnedRecord{o.id, by, date}
+		o.pins = append(o.pins, pinRecord{TS: r.TS, Type: "C", Created: date, User: by, Owner: r.User})
+	}
+}
+
+// channelRecord takes the dates from the messages: Parley keeps no others.
+func (w *writer) channelRecord(o *outline) channelRecord {
+	first, last := time.Now().UnixMilli(), time.Now().UnixMilli()
+	if len(o.ts) > 0 {
+		first, last = o.ts[0], o.ts[len(o.ts)-1]
+	}
+	r := channelRecord{ID: o.id, Created: first / 1000, Members: slices.Compact(w.names.users(o.Members)), Pins: o.pins}
+	if o.Type == Direct {
+		return r
+	}
+	r.roomRecord = &roomRecord{Name: o.folder, Updated: last, IsArchived: o.Archived, IsGeneral: chat.Key(o.Name) == chat.General && !o.Archived}
+	owners := w.names.users(o.Owners)
+	if candidates := slices.Concat(owners, r.Members); len(candidates) > 0 {
+		r.Creator = candidates[0]
+	}
+	if o.Type.isRoom() {
+		r.Topic.Value, _ = w.names.mrkdwn(o.Topic, Member)
+		r.Extra = &RoomExtra{Name: o.Name, Topic: o.Topic, Owners: owners}
+	}
+	return r
+}

@@ -1,0 +1,162 @@
+package slackexport
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base32"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+
+	"parley/cmd/internal/safename"
+	"parley/core/chat"
+	"parley/realnet/slack"
+)
+
+// names has the ids of an export, and the names of its folders and users.
+type names struct {
+	from    *Source
+	cluster string // the part of each id that tells clusters apart
+
+	named   map[chat.UID]bool // the accounts that users.json must have
+	folders map[chat.ConversationID]string
+
+	// What a text can mention: ids by the key of a name, and names by id.
+	userIDs, roomIDs, mentioned map[string]string
+}
+
+func newNames(from *Source) *names {
+	sum := sha256.Sum256([]byte("parley export " + from.Cluster))
+	n := &names{from: from, cluster: base32.StdEncoding.EncodeToString(sum[:])[:10], named: map[chat.UID]bool{},
+		folders: map[chat.ConversationID]string{}, userIDs: map[string]string{}, roomIDs: map[string]string{}, mentioned: map[string]string{}}
+	for _, uid := range from.Living {
+		id, name := n.user(uid), from.Account(uid).Name
+		n.userIDs[chat.Key(name)], n.mentioned[id] = id, name
+	}
+	for i := range from.Conversations {
+		if c := &from.Conversations[i]; c.Type.isRoom() && !c.Archived {
+			id, name := n.conversation(c), strings.TrimPrefix(c.Name, "#")
+			n.roomIDs[chat.Key(name)], n.mentioned[id] = id, name
+		}
+	}
+	n.chooseFolders()
+	return n
+}
+
+// id has capital letters and digits, as Slack's have.
+func (n *names) id(kind byte, number uint64) string {
+	return string(kind) + n.cluster + strings.ToUpper(strconv.FormatUint(number, 36))
+}
+
+// user gives an account's id, and has the account listed.
+func (n *names) user(uid chat.UID) string {
+	n.named[uid] = true
+	return n.id('U', uint64(uid))
+}
+
+func (n *names) users(uids []chat.UID) []string {
+	ids := make([]string, len(uids))
+	for i, uid := range uids {
+		ids[i] = n.user(uid)
+	}
+	return ids
+}
+
+func (n *names) conversation(c *Conversation) string { return n.id("CGGD"[c.Type], uint64(c.ID)) }
+
+func (n *names) account(uid chat.UID) Account {
+	if uid == 0 {
+		return Account{Name: "system", Kind: System}
+	}
+	return n.from.Account(uid)
+}
+
+// mrkdwn converts a text, and says whether converting it back gives the same.
+func (n *names) mrkdwn(text string, by Kind) (_ string, exact bool) {
+	converted := slack.Mrkdwn(text,
+		func(name string) string { return n.userIDs[chat.Key(name)] },
+		func(name string) string { return n.roomIDs[chat.Key(name)] })
+	nameOf := func(id string) string { return n.mentioned[id] }
+	return converted, slack.Content{Body: slack.String(converted)}.Text(slack.Names{User: nameOf, Channel: nameOf}, by.isProgram()) == text
+}
+
+func (k Kind) isProgram() bool { return k == Bot || k == Label }
+
+// maxFolder leaves room for a number behind a folder's name, in bytes.
+const maxFolder = 200
+
+// chooseFolders names the folders. Readers take a room's name for its folder, so it must be unique even where a disk ignores
+// case and normal form. Rooms that are not archived choose first.
+func (n *names) chooseFolders() {
+	taken := nameSet{}
+	for _, turn := range []func(*Conversation) bool{
+		func(c *Conversation) bool { return c.Type == Direct },
+		func(c *Conversation) bool { return c.Type.isRoom() && !c.Archived },
+		func(c *Conversation) bool { return n.folders[c.ID] == "" },
+	} {
+		for i := range n.from.Conversations {
+			if c := &n.from.Conversations[i]; turn(c) {
+				n.folders[c.ID] = taken.choose(n.wantedFolder(c))
+			}
+		}
+	}
+}
+
+func (n *names) wantedFolder(c *Conversation) string {
+	name := strings.TrimPrefix(c.Name, "#")
+	switch c.Type {
+	case Direct:
+		return n.conversation(c)
+	case Group:
+		var members []string
+		for _, uid := range c.Members {
+			members = append(members, n.account(uid).Name)
+		}
+		name = "mpdm-" + strings.Join(members, "--") + "-1"
+	}
+	name = norm.NFC.String(strings.ToLower(name))
+	name = safename.Of(strings.ToValidUTF8(name[:min(len(name), maxFolder)], ""))
+	if stem, is := strings.CutSuffix(foldName(name), ".json"); is { // it could be taken for a list, such as users.json
+		return stem + "-json"
+	}
+	return name
+}
+
+// nameSet has the names that are taken, with the last number that was put behind each.
+type nameSet map[string]int
+
+// choose takes a name, or else the first free one of name-2, name-3 and so on.
+func (taken nameSet) choose(name string) string {
+	free, key := name, foldName(name)
+	for taken[foldName(free)] > 0 {
+		taken[key]++
+		free = name + "-" + strconv.Itoa(taken[key])
+	}
+	taken[foldName(free)] = 1
+	return free
+}
+
+// foldName is equal for names that some disk takes for one. Windows compares in upper case, and macOS by Unicode's folding.
+func foldName(name string) string {
+	return norm.NFC.String(cases.Fold().String(strings.ToUpper(norm.NFD.String(name))))
+}
+
+// userRecords describes the accounts that were named. Living ones keep their names; a deleted namesake becomes ada-2.
+func (n *names) userRecords() (list []userRecord) {
+	living := func(uid chat.UID) int {
+		if n.mentioned[n.user(uid)] != "" {
+			return 0
+		}
+		return 1
+	}
+	taken := nameSet{}
+	for _, uid := range slices.SortedFunc(maps.Keys(n.named), func(a, b chat.UID) int { return cmp.Or(living(a)-living(b), cmp.Compare(a, b)) }) {
+		a := n.account(uid)
+		list = append(list, newUserRecord(n.user(uid), n.id('T', 0), taken.choose(strings.ToLower(a.Name)), a))
+	}
+	return list
+}
