@@ -6,8 +6,10 @@ package web
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -27,7 +29,7 @@ const (
 	// previewWithin is how long a request waits for its turn to decode.
 	previewWithin = 20 * time.Second
 
-	// discardWithin is how long the rest of a refused upload is read. A client that is still sending may miss an answer.
+	// discardWithin is how long the rest of a refused request is read.
 	discardWithin = 2 * time.Second
 )
 
@@ -67,12 +69,29 @@ func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	if !ok {
 		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
 	}
+	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why}) // strings cannot fail
+	answerEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
+}
+
+// answerEarly answers a request whose body may still be arriving, and then reads that for discardWithin. net/http would close the
+// connection at once. A client that is still sending would get a reset, and with it lose the answer.
+func answerEarly(w http.ResponseWriter, r *http.Request, status int, contentType, text string) {
 	if r.ContentLength != 0 {
 		w.Header().Set("Connection", "close") // else net/http reads the body before it answers
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(discardWithin))
 	}
+	writeWhole(w, status, contentType, text)
+	if c := http.NewResponseController(w); r.ContentLength != 0 && c.Flush() == nil && c.SetReadDeadline(time.Now().Add(discardWithin)) == nil {
+		_, _ = io.Copy(io.Discard, r.Body) // it ends with the body, the connection or the deadline
+	}
+}
+
+// writeWhole writes an answer with its length, so that the client has all of it before the handler returns.
+func writeWhole(w http.ResponseWriter, status int, contentType, text string) {
 	beginAnswer(w)
-	writeJSON(w, refusalStatus(refusal), object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why})
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
+	w.WriteHeader(status)
+	_, _ = io.WriteString(w, text) // or the client has gone
 }
 
 func refusalStatus(r *transfer.Refusal) int {

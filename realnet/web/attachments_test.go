@@ -301,3 +301,24 @@ func TestDamagedFileIsNotServed(t *testing.T) {
 	contains(t, ada.with("If-None-Match", `W/"`+sum+`-square"`).headers(http.StatusNotModified, f.path()+"/preview?square"), picturePolicy)
 	ada.headers(http.StatusGone, f.path()+"/preview")
 }
+
+// The rest of a refused upload is read for a while. A proxy that is still sending would get a reset, and answer 502 instead.
+func TestRefusedUploadIsRead(t *testing.T) {
+	t.Parallel()
+	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada")
+	for _, connection := range []string{"close", "keep-alive"} { // nginx sends the first
+		began := time.Now()
+		conn := ada.beginUpload("Content-Length: 1073741824\r\nConnection: "+connection, "a part")
+		contains(t, firstAnswer(t, conn), "413", "max-file=100MiB")
+		takesMore(t, conn, began)
+	}
+}
+
+// takesMore sends more than sockets buffer. On a slow machine the server may rightly have given up by then.
+func takesMore(t *testing.T, conn net.Conn, began time.Time) {
+	t.Helper()
+	if _, err := conn.Write(make([]byte, 16<<20)); err != nil && time.Since(began) < discardWithin {
+		t.Errorf("the server has not read on after its answer: %v", err)
+	}
+	check(t, conn.Close())
+}
