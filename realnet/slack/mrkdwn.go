@@ -257,13 +257,10 @@ var plainParentheses = regexp.MustCompile(`^(?:[^()]|\([^()]*\))*$`)
 
 // address escapes the characters at which Parley would end a link.
 func address(url string) string {
-	ends := "<>\"`"
-	if strings.ContainsAny(url, "()") && !plainParentheses.MatchString(url) {
-		ends += "()"
-	}
+	oddParentheses := strings.ContainsAny(url, "()") && !plainParentheses.MatchString(url)
 	var out strings.Builder
 	for _, r := range url {
-		if r > ' ' && r < 0x7f && !strings.ContainsRune(ends, r) || isWordCharacter(r) {
+		if inAddress(r) && !(oddParentheses && (r == '(' || r == ')')) {
 			out.WriteRune(r)
 			continue
 		}
@@ -272,6 +269,10 @@ func address(url string) string {
 		}
 	}
 	return out.String()
+}
+
+func inAddress(r rune) bool {
+	return r > ' ' && r < 0x7f && !strings.ContainsRune("<>\"`", r) || isWordCharacter(r)
 }
 
 // quote marks each line as a quote, but for those in a code block, which would show the mark.

@@ -8,10 +8,10 @@ import (
 )
 
 var (
-	labelledLink = regexp.MustCompile(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
-	bareAddress  = regexp.MustCompile("^(?i:https?://|www\\.)[\\pL\\pN\\[][!#-;=?-_a-~\\pL\\pM\\pN]*")
-	accountName  = regexp.MustCompile(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
-	roomName     = regexp.MustCompile(`^#[\pL\pN][\pL\pM\pN._-]*`)
+	labelledLink  = regexp.MustCompile(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
+	addressBegins = regexp.MustCompile(`^(?i:https?://|www\.)[\pL\pN\[]`)
+	accountName   = regexp.MustCompile(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
+	roomName      = regexp.MustCompile(`^#[\pL\pN][\pL\pM\pN._-]*`)
 	// Slack has one mark for each style. The groups are what stands before, the words, and what follows.
 	doubleBold   = regexp.MustCompile(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
 	doubleStruck = regexp.MustCompile(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
@@ -66,20 +66,32 @@ func piece(s string, before rune, userID, channelID func(string) string) (string
 		if id, name := findID(name, userID); id != "" {
 			return "<@" + id + ">", len(name)
 		}
+		return name, len(name)
 	case s[0] == '#' && before != '&' && before != '/':
 		if id, name := findID(roomName.FindString(s), channelID); id != "" {
 			return "<#" + id + "|" + name[1:] + ">", len(name)
 		}
-	case hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
-		if url := addressAt(s); url != "" {
-			return "<https://" + escapeURL(url) + "|" + escape(url) + ">", len(url)
-		}
-	case hasPrefix(s, "http"):
-		if url := addressAt(s); url != "" {
-			return "<" + escapeURL(url) + ">", len(url)
+	case hasPrefix(s, "http://"), hasPrefix(s, "https://"), hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
+		whole := s[:addressLength(s)] // it mentions nobody, though the link may end before it does
+		switch url := linkIn(whole); {
+		case url == "":
+			return escape(whole), len(whole)
+		case hasPrefix(url, "www."):
+			return "<https://" + escapeURL(url) + "|" + escape(url) + ">" + escape(whole[len(url):]), len(whole)
+		default:
+			return "<" + escapeURL(url) + ">" + escape(whole[len(url):]), len(whole)
 		}
 	}
 	return "", 0
+}
+
+// addressLength measures an address with the punctuation behind it.
+func addressLength(s string) int {
+	n := 1
+	for n < len(s) && s[n] > ' ' && strings.IndexByte("<>\"`", s[n]) < 0 && (s[n] != '@' || s[n-1] < 0x80) {
+		n++
+	}
+	return n
 }
 
 // findID looks up a name with its @ or #. A name may end in a full stop, and so may a sentence.
@@ -94,20 +106,24 @@ func findID(typed string, find func(string) string) (id, name string) {
 	return find(name[1:]), name
 }
 
-// addressAt gives the address with which s begins, without the punctuation of the sentence around it.
-func addressAt(s string) string {
-	url, depth := bareAddress.FindString(s), 0
-	for i, r := range url {
+// linkIn gives the link with which s begins, without the punctuation of the sentence around it.
+func linkIn(s string) string {
+	if !addressBegins.MatchString(s) {
+		return ""
+	}
+	depth := 0
+	end := strings.IndexFunc(s, func(r rune) bool {
 		if strings.ContainsRune("([{", r) {
 			depth++
 		} else if strings.ContainsRune(")]}", r) {
-			if depth--; depth < 0 {
-				url = url[:i]
-				break
-			}
+			depth--
 		}
+		return depth < 0 || !inAddress(r)
+	})
+	if end >= 0 {
+		s = s[:end]
 	}
-	return strings.TrimRight(url, ".,;:!?'*|~_")
+	return strings.TrimRight(s, ".,;:!?'*|~_")
 }
 
 func escapeURL(url string) string { return escape(strings.ReplaceAll(url, "|", "%7C")) }
