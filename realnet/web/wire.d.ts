@@ -105,6 +105,11 @@ declare namespace Sent {
     listReports: ListReports;
     listActions: ListActions;
     eraseAccount: EraseAccount;
+    createHook: CreateHook;
+    revokeHook: RevokeHook;
+    listHooks: ListHooks;
+    createBot: CreateBot;
+    setBotToken: SetBotToken;
   };
 
   type Signup = {
@@ -500,6 +505,30 @@ declare namespace Sent {
 
   type EraseAccount = Record<string, never>;
 
+  type CreateHook = {
+    room?: Where;
+    name?: string;
+    hash?: Base64;
+  };
+
+  type RevokeHook = {
+    id?: number | `${bigint}`;
+  };
+
+  type ListHooks = {
+    room?: Where;
+  };
+
+  type CreateBot = {
+    name?: string;
+    hash?: Base64;
+  };
+
+  type SetBotToken = {
+    name?: string;
+    hash?: Base64;
+  };
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -654,6 +683,7 @@ declare namespace Received {
     files: Array<File>;
     removedBy: string;
     authorErased: boolean;
+    program: boolean;
   };
 
   type Placement =
@@ -758,6 +788,7 @@ declare namespace Received {
     preview?: ErasurePreview;
     reports?: ReportList;
     actions?: ActionList;
+    hooks?: HookList;
   };
 
   type Class =
@@ -814,6 +845,7 @@ declare namespace Received {
     queued: number;
     admin: boolean;
     guest: boolean;
+    bot: boolean;
   };
 
   type Found = {
@@ -883,6 +915,9 @@ declare namespace Received {
     queued: number;
     recreated: number;
     guest: boolean;
+    bot: boolean;
+    hasToken: boolean;
+    unclaimed: boolean;
   };
 
   type RoomList = {
@@ -898,6 +933,7 @@ declare namespace Received {
     private: boolean;
     archived: boolean;
     retentionSec: number;
+    importing: boolean;
   };
 
   type SettingsReply = {
@@ -926,6 +962,7 @@ declare namespace Received {
     admin: boolean;
     guest: boolean;
     photo: string;
+    bot: boolean;
   };
 
   type NotifyState = {
@@ -1012,6 +1049,20 @@ declare namespace Received {
     by: string;
     kind: string;
     text: string;
+  };
+
+  type HookList = {
+    hooks: Array<Hook>;
+  };
+
+  type Hook = {
+    id: number;
+    name: string;
+    room: number;
+    roomName: string;
+    maker: string;
+    date: number;
+    lastDate: number;
   };
 
   type Closing = {

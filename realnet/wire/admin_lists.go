@@ -29,6 +29,8 @@ func decodeLists(w *Reply, r *replica.Reply) (err error) {
 		r.Reports, err = decodeReports(w.Reports)
 	case w.Actions != nil:
 		r.Actions, err = decodeActions(w.Actions)
+	case w.Hooks != nil:
+		r.Hooks, err = decodeHooks(w.Hooks)
 	}
 	return err
 }
@@ -76,7 +78,8 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 	w := &AccountsReply{Next: l.Next}
 	for _, a := range l.Accounts {
 		w.Accounts = append(w.Accounts, &Account{Name: a.Name, Uid: uint64(a.UID), Admin: a.Admin, Suspended: a.Suspended,
-			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest})
+			Devices: uint32(a.Devices), Online: a.Online, Queued: a.Queued, Recreated: a.Recreated, Guest: a.Guest,
+			Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed})
 	}
 	return w
 }
@@ -85,7 +88,8 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 	list, err := decodeEach("accounts", w.GetAccounts(), func(a *Account) (chat.Account, error) {
 		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(), Suspended: a.GetSuspended(),
-			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated(), Guest: a.GetGuest()}, text("name", a.GetName())
+			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(), Recreated: a.GetRecreated(), Guest: a.GetGuest(),
+			Bot: a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed()}, text("name", a.GetName())
 	})
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
 }
@@ -98,7 +102,7 @@ func EncodeRooms(l *replica.RoomList) *RoomList {
 	w := &RoomList{More: l.More}
 	for _, r := range l.Rooms {
 		w.Rooms = append(w.Rooms, &RoomOverview{Id: uint64(r.ID), Name: r.Name, Owners: clone(r.Owners), Members: uint32(r.Members),
-			Private: r.Private, Archived: r.Archived, RetentionSec: r.RetentionSec})
+			Private: r.Private, Archived: r.Archived, RetentionSec: r.RetentionSec, Importing: r.Importing})
 	}
 	return w
 }
@@ -108,7 +112,8 @@ func DecodeRooms(w *RoomList) (*replica.RoomList, error) {
 	list, err := decodeEach("rooms", w.GetRooms(), func(r *RoomOverview) (chat.RoomOverview, error) {
 		owners, err := decodeEach("owners", r.GetOwners(), func(name string) (string, error) { return name, text("owner", name) })
 		return chat.RoomOverview{ID: chat.ConversationID(r.GetId()), Name: r.GetName(), Owners: owners, Members: limit(r.GetMembers()),
-			Private: r.GetPrivate(), Archived: r.GetArchived(), RetentionSec: r.GetRetentionSec()}, errors.Join(err, text("room", r.GetName()))
+			Private: r.GetPrivate(), Archived: r.GetArchived(), RetentionSec: r.GetRetentionSec(), Importing: r.GetImporting(),
+		}, errors.Join(err, text("room", r.GetName()))
 	})
 	return &replica.RoomList{Rooms: list, More: w.GetMore()}, err
 }

@@ -1780,6 +1780,7 @@ type PeerMessage struct {
 	//	*PeerMessage_Typist
 	//	*PeerMessage_Files
 	//	*PeerMessage_Reserve
+	//	*PeerMessage_Relay
 	Part          isPeerMessage_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1962,6 +1963,15 @@ func (x *PeerMessage) GetReserve() []byte {
 	return nil
 }
 
+func (x *PeerMessage) GetRelay() *Relay {
+	if x != nil {
+		if x, ok := x.Part.(*PeerMessage_Relay); ok {
+			return x.Relay
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Part interface {
 	isPeerMessage_Part()
 }
@@ -2022,6 +2032,10 @@ type PeerMessage_Reserve struct {
 	Reserve []byte `protobuf:"bytes,231,opt,name=reserve,proto3,oneof"` // to the leader: a chat.ReserveFile, as the log has it
 }
 
+type PeerMessage_Relay struct {
+	Relay *Relay `protobuf:"bytes,290,opt,name=relay,proto3,oneof"` // to the leader, at feature level 7
+}
+
 func (*PeerMessage_Raft) isPeerMessage_Part() {}
 
 func (*PeerMessage_Presence) isPeerMessage_Part() {}
@@ -2049,6 +2063,8 @@ func (*PeerMessage_Typist) isPeerMessage_Part() {}
 func (*PeerMessage_Files) isPeerMessage_Part() {}
 
 func (*PeerMessage_Reserve) isPeerMessage_Part() {}
+
+func (*PeerMessage_Relay) isPeerMessage_Part() {}
 
 // OperatorCommand is a command of whoever runs a server.
 type OperatorCommand struct {
@@ -2359,6 +2375,9 @@ type Account struct {
 	Queued        uint64                 `protobuf:"varint,7,opt,name=queued,proto3" json:"queued,omitempty"`
 	Recreated     int64                  `protobuf:"varint,8,opt,name=recreated,proto3" json:"recreated,omitempty"` // date at which an earlier account of this name was deleted
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`
+	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
+	HasToken      bool                   `protobuf:"varint,291,opt,name=has_token,json=hasToken,proto3" json:"has_token,omitempty"` // a bot can log in
+	Unclaimed     bool                   `protobuf:"varint,292,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"`               // a person has no password yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2452,6 +2471,27 @@ func (x *Account) GetRecreated() int64 {
 func (x *Account) GetGuest() bool {
 	if x != nil {
 		return x.Guest
+	}
+	return false
+}
+
+func (x *Account) GetBot() bool {
+	if x != nil {
+		return x.Bot
+	}
+	return false
+}
+
+func (x *Account) GetHasToken() bool {
+	if x != nil {
+		return x.HasToken
+	}
+	return false
+}
+
+func (x *Account) GetUnclaimed() bool {
+	if x != nil {
+		return x.Unclaimed
 	}
 	return false
 }
@@ -3547,6 +3587,11 @@ type Call struct {
 	//	*Call_ListReports
 	//	*Call_ListActions
 	//	*Call_EraseAccount
+	//	*Call_CreateHook
+	//	*Call_RevokeHook
+	//	*Call_ListHooks
+	//	*Call_CreateBot
+	//	*Call_SetBotToken
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4276,6 +4321,51 @@ func (x *Call) GetEraseAccount() *EraseAccount {
 	return nil
 }
 
+func (x *Call) GetCreateHook() *CreateHook {
+	if x != nil {
+		if x, ok := x.What.(*Call_CreateHook); ok {
+			return x.CreateHook
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetRevokeHook() *RevokeHook {
+	if x != nil {
+		if x, ok := x.What.(*Call_RevokeHook); ok {
+			return x.RevokeHook
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListHooks() *ListHooks {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListHooks); ok {
+			return x.ListHooks
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetCreateBot() *CreateBot {
+	if x != nil {
+		if x, ok := x.What.(*Call_CreateBot); ok {
+			return x.CreateBot
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSetBotToken() *SetBotToken {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetBotToken); ok {
+			return x.SetBotToken
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -4548,6 +4638,26 @@ type Call_EraseAccount struct {
 	EraseAccount *EraseAccount `protobuf:"bytes,280,opt,name=erase_account,json=eraseAccount,proto3,oneof"`
 }
 
+type Call_CreateHook struct {
+	CreateHook *CreateHook `protobuf:"bytes,290,opt,name=create_hook,json=createHook,proto3,oneof"`
+}
+
+type Call_RevokeHook struct {
+	RevokeHook *RevokeHook `protobuf:"bytes,291,opt,name=revoke_hook,json=revokeHook,proto3,oneof"`
+}
+
+type Call_ListHooks struct {
+	ListHooks *ListHooks `protobuf:"bytes,292,opt,name=list_hooks,json=listHooks,proto3,oneof"`
+}
+
+type Call_CreateBot struct {
+	CreateBot *CreateBot `protobuf:"bytes,293,opt,name=create_bot,json=createBot,proto3,oneof"`
+}
+
+type Call_SetBotToken struct {
+	SetBotToken *SetBotToken `protobuf:"bytes,294,opt,name=set_bot_token,json=setBotToken,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -4681,6 +4791,16 @@ func (*Call_ListReports) isCall_What() {}
 func (*Call_ListActions) isCall_What() {}
 
 func (*Call_EraseAccount) isCall_What() {}
+
+func (*Call_CreateHook) isCall_What() {}
+
+func (*Call_RevokeHook) isCall_What() {}
+
+func (*Call_ListHooks) isCall_What() {}
+
+func (*Call_CreateBot) isCall_What() {}
+
+func (*Call_SetBotToken) isCall_What() {}
 
 type Signup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6685,6 +6805,7 @@ type RoomOverview struct {
 	Private       bool                   `protobuf:"varint,5,opt,name=private,proto3" json:"private,omitempty"`
 	Archived      bool                   `protobuf:"varint,6,opt,name=archived,proto3" json:"archived,omitempty"`
 	RetentionSec  int64                  `protobuf:"varint,270,opt,name=retention_sec,json=retentionSec,proto3" json:"retention_sec,omitempty"` // its own, as SetRetention.seconds
+	Importing     bool                   `protobuf:"varint,290,opt,name=importing,proto3" json:"importing,omitempty"`                           // it is hidden until its import is finished
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6766,6 +6887,13 @@ func (x *RoomOverview) GetRetentionSec() int64 {
 		return x.RetentionSec
 	}
 	return 0
+}
+
+func (x *RoomOverview) GetImporting() bool {
+	if x != nil {
+		return x.Importing
+	}
+	return false
 }
 
 // Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
@@ -8136,6 +8264,7 @@ type Person struct {
 	Admin         bool                   `protobuf:"varint,7,opt,name=admin,proto3" json:"admin,omitempty"`
 	Guest         bool                   `protobuf:"varint,8,opt,name=guest,proto3" json:"guest,omitempty"`
 	Photo         string                 `protobuf:"bytes,9,opt,name=photo,proto3" json:"photo,omitempty"` // as File.key; empty: none
+	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8231,6 +8360,13 @@ func (x *Person) GetPhoto() string {
 		return x.Photo
 	}
 	return ""
+}
+
+func (x *Person) GetBot() bool {
+	if x != nil {
+		return x.Bot
+	}
+	return false
 }
 
 type Typing struct {
@@ -9319,6 +9455,7 @@ type Reply struct {
 	Preview       *ErasurePreview        `protobuf:"bytes,271,opt,name=preview,proto3" json:"preview,omitempty"`               // PreviewErasure
 	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`               // ListReports
 	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`               // ListActions
+	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                   // ListHooks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9559,6 +9696,13 @@ func (x *Reply) GetReports() *ReportList {
 func (x *Reply) GetActions() *ActionList {
 	if x != nil {
 		return x.Actions
+	}
+	return nil
+}
+
+func (x *Reply) GetHooks() *HookList {
+	if x != nil {
+		return x.Hooks
 	}
 	return nil
 }
@@ -9924,6 +10068,7 @@ type Identity struct {
 	Queued        uint64                 `protobuf:"varint,6,opt,name=queued,proto3" json:"queued,omitempty"`
 	Admin         bool                   `protobuf:"varint,7,opt,name=admin,proto3" json:"admin,omitempty"`
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`
+	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10014,6 +10159,13 @@ func (x *Identity) GetGuest() bool {
 	return false
 }
 
+func (x *Identity) GetBot() bool {
+	if x != nil {
+		return x.Bot
+	}
+	return false
+}
+
 // Message is one message as it is stored.
 type Message struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10034,6 +10186,7 @@ type Message struct {
 	Files         []*File                `protobuf:"bytes,15,rep,name=files,proto3" json:"files,omitempty"`
 	RemovedBy     string                 `protobuf:"bytes,270,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`           // with unsent: not its author took it back, but this owner or administrator removed it
 	AuthorErased  bool                   `protobuf:"varint,271,opt,name=author_erased,json=authorErased,proto3" json:"author_erased,omitempty"` // with unsent: it went with its author's account
+	Program       bool                   `protobuf:"varint,290,opt,name=program,proto3" json:"program,omitempty"`                               // its author is a bot or a webhook
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10183,6 +10336,13 @@ func (x *Message) GetRemovedBy() string {
 func (x *Message) GetAuthorErased() bool {
 	if x != nil {
 		return x.AuthorErased
+	}
+	return false
+}
+
+func (x *Message) GetProgram() bool {
+	if x != nil {
+		return x.Program
 	}
 	return false
 }
@@ -10746,6 +10906,7 @@ type StatusReply struct {
 	Files           *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
 	WebPush         *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
 	Erasure         *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	Posts           *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11140,6 +11301,13 @@ func (x *StatusReply) GetWebPush() *WebPushStatus {
 func (x *StatusReply) GetErasure() *ErasureStatus {
 	if x != nil {
 		return x.Erasure
+	}
+	return nil
+}
+
+func (x *StatusReply) GetPosts() *PostCounts {
+	if x != nil {
+		return x.Posts
 	}
 	return nil
 }
@@ -15180,6 +15348,642 @@ func (x *ErasureStatus) GetBeforeRecover() bool {
 	return false
 }
 
+// CreateHook is answered with the webhook's id in Result.uid.
+type CreateHook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateHook) Reset() {
+	*x = CreateHook{}
+	mi := &file_parley_proto_msgTypes[184]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateHook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateHook) ProtoMessage() {}
+
+func (x *CreateHook) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[184]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
+func (*CreateHook) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{184}
+}
+
+func (x *CreateHook) GetRoom() *Where {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+func (x *CreateHook) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateHook) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+type RevokeHook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeHook) Reset() {
+	*x = RevokeHook{}
+	mi := &file_parley_proto_msgTypes[185]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeHook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeHook) ProtoMessage() {}
+
+func (x *RevokeHook) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[185]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
+func (*RevokeHook) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{185}
+}
+
+func (x *RevokeHook) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+type ListHooks struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListHooks) Reset() {
+	*x = ListHooks{}
+	mi := &file_parley_proto_msgTypes[186]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListHooks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListHooks) ProtoMessage() {}
+
+func (x *ListHooks) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[186]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
+func (*ListHooks) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{186}
+}
+
+func (x *ListHooks) GetRoom() *Where {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+type HookList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hooks         []*Hook                `protobuf:"bytes,1,rep,name=hooks,proto3" json:"hooks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HookList) Reset() {
+	*x = HookList{}
+	mi := &file_parley_proto_msgTypes[187]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HookList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HookList) ProtoMessage() {}
+
+func (x *HookList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[187]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HookList.ProtoReflect.Descriptor instead.
+func (*HookList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{187}
+}
+
+func (x *HookList) GetHooks() []*Hook {
+	if x != nil {
+		return x.Hooks
+	}
+	return nil
+}
+
+type Hook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Room          uint64                 `protobuf:"varint,3,opt,name=room,proto3" json:"room,omitempty"`
+	RoomName      string                 `protobuf:"bytes,4,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	Maker         string                 `protobuf:"bytes,5,opt,name=maker,proto3" json:"maker,omitempty"`
+	Date          int64                  `protobuf:"varint,6,opt,name=date,proto3" json:"date,omitempty"`
+	LastDate      int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"` // of its last message; 0: it was never used
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Hook) Reset() {
+	*x = Hook{}
+	mi := &file_parley_proto_msgTypes[188]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hook) ProtoMessage() {}
+
+func (x *Hook) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[188]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hook.ProtoReflect.Descriptor instead.
+func (*Hook) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{188}
+}
+
+func (x *Hook) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Hook) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Hook) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *Hook) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *Hook) GetMaker() string {
+	if x != nil {
+		return x.Maker
+	}
+	return ""
+}
+
+func (x *Hook) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Hook) GetLastDate() int64 {
+	if x != nil {
+		return x.LastDate
+	}
+	return 0
+}
+
+// CreateBot makes an account that logs in with its token as the password.
+type CreateBot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateBot) Reset() {
+	*x = CreateBot{}
+	mi := &file_parley_proto_msgTypes[189]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateBot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateBot) ProtoMessage() {}
+
+func (x *CreateBot) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[189]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
+func (*CreateBot) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{189}
+}
+
+func (x *CreateBot) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateBot) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+type SetBotToken struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"` // none: the token is revoked
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetBotToken) Reset() {
+	*x = SetBotToken{}
+	mi := &file_parley_proto_msgTypes[190]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetBotToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetBotToken) ProtoMessage() {}
+
+func (x *SetBotToken) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[190]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
+func (*SetBotToken) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{190}
+}
+
+func (x *SetBotToken) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetBotToken) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+// Relay has commands that no device sends, each as the log has it.
+type Relay struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Post          []byte                 `protobuf:"bytes,1,opt,name=post,proto3" json:"post,omitempty"`         // a chat.Post, or else …
+	Messages      [][]byte               `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"` // … each a chat.ImportMessage
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Relay) Reset() {
+	*x = Relay{}
+	mi := &file_parley_proto_msgTypes[191]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Relay) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Relay) ProtoMessage() {}
+
+func (x *Relay) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[191]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Relay.ProtoReflect.Descriptor instead.
+func (*Relay) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{191}
+}
+
+func (x *Relay) GetPost() []byte {
+	if x != nil {
+		return x.Post
+	}
+	return nil
+}
+
+func (x *Relay) GetMessages() [][]byte {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+type ImportSiteRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportSiteRequest) Reset() {
+	*x = ImportSiteRequest{}
+	mi := &file_parley_proto_msgTypes[192]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportSiteRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportSiteRequest) ProtoMessage() {}
+
+func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[192]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
+func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{192}
+}
+
+type ImportSiteReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Json          []byte                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"` // a chat.ImportSite
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportSiteReply) Reset() {
+	*x = ImportSiteReply{}
+	mi := &file_parley_proto_msgTypes[193]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportSiteReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportSiteReply) ProtoMessage() {}
+
+func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[193]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
+func (*ImportSiteReply) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{193}
+}
+
+func (x *ImportSiteReply) GetJson() []byte {
+	if x != nil {
+		return x.Json
+	}
+	return nil
+}
+
+type ImportBatch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Messages      [][]byte               `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"` // each a chat.ImportMessage, as the log has it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportBatch) Reset() {
+	*x = ImportBatch{}
+	mi := &file_parley_proto_msgTypes[194]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportBatch) ProtoMessage() {}
+
+func (x *ImportBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[194]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
+func (*ImportBatch) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{194}
+}
+
+func (x *ImportBatch) GetMessages() [][]byte {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+// PostCounts counts the posts of programs that have come to this server over HTTP since it started.
+type PostCounts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stored        uint64                 `protobuf:"varint,1,opt,name=stored,proto3" json:"stored,omitempty"`
+	Repeated      uint64                 `protobuf:"varint,2,opt,name=repeated,proto3" json:"repeated,omitempty"` // stored before, under the same key
+	Refused       uint64                 `protobuf:"varint,3,opt,name=refused,proto3" json:"refused,omitempty"`   // for good
+	Failed        uint64                 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`     // the sender was told to try again
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PostCounts) Reset() {
+	*x = PostCounts{}
+	mi := &file_parley_proto_msgTypes[195]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PostCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PostCounts) ProtoMessage() {}
+
+func (x *PostCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[195]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
+func (*PostCounts) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{195}
+}
+
+func (x *PostCounts) GetStored() uint64 {
+	if x != nil {
+		return x.Stored
+	}
+	return 0
+}
+
+func (x *PostCounts) GetRepeated() uint64 {
+	if x != nil {
+		return x.Repeated
+	}
+	return 0
+}
+
+func (x *PostCounts) GetRefused() uint64 {
+	if x != nil {
+		return x.Refused
+	}
+	return 0
+}
+
+func (x *PostCounts) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
 var File_parley_proto protoreflect.FileDescriptor
 
 const file_parley_proto_rawDesc = "" +
@@ -15273,7 +16077,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04seen\x18\x04 \x01(\v2\x13.parley.v1.PeerSeenR\x04seen\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\x12$\n" +
 	"\x03key\x18\x06 \x01(\v2\x12.parley.v1.PeerKeyR\x03key\x12)\n" +
-	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xd3\x05\n" +
+	"\x06roster\x18P \x01(\v2\x11.parley.v1.RosterR\x06roster\"\xfe\x05\n" +
 	"\vPeerMessage\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12,\n" +
@@ -15291,7 +16095,8 @@ const file_parley_proto_rawDesc = "" +
 	"\achanged\x18Q \x01(\v2\x17.parley.v1.ChangeAnswerH\x00R\achanged\x12,\n" +
 	"\x06typist\x18\xd2\x01 \x01(\v2\x11.parley.v1.TypistH\x00R\x06typist\x12.\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileReportH\x00R\x05files\x12\x1b\n" +
-	"\areserve\x18\xe7\x01 \x01(\fH\x00R\areserveB\x06\n" +
+	"\areserve\x18\xe7\x01 \x01(\fH\x00R\areserve\x12)\n" +
+	"\x05relay\x18\xa2\x02 \x01(\v2\x10.parley.v1.RelayH\x00R\x05relayB\x06\n" +
 	"\x04part\"N\n" +
 	"\x0fOperatorCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12!\n" +
@@ -15308,7 +16113,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xe2\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xb2\x02\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -15318,7 +16123,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x06online\x18\x06 \x01(\bR\x06online\x12\x16\n" +
 	"\x06queued\x18\a \x01(\x04R\x06queued\x12\x1c\n" +
 	"\trecreated\x18\b \x01(\x03R\trecreated\x12\x15\n" +
-	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"\x1d\n" +
+	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x11\n" +
+	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
+	"\thas_token\x18\xa3\x02 \x01(\bR\bhasToken\x12\x1d\n" +
+	"\tunclaimed\x18\xa4\x02 \x01(\bR\tunclaimed\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -15394,7 +16202,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xc4\x1f\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xe9!\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -15490,7 +16298,16 @@ const file_parley_proto_rawDesc = "" +
 	"\x0fpreview_erasure\x18\x95\x02 \x01(\v2\x19.parley.v1.PreviewErasureH\x00R\x0epreviewErasure\x12<\n" +
 	"\flist_reports\x18\x96\x02 \x01(\v2\x16.parley.v1.ListReportsH\x00R\vlistReports\x12<\n" +
 	"\flist_actions\x18\x97\x02 \x01(\v2\x16.parley.v1.ListActionsH\x00R\vlistActions\x12?\n" +
-	"\rerase_account\x18\x98\x02 \x01(\v2\x17.parley.v1.EraseAccountH\x00R\feraseAccountB\x06\n" +
+	"\rerase_account\x18\x98\x02 \x01(\v2\x17.parley.v1.EraseAccountH\x00R\feraseAccount\x129\n" +
+	"\vcreate_hook\x18\xa2\x02 \x01(\v2\x15.parley.v1.CreateHookH\x00R\n" +
+	"createHook\x129\n" +
+	"\vrevoke_hook\x18\xa3\x02 \x01(\v2\x15.parley.v1.RevokeHookH\x00R\n" +
+	"revokeHook\x126\n" +
+	"\n" +
+	"list_hooks\x18\xa4\x02 \x01(\v2\x14.parley.v1.ListHooksH\x00R\tlistHooks\x126\n" +
+	"\n" +
+	"create_bot\x18\xa5\x02 \x01(\v2\x14.parley.v1.CreateBotH\x00R\tcreateBot\x12=\n" +
+	"\rset_bot_token\x18\xa6\x02 \x01(\v2\x16.parley.v1.SetBotTokenH\x00R\vsetBotTokenB\x06\n" +
 	"\x04what\"J\n" +
 	"\x06Signup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -15620,7 +16437,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"M\n" +
 	"\bRoomList\x12-\n" +
 	"\x05rooms\x18\x01 \x03(\v2\x17.parley.v1.RoomOverviewR\x05rooms\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xc0\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xdf\x01\n" +
 	"\fRoomOverview\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -15628,7 +16445,8 @@ const file_parley_proto_rawDesc = "" +
 	"\amembers\x18\x04 \x01(\rR\amembers\x12\x18\n" +
 	"\aprivate\x18\x05 \x01(\bR\aprivate\x12\x1a\n" +
 	"\barchived\x18\x06 \x01(\bR\barchived\x12$\n" +
-	"\rretention_sec\x18\x8e\x02 \x01(\x03R\fretentionSec\"+\n" +
+	"\rretention_sec\x18\x8e\x02 \x01(\x03R\fretentionSec\x12\x1d\n" +
+	"\timporting\x18\xa2\x02 \x01(\bR\timporting\"+\n" +
 	"\x05Where\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"\xaf\x01\n" +
@@ -15734,7 +16552,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\"C\n" +
 	"\x06People\x12%\n" +
 	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.PersonR\x04list\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xd9\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xec\x01\n" +
 	"\x06Person\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -15744,7 +16562,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06online\x18\x06 \x01(\bR\x06online\x12\x14\n" +
 	"\x05admin\x18\a \x01(\bR\x05admin\x12\x14\n" +
 	"\x05guest\x18\b \x01(\bR\x05guest\x12\x14\n" +
-	"\x05photo\x18\t \x01(\tR\x05photo\">\n" +
+	"\x05photo\x18\t \x01(\tR\x05photo\x12\x11\n" +
+	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\">\n" +
 	"\x06Typing\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\"f\n" +
@@ -15835,7 +16654,7 @@ const file_parley_proto_rawDesc = "" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
 	"inviteOnly\x12\x19\n" +
-	"\acontact\x18\x8c\x01 \x01(\tR\acontact\"\xf3\b\n" +
+	"\acontact\x18\x8c\x01 \x01(\tR\acontact\"\x9f\t\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -15867,7 +16686,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06erased\x18\x8e\x02 \x01(\v2\x15.parley.v1.ErasedListR\x06erased\x124\n" +
 	"\apreview\x18\x8f\x02 \x01(\v2\x19.parley.v1.ErasurePreviewR\apreview\x120\n" +
 	"\areports\x18\x90\x02 \x01(\v2\x15.parley.v1.ReportListR\areports\x120\n" +
-	"\aactions\x18\x91\x02 \x01(\v2\x15.parley.v1.ActionListR\aactions\"\x86\x03\n" +
+	"\aactions\x18\x91\x02 \x01(\v2\x15.parley.v1.ActionListR\aactions\x12*\n" +
+	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\"\x86\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -15902,7 +16722,7 @@ const file_parley_proto_rawDesc = "" +
 	"\aauthors\x18\n" +
 	" \x03(\tR\aauthors\x12\x1a\n" +
 	"\bnamesake\x18\v \x01(\x03R\bnamesake\x12\x13\n" +
-	"\x04more\x18\xd2\x01 \x01(\bR\x04more\"\xb9\x01\n" +
+	"\x04more\x18\xd2\x01 \x01(\bR\x04more\"\xcc\x01\n" +
 	"\bIdentity\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -15911,7 +16731,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06cursor\x18\x05 \x01(\x04R\x06cursor\x12\x16\n" +
 	"\x06queued\x18\x06 \x01(\x04R\x06queued\x12\x14\n" +
 	"\x05admin\x18\a \x01(\bR\x05admin\x12\x15\n" +
-	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"\xf4\x03\n" +
+	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x11\n" +
+	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\"\x8f\x04\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -15931,7 +16752,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\x0f \x03(\v2\x0f.parley.v1.FileR\x05files\x12\x1e\n" +
 	"\n" +
 	"removed_by\x18\x8e\x02 \x01(\tR\tremovedBy\x12$\n" +
-	"\rauthor_erased\x18\x8f\x02 \x01(\bR\fauthorErased\"\xcb\x01\n" +
+	"\rauthor_erased\x18\x8f\x02 \x01(\bR\fauthorErased\x12\x19\n" +
+	"\aprogram\x18\xa2\x02 \x01(\bR\aprogram\"\xcb\x01\n" +
 	"\x05Event\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12(\n" +
@@ -15977,7 +16799,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x1b\n" +
 	"\twent_back\x18\x06 \x01(\bR\bwentBack\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05proof\x18\x01 \x01(\fR\x05proof\"\x95\r\n" +
+	"\x05proof\x18\x01 \x01(\fR\x05proof\"\xc3\r\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -16035,7 +16857,8 @@ const file_parley_proto_rawDesc = "" +
 	"\rtold_warnings\x18\xbf\x01 \x03(\tR\ftoldWarnings\x12,\n" +
 	"\x05files\x18\xe6\x01 \x01(\v2\x15.parley.v1.FileStatusR\x05files\x124\n" +
 	"\bweb_push\x18\xfa\x01 \x01(\v2\x18.parley.v1.WebPushStatusR\awebPush\x123\n" +
-	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\"p\n" +
+	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x12,\n" +
+	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\"p\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
@@ -16340,7 +17163,47 @@ const file_parley_proto_rawDesc = "" +
 	"\x05files\x18\n" +
 	" \x01(\x03R\x05files\x12\x1b\n" +
 	"\tinput_log\x18\v \x01(\bR\binputLog\x12%\n" +
-	"\x0ebefore_recover\x18\f \x01(\bR\rbeforeRecover*\xaa\x02\n" +
+	"\x0ebefore_recover\x18\f \x01(\bR\rbeforeRecover\"Z\n" +
+	"\n" +
+	"CreateHook\x12$\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04hash\x18\x03 \x01(\fR\x04hash\"\x1c\n" +
+	"\n" +
+	"RevokeHook\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"1\n" +
+	"\tListHooks\x12$\n" +
+	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"1\n" +
+	"\bHookList\x12%\n" +
+	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xa2\x01\n" +
+	"\x04Hook\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04room\x18\x03 \x01(\x04R\x04room\x12\x1b\n" +
+	"\troom_name\x18\x04 \x01(\tR\broomName\x12\x14\n" +
+	"\x05maker\x18\x05 \x01(\tR\x05maker\x12\x12\n" +
+	"\x04date\x18\x06 \x01(\x03R\x04date\x12\x1b\n" +
+	"\tlast_date\x18\a \x01(\x03R\blastDate\"3\n" +
+	"\tCreateBot\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"5\n" +
+	"\vSetBotToken\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"7\n" +
+	"\x05Relay\x12\x12\n" +
+	"\x04post\x18\x01 \x01(\fR\x04post\x12\x1a\n" +
+	"\bmessages\x18\x02 \x03(\fR\bmessages\"\x13\n" +
+	"\x11ImportSiteRequest\"%\n" +
+	"\x0fImportSiteReply\x12\x12\n" +
+	"\x04json\x18\x01 \x01(\fR\x04json\")\n" +
+	"\vImportBatch\x12\x1a\n" +
+	"\bmessages\x18\x01 \x03(\fR\bmessages\"r\n" +
+	"\n" +
+	"PostCounts\x12\x16\n" +
+	"\x06stored\x18\x01 \x01(\x04R\x06stored\x12\x1a\n" +
+	"\brepeated\x18\x02 \x01(\x04R\brepeated\x12\x18\n" +
+	"\arefused\x18\x03 \x01(\x04R\arefused\x12\x16\n" +
+	"\x06failed\x18\x04 \x01(\x04R\x06failed*\xaa\x02\n" +
 	"\bRaftKind\x12\x19\n" +
 	"\x15RAFT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RAFT_KIND_PRE_VOTE\x10\x01\x12\x1c\n" +
@@ -16438,7 +17301,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xe4\x06\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xf0\b\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12@\n" +
 	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
@@ -16454,7 +17317,13 @@ const file_parley_proto_rawDesc = "" +
 	"CheckFiles\x12\x1c.parley.v1.CheckFilesRequest\x1a\x16.parley.v1.CheckedFile0\x01\x12C\n" +
 	"\tTryBucket\x12\x1b.parley.v1.TryBucketRequest\x1a\x19.parley.v1.TryBucketReply\x12=\n" +
 	"\aOutside\x12\x19.parley.v1.OutsideRequest\x1a\x17.parley.v1.OutsideReply\x126\n" +
-	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Replyb\x06proto3"
+	"\aPreview\x12\x19.parley.v1.PreviewErasure\x1a\x10.parley.v1.Reply\x12F\n" +
+	"\n" +
+	"ImportSite\x12\x1c.parley.v1.ImportSiteRequest\x1a\x1a.parley.v1.ImportSiteReply\x12:\n" +
+	"\x0eImportMessages\x12\x16.parley.v1.ImportBatch\x1a\x10.parley.v1.Reply\x12?\n" +
+	"\n" +
+	"UploadFile\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12E\n" +
+	"\fDownloadFile\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x01b\x06proto3"
 
 var (
 	file_parley_proto_rawDescOnce sync.Once
@@ -16469,7 +17338,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 184)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 196)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),              // 0: parley.v1.RaftKind
 	(Placement)(0),             // 1: parley.v1.Placement
@@ -16666,6 +17535,18 @@ var file_parley_proto_goTypes = []any{
 	(*ActionList)(nil),         // 192: parley.v1.ActionList
 	(*Action)(nil),             // 193: parley.v1.Action
 	(*ErasureStatus)(nil),      // 194: parley.v1.ErasureStatus
+	(*CreateHook)(nil),         // 195: parley.v1.CreateHook
+	(*RevokeHook)(nil),         // 196: parley.v1.RevokeHook
+	(*ListHooks)(nil),          // 197: parley.v1.ListHooks
+	(*HookList)(nil),           // 198: parley.v1.HookList
+	(*Hook)(nil),               // 199: parley.v1.Hook
+	(*CreateBot)(nil),          // 200: parley.v1.CreateBot
+	(*SetBotToken)(nil),        // 201: parley.v1.SetBotToken
+	(*Relay)(nil),              // 202: parley.v1.Relay
+	(*ImportSiteRequest)(nil),  // 203: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),    // 204: parley.v1.ImportSiteReply
+	(*ImportBatch)(nil),        // 205: parley.v1.ImportBatch
+	(*PostCounts)(nil),         // 206: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	15,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -16694,243 +17575,262 @@ var file_parley_proto_depIdxs = []int32{
 	21,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	107, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
 	152, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	29,  // 26: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	32,  // 27: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	36,  // 28: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
-	0,   // 29: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	41,  // 30: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	42,  // 31: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	39,  // 32: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	39,  // 33: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	46,  // 34: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	47,  // 35: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	111, // 36: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	112, // 37: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	113, // 38: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	48,  // 39: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	49,  // 40: parley.v1.Call.login:type_name -> parley.v1.Login
-	50,  // 41: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	51,  // 42: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	52,  // 43: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	53,  // 44: parley.v1.Call.send:type_name -> parley.v1.Send
-	54,  // 45: parley.v1.Call.void:type_name -> parley.v1.Void
-	62,  // 46: parley.v1.Call.block:type_name -> parley.v1.Block
-	63,  // 47: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	65,  // 48: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	66,  // 49: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	67,  // 50: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	68,  // 51: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	69,  // 52: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	86,  // 53: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	87,  // 54: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	88,  // 55: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	89,  // 56: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	90,  // 57: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	91,  // 58: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	92,  // 59: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	70,  // 60: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	71,  // 61: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	55,  // 62: parley.v1.Call.list:type_name -> parley.v1.List
-	56,  // 63: parley.v1.Call.history:type_name -> parley.v1.History
-	57,  // 64: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	64,  // 65: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	58,  // 66: parley.v1.Call.set:type_name -> parley.v1.Set
-	59,  // 67: parley.v1.Call.search:type_name -> parley.v1.Search
-	72,  // 68: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	73,  // 69: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	76,  // 70: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	79,  // 71: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	80,  // 72: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	81,  // 73: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	30,  // 74: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	82,  // 75: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	27,  // 76: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	96,  // 77: parley.v1.Call.react:type_name -> parley.v1.React
-	97,  // 78: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	98,  // 79: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	99,  // 80: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	100, // 81: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	101, // 82: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	102, // 83: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	103, // 84: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	106, // 85: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	143, // 86: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	144, // 87: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	165, // 88: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	166, // 89: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	167, // 90: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	168, // 91: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	169, // 92: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	170, // 93: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	171, // 94: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	176, // 95: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	177, // 96: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	178, // 97: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	179, // 98: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	181, // 99: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	182, // 100: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	183, // 101: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	186, // 102: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	188, // 103: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	191, // 104: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	180, // 105: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	1,   // 106: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	61,  // 107: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	124, // 108: parley.v1.Hit.message:type_name -> parley.v1.Message
-	75,  // 109: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	78,  // 110: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	84,  // 111: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	2,   // 112: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	85,  // 113: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	85,  // 114: parley.v1.Edit.in:type_name -> parley.v1.Where
-	85,  // 115: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	85,  // 116: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	85,  // 117: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	85,  // 118: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	93,  // 119: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	94,  // 120: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	85,  // 121: parley.v1.React.in:type_name -> parley.v1.Where
-	85,  // 122: parley.v1.Pin.in:type_name -> parley.v1.Where
-	85,  // 123: parley.v1.Follow.in:type_name -> parley.v1.Where
-	85,  // 124: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	3,   // 125: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	85,  // 126: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	4,   // 127: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	85,  // 128: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	105, // 129: parley.v1.People.list:type_name -> parley.v1.Person
-	85,  // 130: parley.v1.Typing.in:type_name -> parley.v1.Where
-	109, // 131: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	108, // 132: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	42,  // 133: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	115, // 134: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	126, // 135: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	127, // 136: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	119, // 137: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	128, // 138: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	117, // 139: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	118, // 140: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	116, // 141: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	5,   // 142: parley.v1.Reply.class:type_name -> parley.v1.Class
-	120, // 143: parley.v1.Reply.result:type_name -> parley.v1.Result
-	121, // 144: parley.v1.Reply.page:type_name -> parley.v1.Page
-	122, // 145: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	123, // 146: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	60,  // 147: parley.v1.Reply.found:type_name -> parley.v1.Found
-	95,  // 148: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	74,  // 149: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	77,  // 150: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	31,  // 151: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	83,  // 152: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	28,  // 153: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	104, // 154: parley.v1.Reply.people:type_name -> parley.v1.People
-	172, // 155: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	184, // 156: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	187, // 157: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	189, // 158: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	192, // 159: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	124, // 160: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	1,   // 161: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	108, // 162: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	142, // 163: parley.v1.Message.files:type_name -> parley.v1.File
-	6,   // 164: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	125, // 165: parley.v1.Push.event:type_name -> parley.v1.Event
-	124, // 166: parley.v1.Push.message:type_name -> parley.v1.Message
-	93,  // 167: parley.v1.Push.read:type_name -> parley.v1.Summary
-	110, // 168: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	107, // 169: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	7,   // 170: parley.v1.Closing.why:type_name -> parley.v1.Why
-	8,   // 171: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	135, // 172: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	118, // 173: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	136, // 174: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	134, // 175: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	131, // 176: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	133, // 177: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	154, // 178: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	174, // 179: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	194, // 180: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	132, // 181: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	141, // 182: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	39,  // 183: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	145, // 184: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	119, // 185: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	142, // 186: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	119, // 187: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	142, // 188: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	153, // 189: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	153, // 190: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	153, // 191: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	153, // 192: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	153, // 193: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	153, // 194: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	153, // 195: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	156, // 196: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	142, // 197: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	164, // 198: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	85,  // 199: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	9,   // 200: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	164, // 201: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	173, // 202: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	9,   // 203: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	175, // 204: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	85,  // 205: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	85,  // 206: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	85,  // 207: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	185, // 208: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	10,  // 209: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	153, // 210: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	190, // 211: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	61,  // 212: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	193, // 213: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	13,  // 214: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	18,  // 215: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	150, // 216: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	11,  // 217: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	45,  // 218: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	129, // 219: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	146, // 220: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	148, // 221: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	137, // 222: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	27,  // 223: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	30,  // 224: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	73,  // 225: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	76,  // 226: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	82,  // 227: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	138, // 228: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	26,  // 229: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	20,  // 230: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	157, // 231: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	158, // 232: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	160, // 233: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	162, // 234: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	186, // 235: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	13,  // 236: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	19,  // 237: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	151, // 238: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	12,  // 239: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	114, // 240: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	130, // 241: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	147, // 242: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	149, // 243: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	140, // 244: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	28,  // 245: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	31,  // 246: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	74,  // 247: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	119, // 248: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	83,  // 249: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	139, // 250: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	119, // 251: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	17,  // 252: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	155, // 253: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	159, // 254: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	161, // 255: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	163, // 256: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	119, // 257: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	236, // [236:258] is the sub-list for method output_type
-	214, // [214:236] is the sub-list for method input_type
-	214, // [214:214] is the sub-list for extension type_name
-	214, // [214:214] is the sub-list for extension extendee
-	0,   // [0:214] is the sub-list for field type_name
+	202, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	29,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	32,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	36,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	0,   // 30: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
+	41,  // 31: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	42,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	39,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	39,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	46,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	47,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	111, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	112, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	113, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	48,  // 40: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	49,  // 41: parley.v1.Call.login:type_name -> parley.v1.Login
+	50,  // 42: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	51,  // 43: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	52,  // 44: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	53,  // 45: parley.v1.Call.send:type_name -> parley.v1.Send
+	54,  // 46: parley.v1.Call.void:type_name -> parley.v1.Void
+	62,  // 47: parley.v1.Call.block:type_name -> parley.v1.Block
+	63,  // 48: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	65,  // 49: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	66,  // 50: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	67,  // 51: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	68,  // 52: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	69,  // 53: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	86,  // 54: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	87,  // 55: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	88,  // 56: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	89,  // 57: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	90,  // 58: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	91,  // 59: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	92,  // 60: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	70,  // 61: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	71,  // 62: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	55,  // 63: parley.v1.Call.list:type_name -> parley.v1.List
+	56,  // 64: parley.v1.Call.history:type_name -> parley.v1.History
+	57,  // 65: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	64,  // 66: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	58,  // 67: parley.v1.Call.set:type_name -> parley.v1.Set
+	59,  // 68: parley.v1.Call.search:type_name -> parley.v1.Search
+	72,  // 69: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	73,  // 70: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	76,  // 71: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	79,  // 72: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	80,  // 73: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	81,  // 74: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	30,  // 75: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	82,  // 76: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	27,  // 77: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	96,  // 78: parley.v1.Call.react:type_name -> parley.v1.React
+	97,  // 79: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	98,  // 80: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	99,  // 81: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	100, // 82: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	101, // 83: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	102, // 84: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	103, // 85: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	106, // 86: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	143, // 87: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	144, // 88: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	165, // 89: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	166, // 90: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	167, // 91: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	168, // 92: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	169, // 93: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	170, // 94: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	171, // 95: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	176, // 96: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	177, // 97: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	178, // 98: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	179, // 99: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	181, // 100: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	182, // 101: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	183, // 102: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	186, // 103: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	188, // 104: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	191, // 105: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	180, // 106: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	195, // 107: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	196, // 108: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	197, // 109: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	200, // 110: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	201, // 111: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	1,   // 112: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	61,  // 113: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	124, // 114: parley.v1.Hit.message:type_name -> parley.v1.Message
+	75,  // 115: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	78,  // 116: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	84,  // 117: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	2,   // 118: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	85,  // 119: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	85,  // 120: parley.v1.Edit.in:type_name -> parley.v1.Where
+	85,  // 121: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	85,  // 122: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	85,  // 123: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	85,  // 124: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	93,  // 125: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	94,  // 126: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	85,  // 127: parley.v1.React.in:type_name -> parley.v1.Where
+	85,  // 128: parley.v1.Pin.in:type_name -> parley.v1.Where
+	85,  // 129: parley.v1.Follow.in:type_name -> parley.v1.Where
+	85,  // 130: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	3,   // 131: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	85,  // 132: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	4,   // 133: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	85,  // 134: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	105, // 135: parley.v1.People.list:type_name -> parley.v1.Person
+	85,  // 136: parley.v1.Typing.in:type_name -> parley.v1.Where
+	109, // 137: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	108, // 138: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	42,  // 139: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	115, // 140: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	126, // 141: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	127, // 142: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	119, // 143: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	128, // 144: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	117, // 145: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	118, // 146: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	116, // 147: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	5,   // 148: parley.v1.Reply.class:type_name -> parley.v1.Class
+	120, // 149: parley.v1.Reply.result:type_name -> parley.v1.Result
+	121, // 150: parley.v1.Reply.page:type_name -> parley.v1.Page
+	122, // 151: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	123, // 152: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	60,  // 153: parley.v1.Reply.found:type_name -> parley.v1.Found
+	95,  // 154: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	74,  // 155: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	77,  // 156: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	31,  // 157: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	83,  // 158: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	28,  // 159: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	104, // 160: parley.v1.Reply.people:type_name -> parley.v1.People
+	172, // 161: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	184, // 162: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	187, // 163: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	189, // 164: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	192, // 165: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	198, // 166: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	124, // 167: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	1,   // 168: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	108, // 169: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	142, // 170: parley.v1.Message.files:type_name -> parley.v1.File
+	6,   // 171: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	125, // 172: parley.v1.Push.event:type_name -> parley.v1.Event
+	124, // 173: parley.v1.Push.message:type_name -> parley.v1.Message
+	93,  // 174: parley.v1.Push.read:type_name -> parley.v1.Summary
+	110, // 175: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	107, // 176: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	7,   // 177: parley.v1.Closing.why:type_name -> parley.v1.Why
+	8,   // 178: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	135, // 179: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	118, // 180: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	136, // 181: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	134, // 182: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	131, // 183: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	133, // 184: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	154, // 185: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	174, // 186: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	194, // 187: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	206, // 188: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	132, // 189: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	141, // 190: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	39,  // 191: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	145, // 192: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	119, // 193: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	142, // 194: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	119, // 195: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	142, // 196: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	153, // 197: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	153, // 198: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	153, // 199: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	153, // 200: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	153, // 201: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	153, // 202: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	153, // 203: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	156, // 204: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	142, // 205: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	164, // 206: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	85,  // 207: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	9,   // 208: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	164, // 209: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	173, // 210: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	9,   // 211: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	175, // 212: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	85,  // 213: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	85,  // 214: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	85,  // 215: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	185, // 216: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	10,  // 217: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	153, // 218: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	190, // 219: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	61,  // 220: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	193, // 221: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	85,  // 222: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	85,  // 223: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	199, // 224: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	13,  // 225: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	18,  // 226: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	150, // 227: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	11,  // 228: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	45,  // 229: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	129, // 230: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	146, // 231: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	148, // 232: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	137, // 233: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	27,  // 234: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	30,  // 235: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	73,  // 236: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	76,  // 237: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	82,  // 238: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	138, // 239: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	26,  // 240: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	20,  // 241: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	157, // 242: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	158, // 243: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	160, // 244: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	162, // 245: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	186, // 246: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	203, // 247: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	205, // 248: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	146, // 249: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	148, // 250: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	13,  // 251: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	19,  // 252: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	151, // 253: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	12,  // 254: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	114, // 255: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	130, // 256: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	147, // 257: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	149, // 258: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	140, // 259: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	28,  // 260: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	31,  // 261: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	74,  // 262: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	119, // 263: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	83,  // 264: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	139, // 265: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	119, // 266: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	17,  // 267: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	155, // 268: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	159, // 269: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	161, // 270: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	163, // 271: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	119, // 272: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	204, // 273: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	119, // 274: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	147, // 275: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	149, // 276: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	251, // [251:277] is the sub-list for method output_type
+	225, // [225:251] is the sub-list for method input_type
+	225, // [225:225] is the sub-list for extension type_name
+	225, // [225:225] is the sub-list for extension extendee
+	0,   // [0:225] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -16953,6 +17853,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Typist)(nil),
 		(*PeerMessage_Files)(nil),
 		(*PeerMessage_Reserve)(nil),
+		(*PeerMessage_Relay)(nil),
 	}
 	file_parley_proto_msgTypes[36].OneofWrappers = []any{
 		(*Call_Signup)(nil),
@@ -17022,6 +17923,11 @@ func file_parley_proto_init() {
 		(*Call_ListReports)(nil),
 		(*Call_ListActions)(nil),
 		(*Call_EraseAccount)(nil),
+		(*Call_CreateHook)(nil),
+		(*Call_RevokeHook)(nil),
+		(*Call_ListHooks)(nil),
+		(*Call_CreateBot)(nil),
+		(*Call_SetBotToken)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -17029,7 +17935,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   184,
+			NumMessages:   196,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

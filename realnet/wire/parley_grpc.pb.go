@@ -627,20 +627,24 @@ var Files_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Admin_Backup_FullMethodName      = "/parley.v1.Admin/Backup"
-	Admin_Settings_FullMethodName    = "/parley.v1.Admin/Settings"
-	Admin_Accounts_FullMethodName    = "/parley.v1.Admin/Accounts"
-	Admin_Invites_FullMethodName     = "/parley.v1.Admin/Invites"
-	Admin_Devices_FullMethodName     = "/parley.v1.Admin/Devices"
-	Admin_Rooms_FullMethodName       = "/parley.v1.Admin/Rooms"
-	Admin_Upgrade_FullMethodName     = "/parley.v1.Admin/Upgrade"
-	Admin_Operate_FullMethodName     = "/parley.v1.Admin/Operate"
-	Admin_Change_FullMethodName      = "/parley.v1.Admin/Change"
-	Admin_SurveyFiles_FullMethodName = "/parley.v1.Admin/SurveyFiles"
-	Admin_CheckFiles_FullMethodName  = "/parley.v1.Admin/CheckFiles"
-	Admin_TryBucket_FullMethodName   = "/parley.v1.Admin/TryBucket"
-	Admin_Outside_FullMethodName     = "/parley.v1.Admin/Outside"
-	Admin_Preview_FullMethodName     = "/parley.v1.Admin/Preview"
+	Admin_Backup_FullMethodName         = "/parley.v1.Admin/Backup"
+	Admin_Settings_FullMethodName       = "/parley.v1.Admin/Settings"
+	Admin_Accounts_FullMethodName       = "/parley.v1.Admin/Accounts"
+	Admin_Invites_FullMethodName        = "/parley.v1.Admin/Invites"
+	Admin_Devices_FullMethodName        = "/parley.v1.Admin/Devices"
+	Admin_Rooms_FullMethodName          = "/parley.v1.Admin/Rooms"
+	Admin_Upgrade_FullMethodName        = "/parley.v1.Admin/Upgrade"
+	Admin_Operate_FullMethodName        = "/parley.v1.Admin/Operate"
+	Admin_Change_FullMethodName         = "/parley.v1.Admin/Change"
+	Admin_SurveyFiles_FullMethodName    = "/parley.v1.Admin/SurveyFiles"
+	Admin_CheckFiles_FullMethodName     = "/parley.v1.Admin/CheckFiles"
+	Admin_TryBucket_FullMethodName      = "/parley.v1.Admin/TryBucket"
+	Admin_Outside_FullMethodName        = "/parley.v1.Admin/Outside"
+	Admin_Preview_FullMethodName        = "/parley.v1.Admin/Preview"
+	Admin_ImportSite_FullMethodName     = "/parley.v1.Admin/ImportSite"
+	Admin_ImportMessages_FullMethodName = "/parley.v1.Admin/ImportMessages"
+	Admin_UploadFile_FullMethodName     = "/parley.v1.Admin/UploadFile"
+	Admin_DownloadFile_FullMethodName   = "/parley.v1.Admin/DownloadFile"
 )
 
 // AdminClient is the client API for Admin service.
@@ -674,6 +678,13 @@ type AdminClient interface {
 	Outside(ctx context.Context, in *OutsideRequest, opts ...grpc.CallOption) (*OutsideReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(ctx context.Context, in *PreviewErasure, opts ...grpc.CallOption) (*Reply, error)
+	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
+	ImportSite(ctx context.Context, in *ImportSiteRequest, opts ...grpc.CallOption) (*ImportSiteReply, error)
+	// ImportMessages has the cluster store imported messages, and answers once this server has applied them.
+	ImportMessages(ctx context.Context, in *ImportBatch, opts ...grpc.CallOption) (*Reply, error)
+	// UploadFile and DownloadFile are the calls of Files, without a device. An upload is for an imported message.
+	UploadFile(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UploadPart, UploadReply], error)
+	DownloadFile(ctx context.Context, in *DownloadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DownloadPart], error)
 }
 
 type adminClient struct {
@@ -842,6 +853,58 @@ func (c *adminClient) Preview(ctx context.Context, in *PreviewErasure, opts ...g
 	return out, nil
 }
 
+func (c *adminClient) ImportSite(ctx context.Context, in *ImportSiteRequest, opts ...grpc.CallOption) (*ImportSiteReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportSiteReply)
+	err := c.cc.Invoke(ctx, Admin_ImportSite_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) ImportMessages(ctx context.Context, in *ImportBatch, opts ...grpc.CallOption) (*Reply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Reply)
+	err := c.cc.Invoke(ctx, Admin_ImportMessages_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) UploadFile(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UploadPart, UploadReply], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Admin_ServiceDesc.Streams[2], Admin_UploadFile_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[UploadPart, UploadReply]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Admin_UploadFileClient = grpc.BidiStreamingClient[UploadPart, UploadReply]
+
+func (c *adminClient) DownloadFile(ctx context.Context, in *DownloadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DownloadPart], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Admin_ServiceDesc.Streams[3], Admin_DownloadFile_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[DownloadRequest, DownloadPart]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Admin_DownloadFileClient = grpc.ServerStreamingClient[DownloadPart]
+
 // AdminServer is the server API for Admin service.
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
@@ -873,6 +936,13 @@ type AdminServer interface {
 	Outside(context.Context, *OutsideRequest) (*OutsideReply, error)
 	// Preview says what a command of an operator would erase, with all that was acknowledged before the call.
 	Preview(context.Context, *PreviewErasure) (*Reply, error)
+	// ImportSite describes what an import finds in the cluster, with all that was acknowledged before the call.
+	ImportSite(context.Context, *ImportSiteRequest) (*ImportSiteReply, error)
+	// ImportMessages has the cluster store imported messages, and answers once this server has applied them.
+	ImportMessages(context.Context, *ImportBatch) (*Reply, error)
+	// UploadFile and DownloadFile are the calls of Files, without a device. An upload is for an imported message.
+	UploadFile(grpc.BidiStreamingServer[UploadPart, UploadReply]) error
+	DownloadFile(*DownloadRequest, grpc.ServerStreamingServer[DownloadPart]) error
 	mustEmbedUnimplementedAdminServer()
 }
 
@@ -924,6 +994,18 @@ func (UnimplementedAdminServer) Outside(context.Context, *OutsideRequest) (*Outs
 }
 func (UnimplementedAdminServer) Preview(context.Context, *PreviewErasure) (*Reply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
+}
+func (UnimplementedAdminServer) ImportSite(context.Context, *ImportSiteRequest) (*ImportSiteReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ImportSite not implemented")
+}
+func (UnimplementedAdminServer) ImportMessages(context.Context, *ImportBatch) (*Reply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ImportMessages not implemented")
+}
+func (UnimplementedAdminServer) UploadFile(grpc.BidiStreamingServer[UploadPart, UploadReply]) error {
+	return status.Error(codes.Unimplemented, "method UploadFile not implemented")
+}
+func (UnimplementedAdminServer) DownloadFile(*DownloadRequest, grpc.ServerStreamingServer[DownloadPart]) error {
+	return status.Error(codes.Unimplemented, "method DownloadFile not implemented")
 }
 func (UnimplementedAdminServer) mustEmbedUnimplementedAdminServer() {}
 func (UnimplementedAdminServer) testEmbeddedByValue()               {}
@@ -1184,6 +1266,60 @@ func _Admin_Preview_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Admin_ImportSite_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportSiteRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ImportSite(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ImportSite_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ImportSite(ctx, req.(*ImportSiteRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_ImportMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportBatch)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).ImportMessages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_ImportMessages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).ImportMessages(ctx, req.(*ImportBatch))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_UploadFile_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(AdminServer).UploadFile(&grpc.GenericServerStream[UploadPart, UploadReply]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Admin_UploadFileServer = grpc.BidiStreamingServer[UploadPart, UploadReply]
+
+func _Admin_DownloadFile_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(DownloadRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(AdminServer).DownloadFile(m, &grpc.GenericServerStream[DownloadRequest, DownloadPart]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Admin_DownloadFileServer = grpc.ServerStreamingServer[DownloadPart]
+
 // Admin_ServiceDesc is the grpc.ServiceDesc for Admin service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1239,6 +1375,14 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Preview",
 			Handler:    _Admin_Preview_Handler,
 		},
+		{
+			MethodName: "ImportSite",
+			Handler:    _Admin_ImportSite_Handler,
+		},
+		{
+			MethodName: "ImportMessages",
+			Handler:    _Admin_ImportMessages_Handler,
+		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
@@ -1249,6 +1393,17 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "CheckFiles",
 			Handler:       _Admin_CheckFiles_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "UploadFile",
+			Handler:       _Admin_UploadFile_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+		{
+			StreamName:    "DownloadFile",
+			Handler:       _Admin_DownloadFile_Handler,
 			ServerStreams: true,
 		},
 	},

@@ -102,6 +102,8 @@ func EncodePeerIn(buffer []byte, m *replica.PeerMessage) *PeerMessage {
 		w.Part = &PeerMessage_Files{encodeFileReport(m.Files)}
 	case m.Reserve != nil:
 		w.Part = &PeerMessage_Reserve{chat.EncodeCommand(*m.Reserve)}
+	case m.Relay != nil:
+		w.Part = &PeerMessage_Relay{encodeRelay(m.Relay)}
 	case m.Missing != nil:
 		w.Part = &PeerMessage_Missing{&Missing{From: uint64(m.Missing.From)}}
 	case m.Entries != nil:
@@ -133,6 +135,8 @@ func DecodePeer(w *PeerMessage) (*replica.PeerMessage, error) {
 		m.Files, err = decodeFileReport(part.Files)
 	case *PeerMessage_Reserve:
 		m.Reserve, err = decodeReservation(part.Reserve)
+	case *PeerMessage_Relay:
+		m.Relay, err = decodeRelay(part.Relay)
 	case *PeerMessage_Operator:
 		m.Operator, err = decodeOperator(part.Operator)
 	case *PeerMessage_Change:

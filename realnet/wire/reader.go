@@ -138,6 +138,8 @@ func (r *reader) reply() *Reply {
 			m.Reports = once(&in, m.Reports, &ReportList{})
 		case 273<<3 | block:
 			m.Actions = once(&in, m.Actions, &ActionList{})
+		case 290<<3 | block:
+			m.Hooks = once(&in, m.Hooks, &HookList{})
 		default:
 			in.odd = true
 		}
@@ -311,6 +313,8 @@ func (r *reader) message(m *Message) {
 			m.RemovedBy = in.text()
 		case 271<<3 | number:
 			m.AuthorErased = in.bool()
+		case 290<<3 | number:
+			m.Program = in.bool()
 		default:
 			in.odd = true
 		}

@@ -37,13 +37,14 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.People, w.Notify = encodePeople(r.People), encodeNotifyState(r.Notify)
 	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
 	w.Reports, w.Actions = encodeReports(r.Reports), encodeActions(r.Actions)
+	w.Hooks = encodeHooks(r.Hooks)
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
 	}
 	if id := r.Identity; id != nil {
 		w.Identity = &Identity{
 			Uid: uint64(id.UID), Name: id.Name, Epoch: id.Epoch, Label: id.Label,
-			Cursor: id.Cursor, Queued: id.Queued, Admin: id.Admin, Guest: id.Guest,
+			Cursor: id.Cursor, Queued: id.Queued, Admin: id.Admin, Guest: id.Guest, Bot: id.Bot,
 		}
 	}
 	return w
@@ -206,7 +207,7 @@ func names(pair [2]string) error {
 func decodeIdentity(w *Identity) (*chat.Identity, error) {
 	id := &chat.Identity{
 		UID: chat.UID(w.GetUid()), Name: w.GetName(), Epoch: w.GetEpoch(), Label: w.GetLabel(),
-		Cursor: w.GetCursor(), Queued: w.GetQueued(), Admin: w.GetAdmin(), Guest: w.GetGuest(),
+		Cursor: w.GetCursor(), Queued: w.GetQueued(), Admin: w.GetAdmin(), Guest: w.GetGuest(), Bot: w.GetBot(),
 	}
 	if err := text("name", id.Name); err != nil {
 		return nil, err
@@ -219,7 +220,7 @@ func encodeMessage(m *chat.Message) *Message {
 		Index: m.Index, Conversation: uint64(m.Conversation), Seq: m.Seq, Author: uint64(m.Author),
 		Time: m.Time, Date: m.Date, Body: []byte(shownBody(m)), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
 		Notice: m.Notice, Edited: m.Edited, Unsent: m.Unsent(), Placement: Placement(m.Placement), Activity: encodeActivity(m.Activity),
-		Files: encodeAttachments(m.Files), RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased,
+		Files: encodeAttachments(m.Files), RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
 	}
 }
 
@@ -241,7 +242,7 @@ func decodeMessage(w *Message) (chat.Message, error) {
 		Index: w.GetIndex(), Conversation: chat.ConversationID(w.GetConversation()), Seq: w.GetSeq(),
 		Author: chat.UID(w.GetAuthor()), Time: w.GetTime(), Date: w.GetDate(), Body: string(w.GetBody()),
 		ReplyTo: w.GetReplyTo(), Notice: w.GetNotice(), Edited: w.GetEdited(), Placement: chat.Placement(enumByte(w.GetPlacement())),
-		RemovedBy: w.GetRemovedBy(), AuthorErased: w.GetAuthorErased(),
+		RemovedBy: w.GetRemovedBy(), AuthorErased: w.GetAuthorErased(), Program: w.GetProgram(),
 	}
 	if w.GetUnsent() {
 		m.Body = ""

@@ -59,6 +59,10 @@ var peerMessages = []replica.PeerMessage{
 	}}},
 	{From: 3, To: 1, Refill: &replica.Refill{At: 7, Done: true}},
 	{From: 3, To: 1, Typist: &replica.Typist{Conversation: 4, Root: 5, UID: 6, Name: "ada"}},
+	{From: 3, To: 1, Relay: &replica.Relay{Post: &chat.Post{Hash: hash, Key: chat.PostKey{1}, To: "#ops", Body: "down", Date: 2, Since: 3}}},
+	{From: 3, To: 1, Relay: &replica.Relay{Messages: []chat.ImportMessage{
+		{Conversation: 4, Seq: 1, Body: "one", Reactions: []chat.ImportedReaction{{Emoji: ":x:", By: []chat.UID{5}}}}, {Conversation: 4, Seq: 2},
+	}}},
 	{From: 3, To: 1, Missing: &replica.Missing{From: 7}},
 	{From: 1, To: 3, Entries: &replica.Entries{From: 7, Gone: true, List: []raft.Entry{{Index: 7, Term: 3, Kind: raft.Command, Time: 78, Chain: [16]byte{5}, Data: []byte("data")}}}},
 }
@@ -71,6 +75,19 @@ func TestPeerRoundTrip(t *testing.T) {
 			t.Errorf("%+v: %v", want, err)
 		} else if d := cmp.Diff(&want, got); d != "" {
 			t.Error(d)
+		}
+	}
+}
+
+// A relay brings the leader a post or imported messages, and no other command.
+func TestRelayHasNoOtherCommands(t *testing.T) {
+	post, message, other := chat.EncodeCommand(chat.Post{}), chat.EncodeCommand(chat.ImportMessage{}), chat.EncodeCommand(chat.Raise{Level: 7})
+	for _, w := range []*Relay{
+		nil, {Post: other}, {Post: message}, {Post: post[:3]}, {Messages: [][]byte{message, other}}, {Messages: [][]byte{nil}},
+		{Post: post, Messages: [][]byte{message}},
+	} {
+		if m, err := DecodePeer(&PeerMessage{Part: &PeerMessage_Relay{w}}); err == nil {
+			t.Errorf("%v is read as %+v", w, m.Relay)
 		}
 	}
 }
@@ -300,6 +317,13 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 28, Reports: &replica.ReportList{Next: 1, Open: 2, Reports: []replica.Report{{
 			Hit: replica.Hit{Message: chat.Message{Body: "x"}, In: "ada,bob", Author: "bob"}, ID: 3, By: "ada", Date: 4, Reason: "rude"}}}},
 		{ID: 29, Actions: &replica.ActionList{Next: 1, Actions: []chat.Action{{Index: 2, Date: 3, By: "ada", Kind: "set", Text: strings.Repeat("host,", 1000)}}}},
+		{ID: 30, Hooks: &replica.HookList{Hooks: []chat.Hook{{ID: 1, Name: "alerts", Room: 2, RoomName: "#ops", Maker: "ada", Date: 3, LastDate: 4}}}},
+		{ID: 31, Hooks: &replica.HookList{Hooks: make([]chat.Hook, 2)}},
+		{ID: 32, Hooks: &replica.HookList{}},
+		{ID: 33, Thread: &replica.Thread{Messages: []chat.Message{{Body: "x", Program: true}}}, Identity: &chat.Identity{Bot: true}},
+		{ID: 34, People: &replica.People{List: []chat.Person{{Bot: true}}}},
+		{ID: 35, Accounts: &replica.AccountList{Accounts: []chat.Account{{Bot: true}, {HasToken: true}, {Unclaimed: true}}}},
+		{ID: 36, Rooms: &replica.RoomList{Rooms: []chat.RoomOverview{{Importing: true}}}},
 	} {
 		got, leader, err := DecodeReply(over(t, EncodeReply(&want, "h:1")))
 		same(t, err, want, got)

@@ -131,6 +131,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Actions != nil {
 		w.rare(273, m.Actions)
 	}
+	if m.Hooks != nil {
+		w.rare(290, m.Hooks)
+	}
 	w.close(at)
 }
 
@@ -228,6 +231,7 @@ func (w *writer) message(m *Message) {
 	}
 	w.text(270, m.RemovedBy)
 	w.bool(271, m.AuthorErased)
+	w.bool(290, m.Program)
 	w.close(at)
 }
 
