@@ -93,6 +93,12 @@ var everyCall = map[string]struct {
 	"preview_erasure": {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
 	"list_reports":    {query: replica.ListReports{}, admin: true},
 	"list_actions":    {query: replica.ListActions{}, admin: true},
+
+	"create_hook":   {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: chat.InviteHash{3}}},
+	"revoke_hook":   {command: chat.RevokeHook{ID: 1}},
+	"list_hooks":    {query: replica.ListHooks{}, admin: true},
+	"create_bot":    {command: chat.CreateBot{Name: "robot", Hash: chat.InviteHash{4}}, admin: true},
+	"set_bot_token": {command: chat.SetBotToken{Name: "victim", Hash: chat.InviteHash{5}}, admin: true, code: "E_NOT_A_BOT"},
 }
 
 // A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is Status without its details.
@@ -206,7 +212,7 @@ func (g *guarded) refusesAll(p *realnettest.Person, code string, but ...string) 
 
 func hasAdminList(r replica.Reply) bool {
 	return r.Invites != nil || r.Devices != nil || r.Accounts != nil || r.Rooms != nil || r.Settings != nil ||
-		r.Preview != nil || r.Reports != nil || r.Actions != nil
+		r.Preview != nil || r.Reports != nil || r.Actions != nil || r.Hooks != nil
 }
 
 // wantList demands that a query of administrators has this code, and a list only without one.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -32,6 +33,14 @@ type admin struct {
 	wire.UnimplementedAdminServer
 	server *Server
 	grpc   *grpc.Server
+
+	transfers sync.RWMutex // each transfer of a file holds it to read, and stop takes it for good
+}
+
+// stop ends all calls. It waits for those that use the folder of files.
+func (a *admin) stop() {
+	a.grpc.Stop()
+	a.transfers.Lock()
 }
 
 // listenAdmin opens the socket.
@@ -40,7 +49,7 @@ func listenAdmin(s *Server) (*admin, net.Listener, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	a := &admin{server: s, grpc: grpc.NewServer(grpc.MaxRecvMsgSize(wire.MaxFrame),
+	a := &admin{server: s, grpc: grpc.NewServer(grpc.ForceServerCodecV2(wire.Codec{}), grpc.MaxRecvMsgSize(wire.MaxFrame),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: patientAdmin, Timeout: patientAdmin}))}
 	wire.RegisterAdminServer(a.grpc, a)
 	return a, listener, nil

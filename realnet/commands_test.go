@@ -73,7 +73,8 @@ func typeName(v any) string { return reflect.TypeOf(v).Name() }
 // clientQueries gives an example of each query but those that only the server's shell asks.
 func clientQueries() []replica.Query {
 	return slices.DeleteFunc(examples(replica.Queries()), func(q replica.Query) bool {
-		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile", "SurveyFiles", "PreviewForOperator"}, typeName(q))
+		return slices.Contains([]string{"Barrier", "Require", "Operate", "Change", "MayUpload", "Upload", "OpenFile", "SurveyFiles", "PreviewForOperator",
+			"Post", "ImportMessages"}, typeName(q))
 	})
 }
 
@@ -105,14 +106,14 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 			t.Errorf("Info.%s is not set", field)
 		}
 	}
-	if info.Name != "" && info.Name != strings.ToLower(typeName(cmd)) {
-		t.Errorf("Info.Name is %q, want the name of the type in lower case", info.Name)
+	if info.Name != "" && info.Name != strings.ToLower(strings.TrimPrefix(typeName(cmd), "Record")) {
+		t.Errorf("Info.Name is %q, want the name of the type in lower case, or of what it records", info.Name)
 	}
 	if info.Level > chat.NewestLevel || info.Level <= chat.Rooms && !slices.Contains(released, typeName(cmd)) {
 		t.Errorf("Info.Level is %d: a new command needs a level above %d, which released servers know, and at most NewestLevel", info.Level, chat.Rooms)
 	}
-	if info.Kind != 0 && (info.Kind >= 64) != (info.From == chat.FromLeader) {
-		t.Errorf("Info.Kind is %d: kinds from 64 on are the leader's, and only these", info.Kind)
+	if info.Kind != 0 && (64 <= info.Kind && info.Kind < 128) != (info.From == chat.FromLeader) {
+		t.Errorf("Info.Kind is %d: kinds from 64 to 127 are the leader's, and only these", info.Kind)
 	}
 	for _, field := range reflect.ValueOf(cmd).Fields() {
 		if where, ok := field.Interface().(chat.Where); ok && info.In != where && typeName(cmd) != "DismissReport" { // that makes no events
@@ -122,7 +123,8 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 	if info.NeedsMessage && (info.Seq == 0 || info.In == chat.Where{}) {
 		t.Error("Info.NeedsMessage is set without In and Seq")
 	}
-	if info.From.Any(chat.FromAdmins|chat.FromOperators) && chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
+	ofImport := typeName(cmd) == "BeginImport" || typeName(cmd) == "FinishImport" // RecordImport tells of them all at once
+	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && chat.Audit(cmd, &chat.Outcome{Name: "eve"}) == "" {
 		t.Error("it has no method audit, so the server's log would not tell of it")
 	}
 	if info.FirstContact && (info.Token == chat.Token{} || !bytes.HasSuffix(chat.EncodeCommand(cmd), info.Token[:])) {

@@ -42,9 +42,11 @@ func (fs fileService) Upload(stream grpc.BidiStreamingServer[wire.UploadPart, wi
 	if err != nil {
 		return err
 	}
-	u := transfer.Upload{Key: head.GetKey(), Size: head.GetSize(), Name: head.GetName(), Body: body, SetDeadline: body.setDeadline,
-		Sum: func() []byte { return body.sum }}
-	file, err := fs.files.upload(stream.Context(), c, u, func() error { return stream.Send(&wire.UploadReply{}) })
+	return fs.files.answerUpload(stream, c, body.upload(head))
+}
+
+func (f *files) answerUpload(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply], c fileClient, u transfer.Upload) error {
+	file, err := f.upload(stream.Context(), c, u, func() error { return stream.Send(&wire.UploadReply{}) })
 	if err != nil {
 		return stream.Send(&wire.UploadReply{Refusal: encodeRefusal(err)})
 	}
@@ -151,6 +153,11 @@ func (b *uploadBody) head() (*wire.UploadHead, error) {
 	return part.GetHead(), nil
 }
 
+func (b *uploadBody) upload(head *wire.UploadHead) transfer.Upload {
+	return transfer.Upload{Key: head.GetKey(), Size: head.GetSize(), Name: head.GetName(), Body: b, SetDeadline: b.setDeadline,
+		Sum: func() []byte { return b.sum }}
+}
+
 func (b *uploadBody) setDeadline(at time.Time) error {
 	if b.deadline.Stop(); !at.IsZero() {
 		b.deadline.Reset(time.Until(at))
@@ -203,7 +210,12 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 	}
 	cut := newCutter(c.conn)
 	defer cut.stop()
-	d, err := fs.open(ctx, c, r)
+	return fs.files.answerDownload(ctx, c, r, send, cut.at)
+}
+
+// answerDownload sends the file and its bytes, or a refusal. setDeadline is that of a transfer.Download.
+func (f *files) answerDownload(ctx context.Context, c fileClient, r *wire.DownloadRequest, send func(*wire.DownloadPart) error, setDeadline func(time.Time) error) error {
+	d, err := f.openAt(ctx, c, r)
 	if err != nil {
 		return send(&wire.DownloadPart{Refusal: encodeRefusal(err)})
 	}
@@ -211,7 +223,7 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 	if err := send(&wire.DownloadPart{File: wire.EncodeFile(&d.File)}); err != nil {
 		return err
 	}
-	d.SetDeadline = cut.at
+	d.SetDeadline = setDeadline
 	err = sendParts(d, func(data []byte) error { return send(&wire.DownloadPart{Data: data}) })
 	if errors.As(err, new(*transfer.Refusal)) {
 		return send(&wire.DownloadPart{Refusal: encodeRefusal(err)})
@@ -219,10 +231,10 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 	return err
 }
 
-// open gives a download that is ready at the offset.
-func (fs fileService) open(ctx context.Context, c fileClient, r *wire.DownloadRequest) (*transfer.Download, error) {
+// openAt gives a download that is ready at the offset.
+func (f *files) openAt(ctx context.Context, c fileClient, r *wire.DownloadRequest) (*transfer.Download, error) {
 	key, _ := chat.ParseFileKey(r.GetKey()) // no file has the id 0
-	d, err := fs.files.open(ctx, c, key.ID)
+	d, err := f.open(ctx, c, key.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -20,24 +20,33 @@ import (
 // MayUpload says whether a file would be taken now. Like Upload and OpenFile, it fails with a *transfer.Refusal.
 func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer.Caller, key uint64, size int64) error {
 	f := g.server.files
-	_, err := f.mayUpload(ctx, fileClient{who, conn.guest}, key, size, f.receiving.Load())
+	_, err := f.mayUpload(ctx, fileClient{Caller: who, conn: conn.guest}, key, size, f.receiving.Load())
 	return err
 }
 
 // Upload takes a file, and returns when it is stored. It checks all that MayUpload does before it reads a byte.
 func (g *Gateway) Upload(ctx context.Context, conn *GatewayConn, who transfer.Caller, u transfer.Upload) (chat.File, error) {
-	return g.server.files.upload(ctx, fileClient{who, conn.guest}, u, nil)
+	return g.server.files.upload(ctx, fileClient{Caller: who, conn: conn.guest}, u, nil)
 }
 
 // OpenFile opens a file that the caller may read. If this server lacks it, the first read fetches it. ctx also bounds the reads.
 func (g *Gateway) OpenFile(ctx context.Context, conn *GatewayConn, who transfer.Caller, id chat.FileID) (*transfer.Download, error) {
-	return g.server.files.openAs(ctx, fileClient{who, conn.guest}, replica.OpenFile{ID: id, Describe: true})
+	return g.server.files.openAs(ctx, fileClient{Caller: who, conn: conn.guest}, replica.OpenFile{ID: id, Describe: true})
 }
 
 // fileClient is who asks for a transfer, and on which connection.
 type fileClient struct {
 	transfer.Caller
-	conn *guestConn
+	conn       *guestConn
+	byOperator bool // there is neither a device nor a connection
+}
+
+// uploadWithin is how long a step of an upload may wait. An operator has no other server to try, and ends the wait itself.
+func (c fileClient) uploadWithin(usual time.Duration) time.Duration {
+	if c.byOperator {
+		return operatorWithin
+	}
+	return usual
 }
 
 // How long a transfer waits before its client is told to try again, perhaps at another server.
@@ -46,7 +55,8 @@ const (
 	downloadSlotWithin = 10 * time.Second // a browser does not ask for a picture again
 	leaderWithin       = 5 * time.Second  // while the replica says that it cannot answer
 	fileCallWithin     = 15 * time.Second // while it says "not yet", and the file is not arriving here
-	slowestSpread      = 256 << 10        // bytes a second: an upload has more time for reaching the other servers
+	operatorWithin     = 24 * time.Hour
+	slowestSpread      = 256 << 10 // bytes a second: an upload has more time for reaching the other servers
 )
 
 func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goAhead func() error) (chat.File, error) {
@@ -57,7 +67,7 @@ func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goA
 	if err != nil {
 		return chat.File{}, err
 	}
-	release, err := f.takeSlot(ctx, f.uploads, uid, uploadSlotWithin, "uploads")
+	release, err := f.takeSlot(ctx, f.uploads, uid, c.uploadWithin(uploadSlotWithin), "uploads")
 	if err != nil {
 		return chat.File{}, err
 	}
@@ -83,7 +93,7 @@ func (f *files) untilStop(ctx context.Context) (context.Context, func()) {
 // mayUpload takes into account the bytes that other uploads have yet to write.
 func (f *files) mayUpload(ctx context.Context, c fileClient, key uint64, size, others int64) (chat.UID, error) {
 	c.conn.keepPace(ctx, 1)
-	r, err := f.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others}, fileCallWithin)
+	r, err := f.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator}, c.uploadWithin(fileCallWithin))
 	if err != nil {
 		return 0, err
 	}
@@ -158,8 +168,9 @@ func (f *files) awaitStored(ctx context.Context, c fileClient, u *transfer.Uploa
 		f.mu.Unlock()
 	}()
 	info := media.Describe(draft, u.Size)
-	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.FileName(u.Name), Type: info.Type, Width: info.Width, Height: info.Height}
-	r, err := f.ask(ctx, c, q, fileCallWithin+time.Duration(u.Size/slowestSpread)*time.Second)
+	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.FileName(u.Name),
+		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}
+	r, err := f.ask(ctx, c, q, c.uploadWithin(fileCallWithin+time.Duration(u.Size/slowestSpread)*time.Second))
 	if err != nil {
 		return chat.File{}, err
 	}
@@ -168,7 +179,7 @@ func (f *files) awaitStored(ctx context.Context, c fileClient, u *transfer.Uploa
 
 // open returns when this server has a copy.
 func (f *files) open(ctx context.Context, c fileClient, id chat.FileID) (*transfer.Download, error) {
-	return f.openAs(ctx, c, replica.OpenFile{ID: id})
+	return f.openAs(ctx, c, replica.OpenFile{ID: id, ByOperator: c.byOperator})
 }
 
 func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*transfer.Download, error) {
@@ -182,7 +193,7 @@ func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*
 		return nil, err
 	}
 	fetch := func() error {
-		_, err := f.ask(ctx, c, replica.OpenFile{ID: q.ID}, fileCallWithin)
+		_, err := f.ask(ctx, c, replica.OpenFile{ID: q.ID, ByOperator: q.ByOperator}, fileCallWithin)
 		return err
 	}
 	repair := func() error {
@@ -221,7 +232,7 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 			refusal.Again = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
 			return r, refusal
 		}
-		if s.now() >= min(until, lastBusy+leaderWithin) {
+		if s.now() >= until || s.now() >= lastBusy+leaderWithin && !c.byOperator {
 			return r, refusal
 		}
 		if !rest(ctx, asked+askAgain-s.now()) { // no pause if the replica has waited

@@ -3,6 +3,8 @@ package realnet
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path/filepath"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -76,7 +78,7 @@ func (a *admin) Upgrade(ctx context.Context, _ *wire.UpgradeRequest) (*wire.Upgr
 	return &wire.UpgradeReply{Level: a.server.level.Load()}, nil
 }
 
-// askUntilDecided repeats a question until it is done or rejected, or says what keeps it from that.
+// askUntilDecided repeats a question until it is done, rejected or refused for lack of space, or says what keeps it from that.
 func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
@@ -85,7 +87,7 @@ func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.
 		switch {
 		case err != nil:
 			return r, err
-		case r.Class == session.Applied || r.Class == session.Rejected:
+		case r.Class == session.Applied || r.Class == session.Rejected || r.Code == string(replica.NoSpace):
 			return r, nil
 		case r.Code == string(replica.OlderServer):
 			return r, status.Error(codes.FailedPrecondition, r.Why)
@@ -136,4 +138,15 @@ func adminError(err, undecided error) error {
 		return undecided
 	}
 	return errors.New(status.Convert(err).Message())
+}
+
+// socketError is adminError for a connection that lasts: the server in dir may have ended since it began.
+func socketError(dir string, err, undecided error) error {
+	switch code := status.Code(err); {
+	case code == codes.Canceled:
+		return context.Canceled
+	case code == codes.Unavailable && !Runs(dir):
+		return fmt.Errorf("ask %s: %w", filepath.Join(dir, adminName), ErrNotRunning)
+	}
+	return adminError(err, undecided)
 }

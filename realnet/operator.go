@@ -54,6 +54,11 @@ func operate(ctx context.Context, dir string, cmd chat.Command, password string)
 	if err != nil {
 		return chat.Result{}, adminError(err, ErrUndecided)
 	}
+	return resultOf(answer)
+}
+
+// resultOf reads the answer to an operator's command.
+func resultOf(answer *wire.Reply) (chat.Result, error) {
 	r, _, err := wire.DecodeReply(answer)
 	if err == nil && r.Code != "" {
 		err = &RefusedError{chat.Code(r.Code)}

@@ -218,6 +218,7 @@ func replySize(w *wire.Reply) int {
 	for _, a := range w.GetActions().GetActions() {
 		n += partOverhead + len(a.GetText())
 	}
+	n += partOverhead * len(w.GetHooks().GetHooks())
 	erased := w.GetErased()
 	n += 64*len(erased.GetConversations()) + 8*(len(erased.GetRooms())+len(erased.GetAccounts()))
 	return n

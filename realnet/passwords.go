@@ -15,6 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/internal/password"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -51,9 +52,12 @@ func (a Argon) key(form string, salt []byte) []byte {
 	return argon2.IDKey([]byte(form), salt, a.Passes, a.MemoryKiB, a.Lanes, keyLen)
 }
 
-// verify checks a password against an encoded hash. If there is none, or none that can be read, the
+// verify checks a password against an encoded hash, or a bot's credential. If there is none, or none that can be read, the
 // answer is no, and takes as long as for a wrong password.
 func (a Argon) verify(typed, encoded string) bool {
+	if isToken(typed, encoded) {
+		return true
+	}
 	in, salt, keys, err := parseHash(encoded)
 	if err != nil {
 		in, salt, keys = a, make([]byte, saltLen), nil
@@ -65,6 +69,14 @@ func (a Argon) verify(typed, encoded string) bool {
 		}
 	}
 	return false
+}
+
+// isToken checks a password against the credential of a bot. A token is random, so a fast hash protects it. The work is the same
+// for every credential, and a wrong token goes on to cost what a wrong password does: the time tells nothing about the account.
+func isToken(typed, credential string) bool {
+	want, ok := chat.TokenOf(credential)
+	exact, canonical := trust.TokenHash(typed), trust.TokenHash(password.Canonical(typed))
+	return subtle.ConstantTimeCompare(exact[:], want[:])|subtle.ConstantTimeCompare(canonical[:], want[:]) == 1 && ok
 }
 
 func parseHash(encoded string) (a Argon, salt []byte, keys [][]byte, err error) {

@@ -3,10 +3,15 @@ package realnet
 import (
 	"encoding/base64"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
 	"golang.org/x/crypto/argon2"
+
+	"parley/core/chat"
+	"parley/realnet/internal/password"
+	"parley/realnet/trust"
 )
 
 var cheapArgon = Argon{MemoryKiB: 8, Passes: 1, Lanes: 1}
@@ -39,6 +44,37 @@ func TestPasswordHashDamaged(t *testing.T) {
 		if cheapArgon.verify("x", bad) {
 			t.Errorf("%q opens", bad)
 		}
+	}
+}
+
+// A bot's credential opens to its token, also as a file has it. What the servers store opens nothing.
+func TestBotToken(t *testing.T) {
+	token, hash := trust.NewToken()
+	credential := chat.TokenCredential(hash)
+	for typed, want := range map[string]bool{
+		token: true, token + "\r\n": true,
+		"": false, token[1:]: false, token + "a": false, credential: false, string(hash[:]): false, fmt.Sprintf("%x", hash[:]): false,
+	} {
+		if got := cheapArgon.verify(typed, credential); got != want {
+			t.Errorf("%q opens: %t", typed, got)
+		}
+	}
+	if cheapArgon.verify(token, "") || cheapArgon.verify(token, chat.TokenCredential(chat.InviteHash{})) {
+		t.Error("a token opens an account that has none")
+	}
+}
+
+// A wrong token is hashed as a wrong password is, so its time does not tell a bot from a name that nobody has. The hash shows in the
+// memory that it takes.
+func TestWrongTokenCostsAPassword(t *testing.T) {
+	argon := Argon{MemoryKiB: 4 << 10, Passes: 1, Lanes: 1}
+	_, hash := trust.NewToken()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	argon.verify("wrong", chat.TokenCredential(hash))
+	runtime.ReadMemStats(&after)
+	if took, want := after.TotalAlloc-before.TotalAlloc, uint64(len(password.Forms("wrong")))*uint64(argon.MemoryKiB)<<10; took < want {
+		t.Errorf("a wrong token took %d bytes, and a wrong password takes %d", took, want)
 	}
 }
 

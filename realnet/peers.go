@@ -348,6 +348,12 @@ func sizeOf(m *replica.PeerMessage) int {
 		n += sizeOfEntries(m.Raft.Entries)
 	case m.Entries != nil:
 		n += sizeOfEntries(m.Entries.List)
+	case m.Relay != nil && m.Relay.Post != nil:
+		n += len(m.Relay.Post.To) + len(m.Relay.Post.Body)
+	case m.Relay != nil:
+		for i := range m.Relay.Messages {
+			n += m.Relay.Messages[i].Size()
+		}
 	}
 	return n
 }

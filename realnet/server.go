@@ -116,6 +116,7 @@ type Server struct {
 	files       *files
 	refusals    logfilter.News
 	warnings    warnings
+	posts       postCounts
 	guests      *guests
 	started     time.Time // the origin of the monotonic time the machine is given
 
@@ -342,7 +343,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		l.close()
 		s.hangUp(gentle && s.aborted.Err() == nil)
 		if s.admin != nil {
-			s.admin.grpc.Stop()
+			s.admin.stop()
 		}
 		hangUp()
 		helpers.Wait()

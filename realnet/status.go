@@ -50,6 +50,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
 	reply.DateMs = l.cfg.WallDate()
+	reply.Posts = l.posts.describe()
 	reply.RollbackReports = l.rollbackReports()
 	reply.Page, _ = l.page.Load().(string)
 	reply.PageTaken, _ = l.pageTaken.Load().(string)

@@ -61,6 +61,12 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	if e := r.GetErasure(); e != nil {
 		collectErasure(e, gauge)
 	}
+	if p := r.GetPosts(); p != nil {
+		for outcome, n := range map[string]uint64{"stored": p.GetStored(), "repeated": p.GetRepeated(), "refused": p.GetRefused(), "failed": p.GetFailed()} {
+			put(prometheus.CounterValue, "posts_total", "Posts of webhooks and bots that came to this server over HTTP.", float64(n),
+				prometheus.Labels{"outcome": outcome})
+		}
+	}
 	for _, c := range r.GetCertificates() {
 		name := prometheus.Labels{"name": c.GetName()}
 		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds", "When a certificate of the page ends; 0 if there is none yet.",

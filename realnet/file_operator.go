@@ -1,0 +1,146 @@
+package realnet
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// An operator uploads and downloads files through the server's socket, for imports and exports. That needs no device. Nor does it
+// have to keep a pace: an import may wait for its own source.
+
+// UploadFile implements the wire's Admin.
+func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
+	if !a.transfers.TryRLock() {
+		return a.server.files.interrupted()
+	}
+	defer a.transfers.RUnlock()
+	body := newUploadBody(a.server, stream)
+	head, err := body.head()
+	if err != nil {
+		return err
+	}
+	_ = body.setDeadline(time.Time{}) // it cannot fail
+	u := body.upload(head)
+	u.SetDeadline = nil
+	return a.server.files.answerUpload(stream, fileClient{byOperator: true}, u)
+}
+
+// sendUpload is the operator's end of UploadFile.
+func sendUpload(dir string, stream grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply], head *wire.UploadHead, body io.Reader) (chat.File, error) {
+	_ = stream.Send(&wire.UploadPart{Head: head}) // Recv has the error, here and below
+	answer, err := stream.Recv()
+	if err == nil && answer.GetRefusal() == nil {
+		sum, ended := sha256.New(), errors.New("the server has ended the upload")
+		err = sendParts(io.TeeReader(body, sum), func(data []byte) error {
+			if stream.Send(&wire.UploadPart{Data: data}) != nil {
+				return ended
+			}
+			return nil
+		})
+		if err != nil && err != ended {
+			return chat.File{}, fmt.Errorf("read the file: %w", err)
+		}
+		_ = stream.Send(&wire.UploadPart{Sum: sum.Sum(nil)})
+		answer, err = stream.Recv()
+	}
+	switch {
+	case err != nil:
+		return chat.File{}, socketError(dir, err, ErrUndecided)
+	case answer.GetRefusal() != nil:
+		return chat.File{}, transferError(dir, answer.GetRefusal())
+	}
+	return wire.DecodeFile(answer.GetFile())
+}
+
+// transferError is a *RefusedError unless the reason passes by itself.
+func transferError(dir string, r *wire.Reply) error {
+	var err error = &RefusedError{chat.Code(r.GetCode())}
+	if r.GetClass() != wire.Class_CLASS_REJECTED && r.GetCode() != string(replica.NoSpace) {
+		err = errors.New(r.GetCode())
+		if !Runs(dir) {
+			err = ErrNotRunning
+		}
+	}
+	if more := cmp.Or(r.GetWhy(), r.GetResult().GetLabel()); more != "" {
+		return fmt.Errorf("%w (%s)", err, more)
+	}
+	return err
+}
+
+// DownloadFile reads any file through the server that runs in dir, which fetches it if it has no good copy. A file that is erased or
+// lost gives a *RefusedError. The reader gives io.EOF only after the last byte.
+func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, error) {
+	cc, err := dialAdmin(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	d := &operatorDownload{dir: dir, conn: cc}
+	if d.stream, err = wire.NewAdminClient(cc).DownloadFile(ctx, &wire.DownloadRequest{Key: f.Key().String()}); err != nil {
+		err = socketError(dir, err, errNoMajority)
+	} else {
+		err = d.next() // the file, or a refusal
+	}
+	if err != nil {
+		_ = cc.Close()
+		return nil, err
+	}
+	return d, nil
+}
+
+type operatorDownload struct {
+	dir    string
+	conn   *grpc.ClientConn
+	stream grpc.ServerStreamingClient[wire.DownloadPart]
+	rest   []byte
+	err    error // ends it, after rest
+}
+
+func (d *operatorDownload) next() error {
+	part, err := d.stream.Recv()
+	switch {
+	case err == io.EOF:
+		return err
+	case err != nil:
+		return socketError(d.dir, err, errNoMajority)
+	case part.GetRefusal() != nil:
+		return transferError(d.dir, part.GetRefusal())
+	}
+	d.rest = part.GetData()
+	return nil
+}
+
+func (d *operatorDownload) Read(b []byte) (int, error) {
+	for len(d.rest) == 0 {
+		if d.err != nil {
+			return 0, d.err
+		}
+		d.err = d.next()
+	}
+	n := copy(b, d.rest)
+	d.rest = d.rest[n:]
+	return n, nil
+}
+
+func (d *operatorDownload) Close() error { return d.conn.Close() }
+
+// DownloadFile implements the wire's Admin.
+func (a *admin) DownloadFile(r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart]) error {
+	if !a.transfers.TryRLock() {
+		return a.server.files.interrupted()
+	}
+	defer a.transfers.RUnlock()
+	ctx, stop := a.server.files.untilStop(stream.Context())
+	defer stop()
+	return a.server.files.answerDownload(ctx, fileClient{byOperator: true}, r, stream.Send, nil)
+}

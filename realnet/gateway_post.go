@@ -1,0 +1,71 @@
+package realnet
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/realnet/wire"
+)
+
+// Post stores the message of a webhook or a bot, which has come from the given address. A zero Key is drawn at random.
+//
+// Without an error the post is decided: the reply has no code, or the one for which it was rejected. Post repeats an attempt that
+// fails for a passing reason, and gives an error when ctx ends or waiting is of no use. The reply then says why, and when to try
+// again. The message may still be stored, but only once for one Key.
+func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, q replica.Post) (replica.Reply, error) {
+	if q.Key == [len(q.Key)]byte{} {
+		rand.Read(q.Key[:]) // never fails
+	}
+	s := g.server
+	conn.guest.keepPace(ctx, 1)
+	r := s.postUntilDecided(ctx, replica.Call{Origin: networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))), Query: q})
+	switch {
+	case r.Class == session.Applied && r.Replayed:
+		s.posts.repeated.Add(1)
+	case r.Class == session.Applied:
+		s.posts.stored.Add(1)
+	case r.Class == session.Rejected:
+		s.posts.refused.Add(1)
+		return r, nil
+	default:
+		s.posts.failed.Add(1)
+		return r, fmt.Errorf("post a message: %s", cmp.Or(r.Why, r.Code))
+	}
+	s.guests.connLoggedIn(conn.guest)
+	return r, nil
+}
+
+// postUntilDecided gives the last reply.
+func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replica.Reply {
+	for {
+		asked := s.now()
+		r, ok := s.askFor(ctx, call)
+		if !ok {
+			return replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
+		}
+		switch replica.Code(r.Code) {
+		case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:
+		default:
+			return r
+		}
+		pause := max(time.Duration(r.AfterMs)*time.Millisecond, asked+askAgain-s.now())
+		if end, bounded := ctx.Deadline(); bounded && time.Until(end) < pause || !rest(ctx, pause) {
+			return r
+		}
+	}
+}
+
+// postCounts counts how the calls of Gateway.Post have ended.
+type postCounts struct{ stored, repeated, refused, failed atomic.Uint64 }
+
+func (c *postCounts) describe() *wire.PostCounts {
+	return &wire.PostCounts{Stored: c.stored.Load(), Repeated: c.repeated.Load(), Refused: c.refused.Load(), Failed: c.failed.Load()}
+}

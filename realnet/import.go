@@ -1,0 +1,104 @@
+package realnet
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// Import is a connection to a server's socket, for the many calls of an import. It is safe for concurrent use.
+//
+// Each call waits through elections until its context ends, and one that writes then fails with ErrUndecided. A call fails with
+// ErrNotRunning if the server has ended, and with a *RefusedError if the cluster refuses it. Each can be given again.
+type Import struct {
+	dir   string
+	conn  *grpc.ClientConn
+	admin wire.AdminClient
+}
+
+// OpenImport connects to the server that runs in dir, leader or not.
+func OpenImport(ctx context.Context, dir string) (*Import, error) {
+	cc, err := dialAdmin(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	return &Import{dir, cc, wire.NewAdminClient(cc)}, nil
+}
+
+// Close ends the connection.
+func (im *Import) Close() error { return im.conn.Close() }
+
+// Site describes what the import finds in the cluster, with all that was acknowledged before the call.
+func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
+	answer, err := im.admin.ImportSite(ctx, &wire.ImportSiteRequest{}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	if err != nil {
+		return site, socketError(im.dir, err, errNoMajority)
+	}
+	if err := json.Unmarshal(answer.GetJson(), &site); err != nil {
+		return site, fmt.Errorf("read the server's description of the cluster: %w", err)
+	}
+	return site, nil
+}
+
+// ImportSite implements the wire's Admin.
+func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wire.ImportSiteReply, error) {
+	site, err := readChat(ctx, a.server, (*chat.State).ImportSite)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(site)
+	return &wire.ImportSiteReply{Json: text}, err
+}
+
+// Operate is the function Operate on this connection.
+func (im *Import) Operate(ctx context.Context, cmd chat.Command) (chat.Result, error) {
+	return im.result(im.admin.Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)}))
+}
+
+// Messages stores a batch, within the bounds of replica.ImportMessages. After a refusal the result names the message that was refused;
+// those before it are stored. Give one batch at a time.
+func (im *Import) Messages(ctx context.Context, list []chat.ImportMessage) (chat.Result, error) {
+	return im.result(im.admin.ImportMessages(ctx, wire.EncodeImportBatch(list)))
+}
+
+// ImportMessages implements the wire's Admin.
+func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.Reply, error) {
+	list, err := wire.DecodeImportBatch(w)
+	if err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "read imported messages: %v", err)
+	}
+	r, err := a.server.askUntilDecided(ctx, replica.ImportMessages{List: list})
+	if err != nil {
+		return nil, err
+	}
+	return wire.EncodeReply(&r, ""), nil
+}
+
+func (im *Import) result(answer *wire.Reply, err error) (chat.Result, error) {
+	if err != nil {
+		return chat.Result{}, socketError(im.dir, err, ErrUndecided)
+	}
+	return resultOf(answer)
+}
+
+// Upload stores a file for an imported message, and reads body once. The same key, name and bytes give the same file, until a message
+// names it.
+func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := im.admin.UploadFile(ctx)
+	if err != nil {
+		return chat.File{}, socketError(im.dir, err, ErrUndecided)
+	}
+	return sendUpload(im.dir, stream, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
+}
