@@ -206,7 +206,8 @@ type handler struct {
 	cookieKey []byte // seals the cookie of Site.ownName
 	tickets   ticketKeys
 
-	matching sync.Mutex // so that finding matches takes one processor at most
+	matching   sync.Mutex    // so that finding matches takes one processor at most
+	converting chan struct{} // the same for large payloads of webhooks; it has room for one
 }
 
 func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
@@ -214,7 +215,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
-	h.page = page
+	h.page, h.converting = page, make(chan struct{}, 1)
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+manifestPath, h.manifest)
 	h.routes.HandleFunc("GET "+readyPath, h.ready)
@@ -232,6 +233,8 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET /api/files/{key}", h.notForOtherPages(h.transferring(h.download)))
 	h.routes.HandleFunc("GET /api/files/{key}/preview", h.notForOtherPages(h.transferring(h.preview)))
 	h.routes.HandleFunc("GET /api/cluster", h.cluster)
+	h.routes.HandleFunc("POST "+hooksPath+"{token...}", h.hook)
+	h.routes.HandleFunc("GET "+hooksPath, explainHook)
 	h.routes.HandleFunc("GET "+realnet.ServersPath, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, g.Keys().Invitation(nil))
 	})
@@ -240,6 +243,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !h.serving.TryRLock() {
+		w.Header().Set("Retry-After", "1")
 		http.Error(w, "the server is stopping", http.StatusServiceUnavailable)
 		return
 	}
@@ -247,6 +251,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.setSecurityHeaders(w.Header(), r)
 	switch err := h.checkTransport(r); {
 	case r.URL.Path == readyPath: // it tells nothing secret, and health checks send no X-Forwarded-Proto
+		h.routes.ServeHTTP(w, r)
+	case err == nil && strings.HasPrefix(r.URL.Path, hooksPath): // under every name, because few senders follow a redirect
 		h.routes.ServeHTTP(w, r)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)

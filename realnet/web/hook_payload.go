@@ -1,0 +1,128 @@
+package web
+
+// What senders post to a webhook. The body decides how it is read, because the content type is often wrong: curl -d calls JSON a form.
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"mime"
+	"mime/multipart"
+	"net/url"
+	"strings"
+	"unicode/utf16"
+
+	"parley/core/chat"
+	"parley/realnet/slack"
+	"parley/realnet/wire"
+)
+
+var errInvalidPayload = errors.New("the payload is neither a JSON object nor a form with one")
+
+// payload leaves out username and icons: a message shows the program's own name.
+type payload struct {
+	slack.Content
+	Channel slack.String `json:"channel"`
+}
+
+// readPayload gives the text of a request, and the conversation that it names, if any. Only a bot's post goes there.
+func readPayload(contentType string, body []byte) (to, text string, err error) {
+	p, ok := decodeJSON(body)
+	if !ok {
+		p, ok = decodeForm(contentType, body)
+	}
+	if !ok {
+		return "", "", errInvalidPayload
+	}
+	return conversationOf(string(p.Channel)), p.Text(slack.Names{}, true), nil
+}
+
+// conversationOf reads a channel as Slack and Mattermost do: @ada is a person, and both #ops and ops are a room.
+func conversationOf(channel string) string {
+	channel = strings.TrimSpace(strings.ReplaceAll(strings.ToValidUTF8(channel, "\ufffd"), "\x00", ""))
+	if person, ok := strings.CutPrefix(channel, "@"); ok || channel == "" || chat.IsGroup(channel) {
+		return person
+	}
+	return wire.NormalRoomName("#" + strings.TrimPrefix(channel, "#"))
+}
+
+func decodeJSON(data []byte) (p payload, ok bool) {
+	if data = bytes.TrimSpace(withoutByteOrderMark(data)); !bytes.HasPrefix(data, []byte("{")) {
+		return p, false
+	}
+	if !json.Valid(data) {
+		data = escapeControls(data)
+	}
+	ok = json.Unmarshal(data, &p) == nil
+	return p, ok
+}
+
+// withoutByteOrderMark gives UTF-8. Windows PowerShell writes its files as UTF-16.
+func withoutByteOrderMark(data []byte) []byte {
+	var order binary.ByteOrder
+	switch {
+	case bytes.HasPrefix(data, []byte("\xff\xfe")):
+		order = binary.LittleEndian
+	case bytes.HasPrefix(data, []byte("\xfe\xff")):
+		order = binary.BigEndian
+	default:
+		return bytes.TrimPrefix(data, []byte("\ufeff"))
+	}
+	units := make([]uint16, len(data)/2-1)
+	for i := range units {
+		units[i] = order.Uint16(data[2+2*i:])
+	}
+	return []byte(string(utf16.Decode(units)))
+}
+
+// escapeControls repairs the strings of JSON into which a shell script has pasted lines and tabs.
+func escapeControls(data []byte) (repaired []byte) {
+	inString, escaped := false, false
+	for _, c := range data {
+		if inString && c < ' ' {
+			repaired = fmt.Appendf(repaired, `\u%04x`, c)
+		} else {
+			repaired = append(repaired, c)
+		}
+		inString, escaped = inString != (c == '"' && !escaped), c == '\\' && !escaped
+	}
+	return repaired
+}
+
+// decodeForm reads payload=JSON, or else the payload's fields as those of the form.
+func decodeForm(contentType string, body []byte) (payload, bool) {
+	body = bytes.TrimSpace(withoutByteOrderMark(body))
+	if typed, ok := bytes.CutPrefix(body, []byte("payload=")); ok { // curl -d does not encode it, so + and & stand for themselves
+		if p, ok := decodeJSON(typed); ok && bytes.Contains(typed, []byte(`"`)) {
+			return p, true
+		}
+	}
+	form := formValues(contentType, body)
+	if form.Has("payload") {
+		return decodeJSON([]byte(form.Get("payload")))
+	}
+	content := slack.Content{Body: slack.String(form.Get("text")), Attachments: []byte(form.Get("attachments")), Blocks: []byte(form.Get("blocks"))}
+	return payload{content, slack.String(form.Get("channel"))}, form.Has("text") || form.Has("attachments") || form.Has("blocks")
+}
+
+// formValues leaves out the fields that cannot be read, and files.
+func formValues(contentType string, body []byte) url.Values {
+	kind, parameters, _ := mime.ParseMediaType(contentType)
+	if kind != "multipart/form-data" {
+		values, _ := url.ParseQuery(strings.ReplaceAll(string(body), ";", "%3B")) // Go refuses the semicolons that others leave as they are
+		return values
+	}
+	values, parts := url.Values{}, multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
+	for {
+		part, err := parts.NextPart()
+		if err != nil {
+			return values
+		}
+		var value bytes.Buffer
+		if _, err := value.ReadFrom(part); err == nil && (part.FileName() == "" || part.FormName() == "payload") {
+			values.Add(part.FormName(), value.String())
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package web
+
+// Incoming webhooks, as Slack and Mattermost take them. The token in the path is the only credential, so no cookie and no origin
+// counts, and the path must reach no log and no answer. docs/webhooks.md is the manual.
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/trust"
+)
+
+const (
+	hooksPath = "/hooks/"
+
+	maxPayload = 2 << 20
+	// largePayload is the size above which payloads are converted one at a time: decoded JSON takes many times its bytes.
+	largePayload = 64 << 10
+
+	// postWithin is how long a post waits for a leader, or for its turn under send-rate. The server repeats it with one key, so it
+	// is stored once. A sender's own repeat may have no key. Many senders give up after ten seconds.
+	postWithin = 8 * time.Second
+)
+
+// hookAnswer is a status with its body. The words are Slack's, where it has one.
+type hookAnswer struct {
+	status int
+	text   string
+	after  time.Duration // with 503: when to repeat the request
+}
+
+var (
+	noService      = hookAnswer{status: http.StatusNotFound, text: "no_service"}
+	noText         = hookAnswer{status: http.StatusBadRequest, text: "no_text"}
+	invalidPayload = hookAnswer{status: http.StatusBadRequest, text: "invalid_payload"}
+	tooLarge       = hookAnswer{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("payload_too_large: at most %d MiB", maxPayload>>20)}
+)
+
+// tryAgain is never 429, because Alertmanager drops an alert after that.
+func tryAgain(why string, after time.Duration) hookAnswer {
+	return hookAnswer{http.StatusServiceUnavailable, "try_again: " + why, max(after, time.Second)}
+}
+
+func (a hookAnswer) write(w http.ResponseWriter, r *http.Request, bodyRead bool) {
+	if a.after > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int((a.after+time.Second-1)/time.Second)))
+	}
+	if bodyRead {
+		writeWhole(w, a.status, plainText, a.text)
+	} else {
+		answerEarly(w, r, a.status, plainText, a.text)
+	}
+}
+
+const plainText = "text/plain; charset=utf-8"
+
+// explainHook answers somebody who has opened a webhook's URL in a browser. It does not tell whether the webhook exists.
+func explainHook(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Allow", http.MethodPost)
+	writeWhole(w, http.StatusMethodNotAllowed, plainText, `A webhook takes POST. Try: curl -d '{"text": "Hello"}' URL`+"\n")
+}
+
+func (h *handler) hook(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength > maxPayload {
+		tooLarge.write(w, r, false)
+		return
+	}
+	body := &heldBody{from: io.LimitReader(r.Body, maxPayload+1), conn: connOf(r)}
+	defer body.release()
+	switch data, err := io.ReadAll(body); {
+	case len(data) > maxPayload:
+		tooLarge.write(w, r, false)
+	case err != nil:
+		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", requestWithin), 0).write(w, r, false)
+	default:
+		h.post(r, data).write(w, r, true)
+	}
+}
+
+// heldBody counts what is read against the server's limit on buffers.
+type heldBody struct {
+	from io.Reader
+	conn *realnet.GatewayConn
+	held int
+}
+
+func (b *heldBody) Read(p []byte) (int, error) {
+	n, err := b.from.Read(p)
+	b.held += n
+	b.conn.Hold(n)
+	return n, err
+}
+
+func (b *heldBody) release() { b.conn.Hold(-b.held) }
+
+// post returns when the message is committed or refused, or after postWithin.
+func (h *handler) post(r *http.Request, body []byte) hookAnswer {
+	token := strings.TrimSuffix(r.PathValue("token"), "/")
+	if token == "" || strings.Contains(token, "/") {
+		return noService
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), postWithin)
+	defer cancel()
+	to, text, err := h.convert(ctx, r.Header.Get("Content-Type"), body)
+	switch {
+	case errors.Is(err, errInvalidPayload):
+		return invalidPayload
+	case err != nil:
+		return tryAgain("the server is reading other large payloads", 0)
+	case text == "":
+		return noText
+	}
+	reply, err := h.gateway.Post(ctx, connOf(r), h.clientAddr(r), replica.Post{
+		Hash: trust.TokenHash(token), Key: postKey(r.Header, text), To: to, Body: text,
+	})
+	if err != nil {
+		return tryAgain(describePassing(reply), time.Duration(reply.AfterMs)*time.Millisecond)
+	}
+	return answerOf(reply, to)
+}
+
+func (h *handler) convert(ctx context.Context, contentType string, body []byte) (to, text string, err error) {
+	if len(body) > largePayload {
+		select {
+		case h.converting <- struct{}{}:
+			defer func() { <-h.converting }()
+		case <-ctx.Done():
+			return "", "", ctx.Err()
+		}
+	}
+	return readPayload(contentType, body)
+}
+
+func describePassing(r replica.Reply) string {
+	if replica.Code(r.Code) == replica.Rate {
+		return r.Code + ": this sender is above the setting send-rate"
+	}
+	return strings.TrimSuffix(r.Code+": "+cmp.Or(r.Why, r.Result.Label), ": ")
+}
+
+// answerOf translates what the chat has decided.
+func answerOf(r replica.Reply, to string) hookAnswer {
+	switch chat.Code(r.Code) {
+	case chat.OK:
+		return hookAnswer{status: http.StatusOK, text: "ok"} // Alertmanager takes "ok\n" for an error
+	case chat.NoSuchHook:
+		return noService
+	case chat.Empty:
+		return noText
+	case chat.BadText:
+		return invalidPayload
+	case chat.DailyLimit, chat.QueueFull:
+		return tryAgain(describePassing(r), time.Minute)
+	case chat.NotMember:
+		return hookAnswer{status: http.StatusForbidden, text: "not_in_channel"}
+	case chat.NoSuchRoom, chat.NoSuchUser:
+		if r.Result.Label == "archived" {
+			return hookAnswer{status: http.StatusGone, text: "channel_is_archived"}
+		}
+		if chat.Code(r.Code) == chat.NoSuchUser && to != "" {
+			return hookAnswer{status: http.StatusNotFound, text: "user_not_found"}
+		}
+		return hookAnswer{status: http.StatusNotFound, text: "channel_not_found"}
+	}
+	return hookAnswer{status: http.StatusForbidden, text: "action_prohibited"}
+}
+
+// deliveryHeaders name a request, and are the same in its repeats. The first that a request has counts.
+var deliveryHeaders = []string{"Idempotency-Key", "X-Gitea-Delivery", "X-GitHub-Delivery", "X-Gogs-Delivery", "Webhook-Id"}
+
+// postKey is zero if the sender has given no id. Equal texts may then be two true alerts, so they make no key.
+func postKey(header http.Header, text string) chat.PostKey {
+	id := ""
+	for _, name := range deliveryHeaders {
+		id = cmp.Or(id, strings.Trim(header.Get(name), `"`))
+	}
+	if event := header.Get("X-Gitlab-Event-UUID"); id == "" && event != "" {
+		id = event + "\n" + text // GitLab gives the same id to the events that a webhook has caused
+	}
+	if id == "" {
+		return chat.PostKey{}
+	}
+	sum := sha256.Sum256([]byte(id))
+	return chat.PostKey(sum[:len(chat.PostKey{})])
+}
