@@ -22,6 +22,9 @@ func decodeList(raw json.RawMessage) []node {
 	if text, ok := value.(string); ok {
 		value = decode([]byte(text))
 	}
+	if scalar(value) != "" { // such as the false by which PHP means none
+		return nil
+	}
 	return nodes(value)
 }
 

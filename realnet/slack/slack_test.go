@@ -142,6 +142,7 @@ var messages = []struct{ name, json, program, person string }{ // person: "" is 
 		{"type": "rich_text_preformatted", "elements": [{"type": "text", "text": "go\n<b> "}, {"type": "link", "url": "https://a.example"}]}`),
 		program: "3. a\n    • b\n> q\n> r\n```\ngo\n<b> https://a.example\n```"},
 	{name: "odd types", json: `{"text": 42, "attachments": {"title": {"text": "t"}, "text": ["x"], "fields": "f", "blocks": 7}}`, program: "42\n*t*\nf\n7"},
+	{name: "false for none", json: `{"text": "a", "blocks": false, "attachments": 0}`, program: "a"},
 	{name: "JSON in a string", json: `{"text": {}, "blocks": "[{\"type\": \"section\", \"text\": \"s\"}]", "attachments": "broken"}`, program: "s"},
 	{name: "nesting", json: `{"blocks": ` + strings.Repeat(`{"text": "a", "elements": `, 1000) + "null" + strings.Repeat("}", 1001),
 		program: strings.TrimSpace(strings.Repeat("a\n", maxDepth-1))},

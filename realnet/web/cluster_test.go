@@ -233,6 +233,7 @@ func TestOwnNamesServeOnlyTheAPI(t *testing.T) {
 			t.Errorf("%s leads to %q", path, got)
 		}
 	}
+	n2.posts(hooksPath+"a", "no JSON", "400 invalid_payload") // a webhook is not redirected
 	for origin, want := range map[string]bool{sharedURL: true, "https://n1.chat.test": false, sharedURL + ":8443": false, sharedURL + ".evil": false, "http://chat.test": false} {
 		if n2.allows(origin) != want {
 			t.Errorf("%s: want allowed %t", origin, want)

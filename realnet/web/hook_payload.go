@@ -93,7 +93,9 @@ func escapeControls(data []byte) (repaired []byte) {
 
 // decodeForm reads payload=JSON, or else the payload's fields as those of the form.
 func decodeForm(contentType string, body []byte) (payload, bool) {
-	body = bytes.TrimSpace(withoutByteOrderMark(body))
+	if body = bytes.TrimSpace(withoutByteOrderMark(body)); bytes.HasPrefix(body, []byte("{")) { // broken JSON, whatever its text holds
+		return payload{}, false
+	}
 	if typed, ok := bytes.CutPrefix(body, []byte("payload=")); ok { // curl -d does not encode it, so + and & stand for themselves
 		if p, ok := decodeJSON(typed); ok && bytes.Contains(typed, []byte(`"`)) {
 			return p, true

@@ -125,7 +125,7 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 		Hash: trust.TokenHash(token), Key: postKey(r.Header, text), To: to, Body: text,
 	})
 	if err != nil {
-		return tryAgain(describePassing(reply), time.Duration(reply.AfterMs)*time.Millisecond)
+		return undecided(reply)
 	}
 	return answerOf(reply, to)
 }
@@ -140,6 +140,10 @@ func (h *handler) convert(ctx context.Context, contentType string, body []byte) 
 		}
 	}
 	return readPayload(contentType, body)
+}
+
+func undecided(r replica.Reply) hookAnswer {
+	return tryAgain(describePassing(r), time.Duration(r.AfterMs)*time.Millisecond)
 }
 
 func describePassing(r replica.Reply) string {
@@ -165,7 +169,7 @@ func answerOf(r replica.Reply, to string) hookAnswer {
 	case chat.NotMember:
 		return hookAnswer{status: http.StatusForbidden, text: "not_in_channel"}
 	case chat.NoSuchRoom, chat.NoSuchUser:
-		if r.Result.Label == "archived" {
+		if r.Result.Label == "archived" || to == "" && chat.Code(r.Code) == chat.NoSuchRoom {
 			return hookAnswer{status: http.StatusGone, text: "channel_is_archived"}
 		}
 		if chat.Code(r.Code) == chat.NoSuchUser && to != "" {

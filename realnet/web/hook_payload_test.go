@@ -1,0 +1,92 @@
+package web
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"parley/core/chat"
+)
+
+const (
+	asJSON = "application/json"
+	asForm = "application/x-www-form-urlencoded"
+)
+
+var payloads = []struct{ sender, contentType, body, to, text string }{ // text "invalid": it is refused
+	{"Slack's manual", asJSON, `{"text": "Hello"}`, "", "Hello"},
+	{"curl -d", asForm, `{"text": "C++ & 100% a=b"}`, "", "C++ & 100% a=b"},
+	{"curl -d payload=", asForm, `payload={"text": "C++ & 100%"}`, "", "C++ & 100%"},
+	{"curl -F", "multipart/form-data; boundary=b", "--b\r\nContent-Disposition: form-data; name=payload\r\n\r\n{\"text\": \"a\"}\r\n--b--\r\n", "", "a"},
+	{"GitLab", asForm, "payload=" + url.QueryEscape(`{"username": "", "fallback": "x", "text": "a+b; <https://g.example|c>", "attachments": []}`), "", "a+b; [c](https://g.example)"},
+	{"a form with more", "", "a=%zz&payload=%7B%22text%22:%22a;b%22%7D&b=1", "", "a;b"},
+	{"a form of fields", asForm, "text=a+b&channel=%23ops", "#ops", "a b"},
+	{"Gitea", asJSON, `{"channel": "#dev", "text": "[<https://g.example/r|ada/r>] 1 new commit", "unfurl_links": 0, "link_names": 0, "attachments": null}`,
+		"#dev", "[[ada/r](https://g.example/r)] 1 new commit"},
+	{"Uptime Kuma", asJSON, `{"text": "Down", "attachments": [{"color": "#e01e5a", "blocks": [{"type": "header", "text": {"type": "plain_text", "text": "Alert"}}]}]}`,
+		"", "Down\n*Alert*"},
+	{"apprise", asJSON, `{"text": "Title\r\nbody", "icon_url": null, "username": "Apprise", "channel": "STO\u0308RUNG"}`, "#STöRUNG", "Title\nbody"},
+	{"a bot", "", `{"text": "a", "channel": " @ada "}`, "ada", "a"},
+	{"a byte-order mark", asJSON, "\ufeff{\r\n\"text\": \"ä\"\r\n}\r\n", "", "ä"},
+	{"PowerShell", asJSON, "\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "", "a"},
+	{"a shell script", asJSON, "{\n\"text\": \"a\\\\\\\"\r\n\tb\"}", "", "a\\\"\n\tb"},
+	{"odd types", asJSON, `{"text": 5, "channel": {}, "username": [], "blocks": null}`, "", "5"},
+	{"no text", asJSON, `{"message": "a"}`, "", ""},
+	{"nothing", asJSON, "", "", "invalid"},
+	{"words", "text/plain", "Hello", "", "invalid"},
+	{"a list", asJSON, `[{"text": "a"}]`, "", "invalid"},
+	{"null", asForm, "payload=null", "", "invalid"},
+	{"a cut object", asJSON, `{"text": "a&text=b`, "", "invalid"},
+	{"two objects", asJSON, `{"text": "a"}{"text": "b"}`, "", "invalid"},
+	{"nesting", asJSON, `{"blocks":` + strings.Repeat("[", 10_001) + strings.Repeat("]", 10_001) + "}", "", "invalid"},
+}
+
+// Each sender's way to post gives its text.
+func TestPayloadsOfSenders(t *testing.T) {
+	for _, p := range payloads {
+		to, text, err := readPayload(p.contentType, []byte(p.body))
+		if err != nil {
+			text = "invalid"
+		}
+		if to != p.to || text != p.text {
+			t.Errorf("%s: %q to %q, want %q to %q", p.sender, text, to, p.text, p.to)
+		}
+	}
+}
+
+// Whatever is posted, what passes is text that the chat accepts. A byte-order mark changes nothing.
+func FuzzHookPayload(f *testing.F) {
+	for _, p := range payloads[:len(payloads)-1] {
+		f.Add(p.contentType, []byte(p.body))
+	}
+	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
+		to, text, err := readPayload(contentType, body)
+		if !utf8.ValidString(to) || !utf8.ValidString(text) || strings.Contains(to+text, "\x00") || err != nil && to+text != "" {
+			t.Errorf("%q to %q: %v", text, to, err)
+		}
+		if len(body) > 0 && body[0] == '{' {
+			if _, marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...)); marked != text {
+				t.Errorf("%q, but %q after a byte-order mark", text, marked)
+			}
+		}
+	})
+}
+
+// A request's key is that of its id, whichever header has it. Without an id it has none.
+func TestPostKeys(t *testing.T) {
+	key := func(name, id, text string) chat.PostKey {
+		header := http.Header{}
+		header.Set(name, id)
+		return postKey(header, text)
+	}
+	for _, name := range append([]string{"X-Gitlab-Event-UUID"}, deliveryHeaders...) {
+		if first := key(name, "1", "a"); first == (chat.PostKey{}) || first != key(name, "1", "a") || first == key(name, "2", "a") {
+			t.Errorf("%s does not tell requests apart", name)
+		}
+	}
+	if key("X-Gitlab-Event-UUID", "1", "a") == key("X-Gitlab-Event-UUID", "1", "b") || key("X-Request-Id", "1", "a") != (chat.PostKey{}) {
+		t.Error("different posts have one key")
+	}
+}
