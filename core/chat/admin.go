@@ -201,6 +201,12 @@ func (s *State) deleteUser(at Stamp, c DeleteUser, out *Outcome) {
 		return
 	}
 	out.Result.UID, at.Date = a.uid, c.Date
+	s.removeAccount(at, a, out)
+}
+
+// removeAccount ends somebody else's account. The hooks of one that is suspended end with it, or they could write again.
+func (s *State) removeAccount(at Stamp, a *account, out *Outcome) {
+	s.endHooks(func(p *program) bool { return a.suspended && p.maker == a.uid })
 	s.setSuspended(a, false)
 	s.endAccount(at, a, out)
 }

@@ -79,6 +79,18 @@ func examples() []Command {
 		ExpireMessages{Items: []Expiry{{7, 300, -5}}},
 		DeleteErased{Conversation: 7, From: 1, To: 2, Rows: []RowKey{{0, [2]uint64{1 << 20}}, {3, [2]uint64{7, 2}}}},
 		BlankErased{Walk: 300, Done: Cursor{7, 2}, Messages: []Blanked{{Message{Index: 9, Conversation: 7, Seq: 2, Author: 4, Notice: true}, true, "a"}}},
+		CreateHook{Room: Where{"#ops", 300}, Name: "alerts", Hash: InviteHash(token)},
+		RevokeHook{ID: 300},
+		CreateBot{Name: "ci", Hash: InviteHash(token)},
+		SetBotToken{Name: "ci", Hash: InviteHash(token)},
+		Post{Hash: InviteHash(token), Key: PostKey{1, 2}, To: "#ops", Body: "hi", Date: -5, Since: 300},
+		RecordImport{Accounts: 50, Conversations: 300},
+		RecordExport{Private: true, Conversations: 300},
+		ImportAccount{Source: "T1/U1", Name: "ada", Role: AsGuest, DisplayName: "Ada", Title: "CTO", Existing: 12},
+		BeginImport{Source: "T1/D1", Name: "#dm", Private: true, Pair: [2]UID{12, 300}},
+		ImportMessage{Conversation: 300, Seq: 9, Mark: "1.000200", Author: 12, Date: -5, Body: "hi", Notice: true, Edited: true, Quote: 3, Root: 2, Placement: InBoth,
+			OpensThread: true, EndsThread: true, Reactions: []ImportedReaction{{":party:", []UID{12, 300}}}, PinnedBy: 12, Files: FileIDsOf(7)},
+		FinishImport{Conversation: 300, Name: "#ops", Topic: "on call", Archived: true, Members: []UID{12, 300}, Owners: []UID{12}},
 	}
 }
 

@@ -37,8 +37,7 @@ func (c EraseUser) apply(s *State, x execution) {
 		x.out.Result.Code = Yourself
 		return
 	case a.ended == 0:
-		s.setSuspended(a, false)
-		s.endAccount(x.at, a, x.out)
+		s.removeAccount(x.at, a, x.out)
 	}
 	if x.out.Result.UID = a.uid; s.erasedAt(a.uid) == 0 {
 		x.out.Name = a.name

@@ -122,9 +122,9 @@ func (RevokeHook) audit(out *Outcome) string {
 	return "revoked the webhook " + out.Name
 }
 
-func (s *State) endHooks(r *room) {
+func (s *State) endHooks(ends func(*program) bool) {
 	for _, p := range s.programs.all {
-		if r.hasHook(p) {
+		if p.isHook() && ends(p) {
 			s.endProgram(p.account)
 		}
 	}

@@ -52,22 +52,23 @@ func (Post) decode(r *reader) Command {
 	return Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(), Date: unzigzag(r.number()), Since: r.number()}
 }
 
-// Posted says whose token has this hash, and where its post with this key stands. Seq is 0 if none is known.
-func (s *State) Posted(hash InviteHash, key PostKey) Result {
+// Posted says whose token has this hash, and where its post with this key stands. The position is 0 if none is known.
+func (s *State) Posted(hash InviteHash, key PostKey) (r Result, position uint64) {
 	p := s.programs.byHash[hash]
 	if p == nil {
-		return Result{Code: NoSuchHook}
+		return Result{Code: NoSuchHook}, 0
 	}
 	for i := range p.posts {
 		if known := &p.posts[i]; known.key == key {
-			return Result{UID: p.account.uid, Conversation: known.conversation, Seq: known.seq}
+			members, _ := s.Members(known.conversation)
+			return Result{UID: p.account.uid, Conversation: known.conversation, Members: members, Seq: known.seq}, known.index
 		}
 	}
-	return Result{UID: p.account.uid}
+	return Result{UID: p.account.uid}, 0
 }
 
 func (c Post) apply(s *State, x execution) {
-	if x.out.Result = s.Posted(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
+	if x.out.Result, _ = s.Posted(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
 		return
 	}
 	p := s.programs.byHash[c.Hash]
@@ -101,7 +102,7 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 	if r := s.roomByID(p.room); r == nil {
 		s.send(x.at, &device{owner: p.account}, &Send{To: c.To, Body: c.Body}, out)
 	} else if r.archived {
-		out.Result = Result{Code: NoSuchRoom}
+		out.Result = Result{Code: NoSuchRoom, Label: "archived"}
 	} else if out.Result = (Result{Code: s.refuseBody(c.Body)}); out.Result.Code == OK {
 		s.post(x.at, r, p.account, Message{Body: c.Body}, out)
 		s.mention(x.at, r, p.account, out)
@@ -110,7 +111,7 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 		return
 	}
 	noteReferences(x.at, out)
-	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Seq: out.Result.Seq}
+	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members, Seq: out.Result.Seq}
 	p.posts, p.lastDate = append(p.posts, post{x.at.Index, out.Result.Conversation, out.Result.Seq, c.Key}), c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
 	s.forgetPosts(p, max(len(p.posts)-KeptPosts, 0))

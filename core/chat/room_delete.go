@@ -75,7 +75,7 @@ func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {
 	r.topic = ""
 	s.touchRoom(r)
 	s.putRetention(r, 0)
-	s.endHooks(r)
+	s.endHooks(r.hasHook)
 	s.forgetImport(r)
 	s.eraseThrough(at, &r.thread, r.thread.last, out)
 	r.thread.erased.deleted = true

@@ -30,6 +30,7 @@ func FuzzApply(f *testing.F) {
 	f.Add([]byte{7, 11, 7, 0, 7, 80, 0, 8, 7, 81, 0, 200, 0, 84, 0, 0, 7, 80, 1, 8, 7, 87, 0, 128, 7, 81, 1, 201, 1, 86, 1, 0, 7, 82, 0, 0, 0, 133, 0, 35, 1, 5, 0, 0})
 	f.Add([]byte{7, 11, 7, 0, 7, 64, 1, 0, 1, 66, 0, 0, 1, 69, 7, 65, 1, 70, 1, 1, 0, 96, 0, 1, 0, 96, 0, 2, 7, 68, 0, 9, 7, 71, 2, 97, 1, 5, 0, 0})
 	f.Add([]byte{7, 11, 7, 0, 0, 96, 0, 1, 1, 96, 0, 2, 0, 49, 0, 2, 7, 53, 9, 1, 7, 54, 0, 1, 7, 55, 0, 1, 7, 52, 1, 0, 7, 56, 0, 2, 0, 48, 0, 2, 0, 57, 0, 0})
+	f.Add([]byte{7, 11, 7, 0, 7, 32, 0, 4, 7, 33, 0, 0, 7, 34, 0, 1, 7, 34, 0, 6, 7, 35, 0, 0, 7, 33, 1, 3, 7, 34, 1, 0, 7, 35, 1, 1, 7, 36, 0, 1, 7, 38, 2, 1, 0, 39, 2, 2, 0, 5, 0, 0})
 	f.Fuzz(func(t *testing.T, script []byte) {
 		w := newWorld(t, queue(2), devices(2), func(s *Settings) { s.MultiLogin = len(script)%2 == 0 })
 		w.signup("ada", "bob")
@@ -56,6 +57,9 @@ func (w *world) step(who, kind, x, y byte) {
 	}
 	if 48 <= kind && kind < 64 {
 		cmd = w.eraseCommand(kind, x, y)
+	}
+	if 32 <= kind && kind < 48 && w.s.Level() >= Teams {
+		cmd = w.programCommand(kind, x, y)
 	}
 	if w.s.Level() >= Rooms {
 		w.at.Level = w.s.Level()
@@ -87,6 +91,32 @@ func (w *world) eraseCommand(kind, x, y byte) Command {
 		BlankErased{w.s.erasure.walk.began, Cursor{id * ConversationID(y%2), uint64(y % 2)}, []Blanked{blanked}},
 		DeleteAccount{Erase: true},
 	}[(kind-48)%10]
+}
+
+// programCommand aims at the imports and tokens that there are.
+func (w *world) programCommand(kind, x, y byte) Command {
+	operator := func(cmd Command) Command { return ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd} }
+	uid := func(n byte) UID { return w.s.accounts[int(n)%len(w.s.accounts)].uid }
+	to, name, hash := &imported{}, []string{"ada", "bob", "ci", "general"}[x%4], InviteHash{y % 4}
+	if all := w.s.imports.conversations; len(all) > 0 {
+		to = all[int(x)%len(all)]
+	}
+	msg := ImportMessage{Conversation: to.id, Seq: to.messages + 1, Author: uid(y >> 5), Body: name[:x>>6], OpensThread: y&1 != 0, EndsThread: y&4 != 0, Edited: y&8 != 0}
+	if msg.Body += "a"[:bit(x < 128)]; y&2 != 0 {
+		msg.Root, msg.Placement = uint64(1+x>>4&3), InThread
+	}
+	if y&16 != 0 {
+		msg.Reactions, msg.PinnedBy = []ImportedReaction{{":a:", []UID{uid(x), uid(y)}}}, uid(x)
+	}
+	return []Command{
+		operator(ImportAccount{Source: string([]byte{'a' + x}), Name: name, Role: ImportRole(y % 8), Existing: uid(y) * UID(y>>7)}),
+		operator(BeginImport{string([]byte{'a' + x}), "#a", y&1 != 0, [2]UID{uid(x) * UID(y>>1&1), uid(y) * UID(y>>1&1)}}),
+		msg,
+		operator(FinishImport{to.id, []string{"#" + name, ""}[y&1], "", y&2 != 0, []UID{uid(0), uid(1), uid(y >> 2)}, []UID{uid(0)}}),
+		operator(CreateBot{name, hash}), operator(SetBotToken{name, hash}),
+		Post{Hash: hash, Key: PostKey{x >> 2}, To: name, Body: "hi", Since: uint64(y)},
+		CreateHook{Where{Name: "#" + []string{"a", name}[y>>7]}, name, hash}, RevokeHook{uid(x)},
+	}[(kind-32)%9]
 }
 
 // notifyCommand aims at the subscriptions that there are.

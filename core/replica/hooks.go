@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/session"
 )
 
@@ -45,16 +47,15 @@ func (Post) price(*Machine) (messages, bytes int) { return 0, 0 }
 const maxPostedTo = 1 << 10
 
 func (q Post) answer(m *Machine, a asking) {
-	known, set := m.chat.Posted(q.Hash, q.Key), m.chat.Settings()
-	if !a.call.Stale && (known.Code != chat.OK || known.Seq != 0) {
-		r := Reply{Pos: m.pos(m.applied), Replayed: known.Seq != 0}
-		r.setResult(known)
-		m.reply(a.call, r, a.out)
+	known, stored := m.chat.Posted(q.Hash, q.Key)
+	if !a.call.Stale && (known.Code != chat.OK || stored != 0) {
+		m.reply(a.call, m.postReply(known, stored, true), a.out)
 		return
 	}
 	if !m.takesRelay(a) {
 		return
 	}
+	set := m.chat.Settings()
 	if set.SendPerSec != 0 {
 		if after := m.door.spend(m.now, usage{known.UID, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
@@ -70,15 +71,21 @@ func (q Post) answer(m *Machine, a asking) {
 // may have another text.
 func (m *Machine) postApplied(c *chat.Post, out *Output) {
 	result := m.outcome.Result
+	_, stored := m.chat.Posted(c.Hash, c.Key)
 	m.answerRelays(out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key || result.Code != chat.OK && *w.Post != *c:
 			return r, false
 		case result.Code == chat.Retry:
-			return Reply{Class: session.Unknown, Code: string(Unavailable)}, true
+			return Reply{Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, true
 		}
-		r.setResult(result)
-		r.Replayed = result.Code == chat.OK && m.outcome.Message == nil
-		return r, true
+		return m.postReply(result, stored, m.outcome.Message == nil), true
 	})
+}
+
+// postReply has the position of the message, if the post is stored.
+func (m *Machine) postReply(result chat.Result, stored uint64, repeated bool) Reply {
+	r := Reply{Pos: m.pos(cmp.Or(raft.Index(stored), m.applied)), Replayed: repeated && stored != 0}
+	r.setResult(result)
+	return r
 }

@@ -58,8 +58,9 @@ func (m *Machine) importApplied(out *Output) {
 			return r, false
 		}
 		if w.Messages = m.notImported(w.Messages); len(w.Messages) == 0 {
-			return Reply{Class: session.Applied}, true
+			return Reply{Class: session.Applied, Pos: m.pos(m.applied)}, true
 		}
+		r.Pos = m.pos(m.applied)
 		r.setResult(result)
 		next := &w.Messages[0]
 		return r, next.Conversation == result.Conversation && next.Seq == result.Seq && !m.chat.ImportWaits()

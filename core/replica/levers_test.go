@@ -282,6 +282,25 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			}
 			return r
 		}},
+		{"E_BAD_TOKEN", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.CreateBot{Name: "ci"}) }},
+		{"E_NOT_A_BOT", true, nil, func(a *alone) replica.Reply { return a.do(administrator(a), chat.SetBotToken{Name: "bob"}) }},
+		{"E_IS_BOT", true, nil, func(a *alone) replica.Reply {
+			ada := administrator(a)
+			a.apply(ada, chat.CreateBot{Name: "ci", Hash: hookHash})
+			return a.do(ada, chat.ResetPassword{Name: "ci"})
+		}},
+		{"E_NO_SUCH_HOOK", true, nil, func(a *alone) replica.Reply { return a.do(newest(a), chat.RevokeHook{ID: 1}) }},
+		{"E_TOO_MANY_HOOKS", true, nil, func(a *alone) (r replica.Reply) {
+			ada := administrator(a)
+			for i := range byte(21) {
+				r = a.do(ada, chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "ci", Hash: chat.InviteHash{1, i}})
+			}
+			return r
+		}},
+		{"E_BAD_IMPORT", true, nil, func(a *alone) replica.Reply {
+			newest(a)
+			return a.call(replica.Call{Query: replica.Operate{Command: chat.BeginImport{}}})
+		}},
 		{"E_NOT_LEADER", false, nil, func(a *alone) replica.Reply {
 			ada, _ := two(a)
 			a.step(replica.Resign{})

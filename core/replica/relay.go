@@ -133,7 +133,7 @@ func (m *Machine) proposeRelay(r *Relay, out *Output) {
 // disk to the people who chat.
 func (m *Machine) toPropose(r *Relay) (list []chat.Command) {
 	if r.Post != nil {
-		if m.chat.Posted(r.Post.Hash, r.Post.Key).Seq != 0 || m.applied > m.store.durable+maxBehind {
+		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
 			return nil
 		}
 		return []chat.Command{*r.Post}
@@ -156,7 +156,6 @@ func (m *Machine) answerRelays(out *Output, decided func(*relayWaiter) (Reply, b
 	left := m.relays.waiting[:0]
 	for _, w := range m.relays.waiting {
 		if r, ok := decided(&w); ok {
-			r.Pos = m.pos(m.applied)
 			m.reply(w.call, r, out)
 		} else {
 			left = append(left, w)
