@@ -28,7 +28,9 @@ const (
 var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset, AdminDelete, AdminSet,
 	AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminRevoke, AdminEndDevice, AdminEndDevices, AdminResetLink, AdminManageRoom,
 	AdminProfile, AdminMakeGuest, AdminInviteGuest, AdminDropFile, AdminNotify, AdminUnsubscribe,
-	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever}
+	AdminErase, AdminDeleteRoom, AdminRetention, AdminRoomRetention, AdminKeepForever, AdminRevokeHook, AdminCreateBot, AdminBotToken,
+	AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel, AdminImportBegin, AdminImportPrivate, AdminImportMessage,
+	AdminImportNotice, AdminImportFinish, AdminImportArchived}
 
 // adminKindNo is a place in adminKinds, 0 for what is not there.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
@@ -43,7 +45,7 @@ func (o *operation) aboutInvites() bool {
 
 // closesNamed says that o, if it succeeds, closes all devices of the account that it names.
 func (o *operation) closesNamed() bool {
-	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.deletesNamed()
+	return o.adminKind() == AdminSuspend || o.adminKind() == AdminReset || o.adminKind() == AdminBotToken || o.deletesNamed()
 }
 
 func (o *operation) deletesNamed() bool {
@@ -51,7 +53,15 @@ func (o *operation) deletesNamed() bool {
 }
 
 func (sp *spec) administer(s *state, st *step) outcome {
+	switch {
+	case st.asksForAccount():
+		return sp.makeAccount(s, st, program{token: st.body})
+	case st.importsConversation():
+		return sp.importConversation(s, st)
+	}
 	switch st.adminKind() {
+	case AdminRevokeHook:
+		return sp.revokeHook(s, st)
 	case AdminSet:
 		sp.set(s, st)
 		return outcome{}
@@ -81,6 +91,12 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		return outcome{code: codeNoSuchUser}
 	case acct == s.devices[st.dev].account && !st.byOperator():
 		return outcome{code: "E_YOURSELF"}
+	case st.adminKind() == AdminBotToken && !sp.isBot(acct):
+		return outcome{code: codeNotBot}
+	case st.adminKind() == AdminBotToken && s.accounts[acct].token == st.body:
+		return outcome{account: nobody}
+	case st.isKind(AdminReset, AdminResetLink) && sp.isBot(acct):
+		return outcome{code: codeIsBot}
 	case st.adminKind() == AdminResetLink && s.accounts[acct].suspended:
 		return outcome{code: codeSuspended}
 	}
@@ -100,6 +116,8 @@ func (sp *spec) administer(s *state, st *step) outcome {
 		a.suspended = true
 	case AdminResume:
 		a.suspended = false
+	case AdminBotToken:
+		a.token = st.body
 	}
 	s.setAccount(acct, a)
 	if st.adminKind() == AdminDelete {
@@ -111,6 +129,9 @@ func (sp *spec) administer(s *state, st *step) outcome {
 func (o *operation) adminDeed() string {
 	if o.erasesInBulk() {
 		return o.erasureDeed()
+	}
+	if deed := cmp.Or(o.programDeed(), o.importDeed()); deed != "" {
+		return deed
 	}
 	switch o.adminKind() {
 	case AdminInvite:

@@ -108,7 +108,7 @@ func (ev *evidence) noHole(r *Report) {
 	}
 	convs := slices.SortedFunc(maps.Keys(seen.top), func(a, b convID) int { return slices.Compare(a[:], b[:]) })
 	for _, conv := range convs {
-		room := hidden[0] + hidden[conv[0]]
+		room := hidden[0] + hidden[conv[0]] + ev.rooms.importedDirect[conv]
 		if conv[1] != 0 && conv[1] != conv[0] {
 			room += hidden[conv[1]]
 		}
@@ -217,8 +217,9 @@ func (o *operation) count() (conv uint32, n uint64, ok bool) {
 	return 0, 0, false
 }
 
-// burnt: a number that a void took has no effect of its own.
+// burnt: a number that a void took has no effect of its own, and neither has a post whose key is taken.
 func (ev *evidence) burnt(r *Report) {
+	ev.onceForKey(r)
 	for _, o := range ev.ops {
 		if void := ev.voids[o.request()]; void != nil && o.op != opVoid && o.ok() && !o.isRead() {
 			illegal(r, RuleBurnt, o.pos(), ids(o, void), "%s took effect, though its number was voided", o.name())

@@ -227,10 +227,10 @@ func (o Options) budget() int {
 }
 
 // anOrderIsAll says that if there is an order there is nothing else to look at: no legal history
-// breaks an axiom, except that of numbers that were voided, which no order knows.
+// breaks an axiom, except that of numbers that were voided and keys that were taken, which no order knows.
 func (rec *record) anOrderIsAll(o Options) bool {
 	return rec.meta.Positions == PositionsNone && (o.Search || !o.Certificate) &&
-		len(rec.feeds) == 0 && len(rec.voids) == 0 && rec.meta.LeaseMs == 0
+		len(rec.feeds) == 0 && len(rec.voids) == 0 && len(rec.twice) == 0 && rec.meta.LeaseMs == 0
 }
 
 // engines runs the certificate and the search as far as they are wanted, and the axioms where no order

@@ -17,7 +17,7 @@ type spec struct {
 
 	keys    []string // sorted
 	devices []string
-	signups []*step   // by account
+	signups []*step   // by account: the signup, or what else makes it
 	users   [][]int32 // by key: the device of each signup and login
 
 	accountOf map[*operation]int32
@@ -51,7 +51,7 @@ type step struct {
 
 // ordinary commands are held to the order of their numbers: an outcome that was in doubt is judged
 // by its effect alone.
-func (o *operation) ordinary() bool { return !o.isRead() && !o.unknown() && !o.settled }
+func (o *operation) ordinary() bool { return !o.isRead() && !o.unknown() && !o.settled && !o.posted }
 
 // A compiler keeps room for one specification after the other: the steps of one are those of the
 // next. What it numbers has numbers already, but those of a whole record.
@@ -123,7 +123,7 @@ func (c *compiler) spec(r *record, lists ...[]*operation) *spec {
 			key := *c.keys.at(o.key) - 1
 			sp.users[key] = append(sp.users[key], dev)
 		}
-		if o.op == opSignup {
+		if o.makesAccount() {
 			c.signup(sp, o)
 		}
 	}
@@ -152,10 +152,10 @@ func (c *compiler) step(sp *spec, o *operation) step {
 		st.key = *c.keys.at(o.key) - 1
 	}
 	st.still = o.isRead() || o.code() != "" || !st.optional && o.onlyCounts()
-	switch o.op {
-	case opSignup:
+	switch {
+	case o.makesAccount():
 		st.account = sp.accountOf[o]
-	case opList:
+	case o.op == opList:
 		st.from, st.to = sp.page(fold(o.Prefix), fold(o.AfterKey))
 	}
 	return st

@@ -309,7 +309,7 @@ func (c *reduction) forgotten(st *step) *step {
 	switch {
 	case st.isRead() || c.sp.pure(st):
 		return nil
-	case st.op == opSignup || st.optional && st.ret == forever:
+	case st.asksForAccount() || st.beginsImport() || st.optional && st.ret == forever:
 		return st
 	}
 	o := *st.operation

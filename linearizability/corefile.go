@@ -119,9 +119,11 @@ func (c *reduction) told(st *step, out outcome) *Event {
 		return e
 	}
 	switch st.op {
-	case opSignup:
-		e.UID = uid(st.account)
-		if e.UID == 0 {
+	case opSignup, opAdmin:
+		if st.makesAccount() {
+			e.UID = uid(st.account)
+		}
+		if st.makesAccount() && e.UID == 0 || st.beginsImport() {
 			return nil
 		}
 	case opLogin:

@@ -55,6 +55,7 @@
 //	room_configure.go, guests.go   threads; groups; names, renames and shared histories; what guests see
 //	erasure.go, retention.go,
 //	erasure_feed.go        removed messages, deleted rooms, erased accounts; what goes by age; both in feeds
+//	programs.go, imports.go   webhooks, bots and their posts; what an import brings
 //	certificate.go, entries.go   the claimed order verified
 //	feed.go                what a feed delivered and what was acknowledged, packed
 //	lease.go               when a lease may end

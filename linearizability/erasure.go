@@ -45,7 +45,7 @@ func (o *operation) modelsErasure() bool {
 // hasNoText says that a message was taken back or removed, or that its author is erased.
 func (r *room) hasNoText(s *state, m *message) bool {
 	e := r.edited(m.count())
-	return s.accounts[m.author].erased || e != nil && e.body == 0
+	return s.author(m.author).erased || e != nil && e.body == 0
 }
 
 // A report lets administrators remove a message that they cannot read.
@@ -59,7 +59,7 @@ func (p report) hash() key { return salt.with(p.seq).with(uint64(p.author)).with
 // isReported says that a report on a message is open. Reports end with their message, its author, or who made them.
 func (r *room) isReported(s *state, seq uint64) bool {
 	return seq > r.erased && slices.ContainsFunc(r.reports, func(p report) bool {
-		return p.seq == seq && !s.accounts[p.author].erased && !s.accounts[p.by].erased
+		return p.seq == seq && !s.author(p.author).erased && !s.accounts[p.by].erased
 	})
 }
 
@@ -158,7 +158,7 @@ func (sp *spec) deleteRoom(s *state, st *step) outcome {
 
 // eraseUser executes an AdminErase.
 func (sp *spec) eraseUser(s *state, st *step) outcome {
-	acct := sp.bearer(s, st)
+	acct := sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key })
 	switch {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
@@ -176,24 +176,6 @@ func (s *state) eraseAccount(acct int32) {
 	a := s.accounts[acct]
 	a.erased = true
 	s.setAccount(acct, a)
-}
-
-// bearer is the account with the name and the uid of a call, or nobody. It may be one whose uid no answer has shown.
-func (sp *spec) bearer(s *state, st *step) int32 {
-	named := func(acct int32) bool { return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key }
-	if acct := sp.find(s, st.uid); acct != nobody {
-		if named(acct) {
-			return acct
-		}
-		return nobody
-	}
-	unsure := slices.DeleteFunc(slices.Clone(sp.unsure), func(acct int32) bool { return !named(acct) || s.accounts[acct].uid != 0 })
-	if len(unsure) == 0 || st.uid == 0 || st.code() != "" {
-		return nobody
-	}
-	sp.imprecise = sp.imprecise || len(unsure) > 1
-	sp.isUID(s, unsure[0], st.uid)
-	return unsure[0]
 }
 
 func (o *operation) erasureDeed() string {

@@ -54,11 +54,11 @@ func newEvidence(r *record) *evidence {
 		bodies:    make([]bodySends, r.words.len()),
 	}
 	for _, o := range r.ops {
-		switch {
-		case o.op == opSignup && o.ok():
+		if o.makesAccount() && o.ok() {
 			ev.signupOf[o.ans.UID] = o
-			ev.deviceUID[o.device] = o.ans.UID
-		case o.op == opLogin && o.ok():
+		}
+		switch {
+		case (o.op == opSignup || o.op == opLogin) && o.ok():
 			ev.deviceUID[o.device] = o.ans.UID
 		case o.op == opSend:
 			ev.sent(o)
@@ -69,6 +69,7 @@ func newEvidence(r *record) *evidence {
 			ev.sent(o)
 		}
 	}
+	ev.noteTokens()
 	return ev
 }
 
@@ -135,15 +136,16 @@ func (ev *evidence) eachSighting(f func(*sighting)) {
 	}
 }
 
-// eachRow calls f for every message that a read showed.
+// eachRow calls f for every message that a read showed, unless it was edited or imported.
 func (ev *evidence) eachRow(f func(*sighting)) {
 	for _, o := range ev.ops {
 		if o.op != opHistory || !o.ok() {
 			continue
 		}
+		imported := ev.rooms.importedDirect[convOf(o.Conv)]
 		for i := range o.ans.Rows {
 			row := &o.ans.Rows[i]
-			if !row.Edited {
+			if !row.Edited && row.Seq > imported {
 				f(&sighting{row.Seq, row.From, row.Pos, o.ret, o, o.conv, o.ans.words[i]})
 			}
 		}
@@ -174,7 +176,7 @@ func (ev *evidence) resolveAll() (known, loose []*operation) {
 			openers[o.device] = append(openers[o.device], o)
 		}
 		switch {
-		case o.op == opSignup && o.unknown():
+		case o.makesAccount() && o.unknown():
 			signups[o.key]++
 		case o.op == opLogin && o.ok() && ev.signupOf[o.ans.UID] == nil:
 			logins[o.key] = append(logins[o.key], o)

@@ -82,8 +82,10 @@ func (o *operation) answer() string {
 		return o.code()
 	}
 	switch o.op {
-	case opSignup:
-		return fmt.Sprintf("uid %d", o.ans.UID)
+	case opSignup, opAdmin:
+		if o.makesAccount() {
+			return fmt.Sprintf("uid %d", o.ans.UID)
+		}
 	case opLogin:
 		return fmt.Sprintf("uid %d epoch %d cursor %d", o.ans.UID, o.ans.Epoch, o.ans.Cursor)
 	case opSend:
@@ -155,7 +157,7 @@ func rowsExpected(s *state, r *room, after uint64) (rows []Row) {
 }
 
 func rowExpected(s *state, r *room, m *message) Row {
-	row := Row{Seq: m.count(), Pos: m.pos, From: s.accounts[m.author].uid, Body: m.op.text(), Root: m.op.root, Both: m.op.both}
+	row := Row{Seq: m.count(), Pos: m.pos, From: s.author(m.author).uid, Body: m.op.text(), Root: m.op.root, Both: m.op.both}
 	if r.hasNoText(s, m) {
 		row.Body, row.Edited = "", true
 	} else if e := r.edited(row.Seq); e != nil {

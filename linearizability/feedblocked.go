@@ -38,7 +38,7 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 	switch {
 	case from == uid:
 		return true, false
-	case c.unsure[uid] || c.unsure[0] || len(list) > 0 && o.place() == 0:
+	case c.unsure[uid] || c.unsure[0] || len(list) > 0 && o.place() == 0 || o.posted && from == 0:
 		return false, false
 	}
 	on := false

@@ -218,9 +218,9 @@ func (c *feedCheck) fall(e *push) Verdict {
 	return PositionContract
 }
 
-// nextDue is the first message of a conversation from seq on that no catch-up names.
+// nextDue is the first message of a conversation from seq on that no catch-up names, and that was not imported.
 func (w *follower) nextDue(conv convID, seq uint64) uint64 {
-	for {
+	for seq = max(seq, w.rooms.importedDirect[conv]+1); ; {
 		i := slices.IndexFunc(w.deferred, func(d catchUp) bool { return d.conv == conv && d.from <= seq && seq <= d.to })
 		if i < 0 {
 			return seq
@@ -279,7 +279,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 // early demands that the send had begun.
 func (w *follower) early(f *feed, e *push, m *message) {
 	t := w.later(e.T)
-	if e.variant != pushMessage || e.Edited || m != nil && m.op.body == e.body && m.op.call <= t {
+	if e.variant != pushMessage || e.Edited || m != nil && m.op.op == opSend && m.op.body == e.body && m.op.call <= t {
 		return
 	}
 	for o := range w.sendersOf(e.body) {

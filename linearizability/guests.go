@@ -26,7 +26,7 @@ const (
 )
 
 func (o *operation) makesGuests() bool {
-	return o.adminKind() == AdminMakeGuest || o.adminKind() == AdminInviteGuest
+	return o.isKind(AdminMakeGuest, AdminInviteGuest, AdminImportGuest)
 }
 
 func (x *roomStep) isGuest() bool { return x.s.accounts[x.me.account].role == guest }
@@ -168,6 +168,9 @@ func (x *roomStep) settleMembers() {
 // isOutsider says that the account of the feed surely did not join #general at its signup. That takes a certified log in which every
 // command has its place: else one without an answer may explain what looked like a guest.
 func (w *follower) isOutsider() bool {
+	if signup := w.signupOf[w.uid]; signup != nil && !signup.joinsGeneral() {
+		return true
+	}
 	return w.l != nil && w.l.complete && len(w.rooms.guests) > 0 &&
 		slices.ContainsFunc(w.l.s.accounts, func(a account) bool { return a.outsider && a.uid == w.uid && w.uid != 0 })
 }

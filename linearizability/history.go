@@ -146,7 +146,7 @@ const (
 	OpSend    Op = "send"    // Dev To Body Root Both → Conv Seq
 	OpHistory Op = "history" // Dev Conv After Limit → Rows First Last
 	OpList    Op = "list"    // Dev Prefix AfterKey Limit → Names More
-	OpAdmin   Op = "admin"   // Dev Kind Name To Room UID Seconds: a command of an administrator; Kind is AdminInvite or the like
+	OpAdmin   Op = "admin"   // Dev Kind Name, then by Kind, which is AdminInvite or the like: a command of an administrator
 	OpRoom    Op = "room"    // Dev Kind To Room, then by Kind, which is RoomCreate or the like
 	OpExpire  Op = "expire"  // Dev; only in entries, and only where it ended a lease
 	OpRenew   Op = "renew"   // Dev Epoch; only in entries: the device, logged in at that epoch, is attached to a server

@@ -110,7 +110,7 @@ func (w *ledgerWriter) note(st *step, at uint64, account int32, out outcome) {
 		if st.endsDevices() {
 			w.endSessions(st.operation, out.account, at)
 		}
-		if st.closesNamed() {
+		if st.closesNamed() && out.account != nobody {
 			w.end(out.account, nobody, at)
 		}
 	case opDelete:

@@ -44,7 +44,7 @@ func newMatter(c *reduction) *matter {
 	for _, st := range c.rest {
 		m.devices[st.dev] = true
 		m.all = m.all || st.op == opRoom || st.cleansRooms() || st.op == opHistory && c.sp.rooms.edited ||
-			len(c.sp.rooms.guests) > 0 || c.sp.rooms.erases
+			len(c.sp.rooms.guests) > 0 || c.sp.rooms.erases || c.sp.rooms.withoutDevice
 		if st.op == opLogin && (st.in.meta.MaxDevices > 0 || c.state.settings.maxDevices > 0) { // it counts the others
 			for _, dev := range c.sp.users[st.key] {
 				m.devices[dev] = true

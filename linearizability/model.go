@@ -39,6 +39,10 @@ func (sp *spec) happen(s *state, st *step) (outcome, bool) {
 		out := sp.administer(s, st)
 		return out, st.optional || out.code == st.code()
 	}
+	if st.posted {
+		out := sp.post(s, st)
+		return out, st.optional || sp.fits(s, st, out)
+	}
 	out := outcome{code: sp.session(s, st)}
 	if out.code == codeNoSession {
 		return out, st.optional || st.code() == codeNoSession
@@ -112,6 +116,9 @@ func (sp *spec) execute(s *state, st *step) outcome {
 	case opDelete:
 		return sp.delete(s, st)
 	case opPasswd:
+		if sp.isBot(s.devices[st.dev].account) {
+			return outcome{code: codeIsBot}
+		}
 		if st.CloseOthers {
 			sp.closeOthers(s, st)
 		}
@@ -147,15 +154,9 @@ func (sp *spec) signup(s *state, st *step) outcome {
 	case s.names[st.key] != nobody:
 		return sp.refuse(s, st, codeNameTaken)
 	}
-	uid := st.at
-	if sp.assumed != nil && st.optional {
-		uid = sp.assumed[st.account]
-	}
-	if st.ok() {
-		uid = st.ans.UID
-		if sp.sharedUID && slices.ContainsFunc(s.accounts, func(a account) bool { return a.uid == uid }) {
-			return outcome{code: "a uid of its own"}
-		}
+	uid, fresh := sp.newUID(s, st)
+	if !fresh {
+		return outcome{code: "a uid of its own"}
 	}
 	a := account{life: alive, uid: uid, epoch: 1, lease: st.dev}
 	if s.settings.guestInvite {
@@ -166,6 +167,17 @@ func (sp *spec) signup(s *state, st *step) outcome {
 	sp.open(s, st, st.account)
 	sp.joinGeneral(s, st.account)
 	return outcome{account: st.account}
+}
+
+// newUID is the uid of the account that a step makes, and says that no other has it.
+func (sp *spec) newUID(s *state, st *step) (uid uint64, fresh bool) {
+	switch {
+	case st.ok():
+		return st.ans.UID, !sp.sharedUID || !slices.ContainsFunc(s.accounts, func(a account) bool { return a.uid == st.ans.UID })
+	case sp.assumed != nil && st.optional:
+		return sp.assumed[st.account], true
+	}
+	return st.at, true
 }
 
 func (sp *spec) open(s *state, st *step, acct int32) {

@@ -32,6 +32,7 @@ type operation struct {
 	Takeover    bool
 	CloseOthers bool
 	erase       bool
+	posted      bool // its device is a token
 
 	// settled marks an answer that came only after the outcome had been unknown. Others of one
 	// device are held to the order of their numbers.
@@ -47,7 +48,9 @@ type callDetails struct {
 	AfterKey string
 	Limit    uint64
 
-	uid, seconds uint64 // of an OpAdmin
+	uid, seconds uint64   // of an OpAdmin
+	members      []string // of an import, and so is:
+	edited       bool
 
 	Pos uint64 // of an expire entry, or where the log has an unknown command
 
@@ -90,7 +93,10 @@ func (o *operation) event() Event {
 		e.Name, e.To = "", e.Name
 	}
 	if o.op == opAdmin {
-		e.Body, e.To, e.Room = "", e.Body, o.roomID
+		e.Body, e.To, e.Room, e.Seq, e.Names, e.Edited = "", e.Body, o.roomID, o.seq, o.members, o.edited
+	}
+	if o.importsMessage() {
+		e.Body, e.To = e.To, ""
 	}
 	if o.op == opRoom {
 		e.Kind, e.To, e.Room, e.Seq = o.verb, o.where, o.roomID, o.seq
@@ -135,9 +141,11 @@ func (o *operation) isRead() bool {
 	return o.op == opHistory || o.op == opList || o.op == opRoom && o.reads()
 }
 
-// changesNothing says that o reads, or was turned away before its number counted. Such an answer
+// changesNothing says that o reads, was turned away before its number counted, or is a refused post. Such an answer
 // may share its position with a command, and stands behind it.
-func (o *operation) changesNothing() bool { return o.isRead() || o.code() == codeNoSession }
+func (o *operation) changesNothing() bool {
+	return o.isRead() || o.code() == codeNoSession || o.posted && o.ans.refused
+}
 
 // onlyCounts says that o uses up its number and renews a lease, and changes nothing else that a history shows.
 func (o *operation) onlyCounts() bool {
@@ -147,7 +155,7 @@ func (o *operation) onlyCounts() bool {
 
 // outside says that o was refused for a reason that the specification lacks.
 func (o *operation) outside() bool {
-	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() &&
+	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() && !o.modelsProgram() &&
 		(o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0)
 }
 
@@ -177,6 +185,7 @@ type record struct {
 	// that says so. A body of theirs must never be seen.
 	denied []*operation
 	voids  map[request]*operation // numbers that a void took
+	twice  [][2]*operation        // posts with one key, and different answers
 
 	entries []entry // command entries, by pos
 	expires []lapse // of leases, by pos
@@ -283,6 +292,7 @@ func newRecord(h *History) *record {
 	slices.SortStableFunc(r.expires, func(a, b lapse) int { return compare(a.pos, b.pos) })
 	slices.SortFunc(r.times, func(a, b logTime) int { return compare(a.pos, b.pos) })
 	r.keep(w.all, w.gone)
+	r.foldPosts()
 	r.rooms = newRoomFacts(r.ops)
 	return r
 }
@@ -361,12 +371,15 @@ func (w *recordWriter) inv(l *line) {
 	w.all = append(w.all, operation{callDetails: w.plain, ID: l.ID, Dseq: l.Dseq, call: w.r.earlier(l.T), ret: forever,
 		device: int32(l.no[cDev]), key: nobody, op: opNo(l.Op), Takeover: l.Takeover, CloseOthers: l.CloseOthers, erase: l.Erase})
 	o := &w.all[len(w.all)-1]
+	o.posted = (o.op == opSend || o.op == opRoom && w.r.words.at(l.no[cKind]) == RoomSend) && strings.HasPrefix(o.deviceName(), TokenPrefix)
 	switch o.op {
 	case opSignup, opLogin, opBlock, opUnblock:
 		o.user, o.key = l.no[cName], w.key(l.no[cName])
 	case opAdmin:
 		o.user, o.key, o.kind = l.no[cName], w.key(l.no[cName]), adminKindNo(w.r.words.at(l.no[cKind]))
-		if o.body = l.no[cTo]; l.Room != 0 || l.UID != 0 || l.Seconds != 0 {
+		if o.body = l.no[cTo]; o.importsConversation() {
+			w.importCall(o, l)
+		} else if l.Room != 0 || l.UID != 0 || l.Seconds != 0 {
 			o.callDetails = &callDetails{roomCall: roomCall{roomID: l.Room}, uid: l.UID, seconds: l.Seconds, in: w.r}
 		}
 	case opSend:
@@ -423,6 +436,8 @@ func (w *recordWriter) details(o *operation, l *line) *answerDetails {
 		return w.codes[code]
 	case o.op == opSignup || o.op == opLogin || o.op == opBlock || o.op == opUnblock:
 		return &answerDetails{UID: l.UID, Epoch: l.Epoch, Cursor: l.Cursor}
+	case o.op == opAdmin && l.UID|l.Room != 0:
+		return &answerDetails{UID: l.UID, Room: l.Room}
 	case o.op == opHistory:
 		return &answerDetails{Rows: l.Rows, First: l.First, Last: l.Last, words: l.rowWords}
 	case o.op == opRoom:

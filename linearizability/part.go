@@ -17,7 +17,7 @@ func (ev *evidence) missing() string {
 		}
 		opened[o.device] = opened[o.device] || o.op == opSignup || o.op == opLogin || o.byOperator()
 		begun[o.device] = begun[o.device] || o.Dseq == 1 || o.byOperator()
-		if o.op == opSignup && o.code() == "" {
+		if o.makesAccount() && o.code() == "" {
 			if t, known := since[o.key]; !known || o.call < t {
 				since[o.key] = o.call
 			}
@@ -28,13 +28,16 @@ func (ev *evidence) missing() string {
 			first = min(first, o.pos())
 		}
 	}
+	for _, device := range ev.tokenDevices {
+		opened[device], begun[device] = true, true
+	}
 	strange := func(uid uint64) bool {
 		return !ev.whole || ev.meta.Positions == PositionsEvery && 0 < uid && uid < first
 	}
-	unknown := func(uid uint64) bool { return !unsure && ev.signupOf[uid] == nil && strange(uid) }
+	unknown := func(uid uint64) bool { return !unsure && uid != 0 && ev.signupOf[uid] == nil && strange(uid) }
 	for _, o := range ev.ops {
 		switch {
-		case (o.code() == codeNameTaken && o.op != opRoom || o.code() == codeElsewhere) && !made[fold(o.userName())] && strange(0):
+		case (o.code() == codeNameTaken && o.op != opRoom && !o.finishesImport() || o.code() == codeElsewhere) && !made[fold(o.userName())] && strange(0):
 			return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
 		case o.ok() && !opened[o.device], inTable(o.code()) && o.code() != codeNoSession && !begun[o.device] && strange(0):
 			return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())

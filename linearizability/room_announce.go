@@ -32,7 +32,7 @@ func (ev *evidence) raises() (list []*operation) {
 
 func (f *roomFacts) mayBePrivate(o *operation) bool {
 	if began := f.began[o.roomID]; began != nil {
-		return began.verb == RoomCreatePrivate
+		return began.verb == RoomCreatePrivate || f.imports[o.roomID].isPrivate()
 	}
 	return f.private[o.where] || (o.roomID != 0 || f.renamed[o.where]) && len(f.private) > 0
 }

@@ -45,7 +45,7 @@ func (sp *spec) meant(s *state, st *step) (list []int32) {
 		return []int32{living}
 	}
 	for acct, a := range s.accounts {
-		if sp.signups[acct].key == st.key && (a.life == dead || a.life == alive && st.adminKind() == AdminLeaveRooms) {
+		if sp.signups[acct].key == st.key && !sp.signups[acct].makesLabel() && (a.life == dead || a.life == alive && st.adminKind() == AdminLeaveRooms) {
 			list = append(list, int32(acct))
 		}
 	}
@@ -68,7 +68,7 @@ func (sp *spec) cleanRooms(s *state, st *step) outcome {
 			}
 		case r.name == general:
 		case !named:
-			archives = s.accounts[r.creator].life == dead && len(r.living(s)) == 0
+			archives = s.author(r.creator).life != alive && len(r.living(s)) == 0
 		case slices.Contains(meant, r.creator):
 			goes, archives = invited, true
 		}

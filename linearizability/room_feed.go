@@ -34,7 +34,7 @@ func (ev *evidence) roomCommands() roomCommands {
 		return c
 	}
 	for _, o := range ev.ops {
-		if o.verb == RoomShare && o.code() == "" {
+		if (o.verb == RoomShare || o.finishesImport()) && o.code() == "" {
 			c.shares = append(c.shares, o)
 		} else if o.verb == RoomHide && o.ok() {
 			c.hides = append(c.hides, o)
@@ -114,12 +114,12 @@ func (w *follower) mayBeBy(o *operation, uid uint64) bool {
 // mayBeIn says whether o may be about the conversation with that id.
 func (w *follower) mayBeIn(o *operation, id uint64) bool {
 	switch name := w.rooms.names[id]; {
-	case o.ok():
+	case o.ok() && o.op != opAdmin:
 		return o.ans.Room == id
 	case o.roomID != 0:
 		return o.roomID == id
 	default:
-		return name == "" || w.rooms.mayNameOne(name, o.where)
+		return name == "" || o.posted && o.where == "" || w.rooms.mayNameOne(name, o.where)
 	}
 }
 
@@ -141,6 +141,9 @@ func (w *follower) membership(id uint64) []*operation {
 
 // mayBeFounder and mayBeGeneral name the ways to become a member without an event. All people of a group are its founders.
 func (w *follower) mayBeFounder(id uint64) bool {
+	if c := w.rooms.imports[id]; c.begin != nil {
+		return w.uid == 0 || c.lists(w.uid) || c.isGeneral()
+	}
 	if o := w.rooms.began[id]; o != nil {
 		return w.mayBeBy(o, w.uid) || o.namesGroup() && w.mayBeNamed(o)
 	}
@@ -153,7 +156,7 @@ func (w *follower) mayBeGeneral(id uint64) bool {
 }
 
 func (w *follower) isPrivate(id uint64) bool {
-	return w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate || isGroupName(w.rooms.names[id])
+	return w.rooms.began[id] != nil && w.rooms.began[id].verb == RoomCreatePrivate || isGroupName(w.rooms.names[id]) || w.rooms.imports[id].isPrivate()
 }
 
 // wrong reports a push that no server may show. o, unless nil, stands against it.
@@ -185,7 +188,7 @@ func (w *follower) caused(f *feed, e *push) {
 		}
 		w.roomMessage(f, e, e.Seq)
 	case PushEdit:
-		if o := w.rooms.began[e.Room]; o != nil && w.uid != 0 && !w.convs[o.ans.conv].has(w.uid) {
+		if o := w.rooms.began[e.Room]; o != nil && w.uid != 0 && !w.convs[o.ans.conv].has(w.uid) && !convOf(o.Conv).has(w.uid) {
 			w.wrong(RuleFeedOutsider, f, e, o, "event %d is an edit in a conversation that %d is not in", e.N, w.uid)
 		}
 	}
@@ -224,6 +227,12 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 
 // roomMessage demands that message seq was sent, and is the same for everybody.
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
+	if c := w.rooms.imports[e.Room]; e.Seq <= c.last && !e.isEdit() && !e.isErased() {
+		w.wrong(RuleFeedAgreement, f, e, c.finish, "event %d has message %d of %s, which was imported", e.N, e.Seq, w.roomName(e.Room))
+		return
+	} else if seq <= c.last {
+		return
+	}
 	at, hasText := roomPlace{e.Room, seq}, e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
 	sent := func(o *operation) bool {
 		return o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From) && (!hasText || o.said(e.body))
@@ -321,6 +330,9 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 	if at := w.progress[id]; at.round == w.round {
 		return at, true
 	}
+	if c := w.rooms.imports[id]; c.lists(w.uid) {
+		return roomProgress{member: true, seq: c.last}, w.whole
+	}
 	if o := w.rooms.began[id]; o != nil && w.uid != 0 && (w.deviceUID[o.device] == w.uid || w.isNamed(o)) {
 		return roomProgress{member: true}, w.whole
 	}
@@ -330,7 +342,7 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 // owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the account left.
 func (w *follower) owedSinceSignup(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	return o != nil && !o.mayNotify() && signup != nil && w.whole && !w.mayBeGuest(w.uid) &&
+	return o != nil && !o.mayNotify() && signup != nil && signup.joinsGeneral() && w.whole && !w.mayBeGuest(w.uid) &&
 		w.precedes(signup, o) && w.keys <= maxMembers && !w.commands.limited &&
 		w.rooms.names[o.ans.Room] == general && w.rooms.began[o.ans.Room] == nil &&
 		!slices.ContainsFunc(w.commands.unanswered, func(c *operation) bool { return c.creates() && c.where == general })

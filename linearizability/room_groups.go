@@ -28,7 +28,7 @@ func (o *operation) mayOpenGroup() bool {
 func (x *roomStep) findGroup() string {
 	st := x.st
 	people, code := x.people()
-	name := x.groupName(people)
+	name := x.sp.groupName(people)
 	group := x.s.roomNamed(name)
 	switch {
 	case st.verb != RoomSend && !st.worksInDirect() && (group == nil || st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom):
@@ -64,10 +64,10 @@ func (x *roomStep) people() (list []int32, code string) {
 	return list, ""
 }
 
-func (x *roomStep) groupName(people []int32) string {
+func (sp *spec) groupName(people []int32) string {
 	var names []string
 	for _, acct := range people {
-		names = append(names, x.sp.keys[x.sp.signups[acct].key])
+		names = append(names, sp.keys[sp.signups[acct].key])
 	}
 	slices.Sort(names)
 	return strings.Join(names, ",")

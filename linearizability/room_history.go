@@ -50,7 +50,7 @@ var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, 
 	RoomPromote, RoomDemote, RoomMembers, RoomEdit, RoomUnsend, RoomMarkRead, RoomMarkUnread, RoomMessages, RoomSummary,
 	RoomRename, RoomFreeName, RoomUnarchive, RoomShare, RoomHide,
 	RoomThread, RoomWithoutReplies, RoomReact, RoomUnreact, RoomPin, RoomUnpin, RoomFollow, RoomUnfollow, RoomMarkThread, RoomNotifyLevel,
-	RoomRemoveMessage, RoomReport, RoomDismiss}
+	RoomRemoveMessage, RoomReport, RoomDismiss, RoomCreateHook}
 
 // The kinds of pushes about rooms and edits.
 const (
@@ -89,13 +89,15 @@ func (c roomCall) showsFirst() bool        { return c.readsPage() || c.verb == R
 func (c roomCall) creates() bool           { return c.is(RoomCreate, RoomCreatePrivate) }
 func (c roomCall) edits() bool             { return c.is(RoomEdit, RoomUnsend) }
 func (c roomCall) marks() bool             { return c.is(RoomMarkRead, RoomMarkUnread) }
-func (c roomCall) makesNotice() bool       { return c.creates() || c.is(RoomTopic, RoomArchive) }
-func (c roomCall) makesMessage() bool      { return c.verb == RoomSend || c.makesNotice() }
-func (c roomCall) namesMember() bool       { return c.is(RoomInvite, RoomRemove, RoomPromote, RoomDemote) }
+func (c roomCall) makesNotice() bool {
+	return c.creates() || c.is(RoomTopic, RoomArchive, RoomCreateHook)
+}
+func (c roomCall) makesMessage() bool { return c.verb == RoomSend || c.makesNotice() }
+func (c roomCall) namesMember() bool  { return c.is(RoomInvite, RoomRemove, RoomPromote, RoomDemote) }
 
 // manages says that only an owner may do it, or an administrator while the room has no owner.
 func (c roomCall) manages() bool {
-	return c.is(RoomTopic, RoomArchive, RoomRemove, RoomPromote, RoomDemote) || c.configures()
+	return c.is(RoomTopic, RoomArchive, RoomRemove, RoomPromote, RoomDemote, RoomCreateHook) || c.configures()
 }
 
 // mayHaveSaid says that o has made a message, or may have and no answer says so.
@@ -154,7 +156,7 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 	}
 	o.callDetails, o.body = &callDetails{roomCall: call, After: l.After, Limit: l.Limit, in: w.r}, l.no[cBody]
 	switch {
-	case call.namesMember():
+	case call.namesMember(), o.createsHook():
 		o.user, o.key = l.no[cName], w.key(l.no[cName])
 	case call.namesPartner():
 		o.user, o.key = l.no[cTo], w.key(l.no[cTo])
@@ -172,6 +174,10 @@ type roomFacts struct {
 	expires bool // the latter
 	reports bool // a report may have made the warningRoom
 
+	withoutDevice  bool                // there are webhooks, bots or imports
+	imports        map[uint64]imported // by id
+	importedDirect map[convID]uint64   // the last imported message of a direct conversation
+
 	guests []*operation // the commands that may have made guests
 
 	private map[string]bool // names that a private room may have had
@@ -186,11 +192,14 @@ func newRoomFacts(ops []*operation) roomFacts {
 		return roomFacts{}
 	}
 	f := roomFacts{used: true, since: forever, teams: forever, private: map[string]bool{}, renamed: map[string]bool{},
-		names: map[uint64]string{}, began: map[uint64]*operation{}}
+		names: map[uint64]string{}, began: map[uint64]*operation{}, imports: map[uint64]imported{}, importedDirect: map[convID]uint64{}}
 	for _, o := range ops {
 		if o.code() == "" {
 			f.erases, f.expires = f.erases || o.erasesInBulk(), f.expires || o.setsRetention()
 			f.edited, f.reports = f.edited || f.erases || o.rewrites(), f.reports || o.verb == RoomReport
+		}
+		if f.withoutDevice = f.withoutDevice || o.withoutDevice(); o.importsConversation() && o.code() == "" {
+			f.noteImport(o)
 		}
 		if o.verb == RoomCreatePrivate && o.code() == "" {
 			f.private[o.where] = true
@@ -222,14 +231,14 @@ func newRoomFacts(ops []*operation) roomFacts {
 }
 
 func (o *operation) needsRooms() bool {
-	return o.op == opRoom || o.cleansRooms() || o.makesGuests() || o.root != 0 || o.erasesInBulk()
+	return o.op == opRoom || o.cleansRooms() || o.makesGuests() || o.root != 0 || o.erasesInBulk() || o.withoutDevice()
 }
 
 // rewrites says that a command changes the text of one message, or erases it.
 func (c roomCall) rewrites() bool { return c.edits() || c.verb == RoomRemoveMessage }
 
 func (o *operation) needsTeams() bool {
-	return o.moderates() || o.erasesInBulk() ||
+	return o.moderates() || o.erasesInBulk() || o.withoutDevice() ||
 		o.replies() || o.attaches() || o.configures() || o.namesGroup() || o.announced() || o.makesGuests() || o.verb == RoomNotifyLevel
 }
 
@@ -242,6 +251,9 @@ func (ev *evidence) missingRooms(made map[string]bool) string {
 	maps.Copy(created, ev.rooms.renamed)
 	for _, o := range ev.ops {
 		switch {
+		case o.finishesImport():
+			created[fold(o.spelt)] = true
+			continue
 		case !o.mayHaveSaid():
 			continue
 		case o.ok():
@@ -291,6 +303,8 @@ func (o *operation) roomName() string {
 	switch {
 	case o.roomID != 0:
 		return o.in.roomName(o.roomID)
+	case o.posted && o.where == "":
+		return "its room"
 	case o.namesPartner():
 		return "the conversation with " + quoted(o.where)
 	}
@@ -314,7 +328,7 @@ func (o *operation) roomDeed() string {
 		RoomFollow: "follows thread ROOT of ROOM", RoomUnfollow: "stops following thread ROOT of ROOM",
 		RoomMarkThread: "marks thread ROOT of ROOM as read", RoomNotifyLevel: "chooses what notifies in ROOM",
 		RoomRemoveMessage: "removes message SEQ of ROOM", RoomReport: "reports message SEQ of ROOM",
-		RoomDismiss: "dismisses the reports on message SEQ of ROOM",
+		RoomDismiss: "dismisses the reports on message SEQ of ROOM", RoomCreateHook: "adds the webhook NAME to ROOM, with BODY",
 	}[o.verb], o.verb+"s ROOM")
 	return strings.NewReplacer("ROOM", o.roomName(), "NAME", quoted(o.userName()), "BODY", quoted(o.text()),
 		"SEQ", fmt.Sprint(o.seq), "AFTER", fmt.Sprint(o.After), "ROOT", fmt.Sprint(o.root), "SPELT", quoted(o.spelt)).Replace(text)
@@ -336,6 +350,8 @@ func (o *operation) roomAnswerText(e Event) string {
 		text = fmt.Sprintf("mark %d", e.Seq)
 	case e.UID != 0 && o.mayAnnounce() && e.Last != 0:
 		text = fmt.Sprintf("uid %d after message %d, notice %d", e.UID, e.Seq, e.Last)
+	case o.createsHook():
+		text = fmt.Sprintf("uid %d, notice %d", e.UID, e.Seq)
 	case e.UID != 0:
 		text = fmt.Sprintf("uid %d after message %d", e.UID, e.Seq)
 	}

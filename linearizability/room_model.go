@@ -106,7 +106,7 @@ func (x *roomStep) find() string {
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
 	switch {
-	case !found, r.isDirect() && !st.worksInDirect(), (r.private || x.isGuest()) && !x.isMember && !x.manager,
+	case !found, r.importing != nil, r.isDirect() && !st.worksInDirect(), (r.private || x.isGuest()) && !x.isMember && !x.manager,
 		!findsArchived && !r.isLive(x.s), !st.replies() && x.meansAnother():
 		return codeNoSuchRoom
 	}
@@ -164,6 +164,8 @@ func (x *roomStep) change() string {
 		return x.changeMember(x.s.names[st.key])
 	case st.manages() && !x.manager:
 		return codeNotAllowed
+	case st.createsHook():
+		return x.createHook()
 	case st.configures():
 		return x.configure()
 	default:

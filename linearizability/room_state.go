@@ -13,7 +13,7 @@ type room struct {
 	id                uint64 // 0 while no answer has shown it
 	private, archived bool
 	announces         bool  // it is private, and level 7 is in force
-	creator           int32 // of a room other than #general
+	creator           int32 // of a room other than #general; nobody for an imported one
 
 	shared   bool     // it is private, and its members read all of it
 	spelt    string   // name, before it was folded
@@ -25,6 +25,8 @@ type room struct {
 	edits   *edit
 	reports []report
 	details key // of members, edits and reports
+
+	importing *operation // what began its import, while it is hidden
 
 	deleted   bool
 	retention uint64 // its own, in seconds; 0: the cluster's
@@ -134,7 +136,7 @@ func (r *room) edit(seq uint64, body uint32) {
 
 // shows says whether a row has the text that its message has now.
 func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
-	if s.accounts[m.author].erased {
+	if s.author(m.author).erased {
 		return row.Edited && body == 0
 	}
 	if e := r.edited(row.Seq); e != nil {
@@ -144,10 +146,13 @@ func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
 }
 
 // said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its notice,
-// and so do a new name and the name of somebody who was added.
+// and so do a new name, and the name of somebody or a webhook that was added.
 func (o *operation) said(body uint32) bool {
 	if o.mayNotify() {
 		return strings.HasSuffix(o.in.words.at(body), o.spelt)
+	}
+	if o.createsHook() {
+		return strings.HasSuffix(o.in.words.at(body), o.userName())
 	}
 	if o.mayAnnounce() {
 		return o.verb != RoomInvite || strings.HasSuffix(fold(o.in.words.at(body)), fold(o.userName()))
@@ -155,7 +160,9 @@ func (o *operation) said(body uint32) bool {
 	return o.body == body || o.creates() || o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text())
 }
 
-func (m *message) isNotice() bool { return m.op.op == opRoom && m.op.verb != RoomSend }
+func (m *message) isNotice() bool {
+	return m.op.op == opRoom && m.op.verb != RoomSend || m.op.adminKind() == AdminImportNotice
+}
 
 func (m member) hash() key {
 	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).with(m.mark).with(m.marked).
@@ -169,7 +176,7 @@ func (r *room) hash() key {
 	if r == nil {
 		return key{}
 	}
-	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 | bit(r.archived))).
+	return cellKey(roomCell, r.no).with(r.id).with(uint64(bit(r.importing != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 | bit(r.archived))).
 		with(r.retention).with(r.erased).with(r.overdue).withKey(r.details.xor(r.naming)).withKey(r.last.chain())
 }
 

@@ -15,7 +15,9 @@ func roomFields(e *Event, words []string) {
 		switch part := strings.Split(w, ":"); {
 		case name == "names":
 			e.Names = strings.Split(value, ",")
-		case w == "both" || w == "more" || w == "erase":
+		case name == "conv":
+			e.Conv = nums(value)
+		case w == "both" || w == "edited" || w == "more" || w == "erase":
 			*e.flag(codeOf[w]) = true
 		case named && codeOf[name].isNumber():
 			*e.num(codeOf[name]) = num(value)

@@ -228,7 +228,7 @@ func (s *scripter) result(op Op, w []string, e *Event) {
 	switch op {
 	case OpSignup, OpBlock, OpUnblock:
 		e.UID = num(w[0])
-	case OpRoom:
+	case OpRoom, OpAdmin:
 		roomFields(e, w)
 	case OpLogin:
 		e.UID, e.Epoch, e.Cursor = num(w[0]), num(w[1]), num(w[2])

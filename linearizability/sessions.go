@@ -75,7 +75,7 @@ func (ev *evidence) fenced(r *Report) {
 		logins[uid] = list[:best]
 	}
 	for _, o := range ev.ops {
-		if !o.ok() || o.op == opSignup || o.op == opLogin || o.op == opLogout || o.unsubscribes() {
+		if !o.ok() || o.op == opSignup || o.op == opLogin || o.op == opLogout || o.unsubscribes() || o.posted {
 			continue
 		}
 		by := lastBefore(logins[ev.deviceUID[o.device]], o.call)
@@ -134,7 +134,7 @@ func (t nameTable) find(key string) *nameTimes {
 func (ev *evidence) nameTable() nameTable {
 	m := map[string]*nameTimes{}
 	for _, o := range ev.ops {
-		if o.op != opSignup || o.code() != "" {
+		if !o.makesAccount() || o.makesLabel() || o.code() != "" {
 			continue
 		}
 		key := fold(o.userName())
@@ -205,13 +205,13 @@ func (ev *evidence) resurrection(r *Report) {
 		if !o.ok() {
 			continue
 		}
-		switch o.op {
-		case opSignup:
+		switch {
+		case o.makesAccount():
 			if other := made[o.ans.UID]; other != nil {
 				illegal(r, RuleResurrection, o.pos(), ids(o, other), "%s and %s got the same uid %d", o.name(), other.name(), o.ans.UID)
 			}
 			made[o.ans.UID] = o
-		case opDelete:
+		case o.op == opDelete:
 			if uid := ev.deviceUID[o.device]; uid != 0 && (ended[uid] == nil || ended[uid].ret > o.ret) {
 				ended[uid] = o
 			}

@@ -34,6 +34,15 @@ type account struct {
 	epoch     uint64
 	lease     int32  // under exclusive: the device that has it, or nobody
 	cursor    uint64 // as the last login saw it; never falls
+	program
+}
+
+// author is the account that wrote a message. The system, which writes only in imports, has the zero account.
+func (s *state) author(acct int32) account {
+	if acct == nobody {
+		return account{}
+	}
+	return s.accounts[acct]
 }
 
 // A life goes one way.
@@ -223,6 +232,9 @@ func cellKey(cell uint8, at int32) key {
 func (a account) hash(k key) key {
 	if a.suspended || a.erased {
 		k = k.with(uint64(bit(a.erased))<<8 | uint64(bit(a.suspended)))
+	}
+	if a.program != (program{}) {
+		k = k.with(uint64(a.token)).with(uint64(a.room)<<32 | uint64(a.maker))
 	}
 	if a.role != noGuest || a.outsider {
 		k = k.with(uint64(a.role)<<2 | uint64(bit(a.outsider))<<1)

@@ -110,7 +110,8 @@ func (sp *spec) touched(st *step, keys [][]int32) touched {
 
 func (t *touched) addRooms(st *step) {
 	// Any call may depend on whom a guest sees, change that, or show who is one. So it is with what has expired.
-	if len(st.in.rooms.guests) > 0 || st.in.rooms.expires {
+	// Programs and imports change accounts and conversations that their calls do not name.
+	if len(st.in.rooms.guests) > 0 || st.in.rooms.expires || st.in.rooms.withoutDevice {
 		t.writes = append(t.writes, resource{kind: roomsResource})
 		return
 	}

@@ -7,8 +7,8 @@ import "slices"
 
 // isUID says whether uid can be the account's, and remembers it.
 func (sp *spec) isUID(s *state, acct int32, uid uint64) bool {
-	a := s.accounts[acct]
-	if a.uid != 0 || uid == 0 {
+	a := s.author(acct)
+	if a.uid != 0 || uid == 0 || acct == nobody {
 		return a.uid == uid
 	}
 	if sp.find(s, uid) != nobody {
@@ -30,6 +30,26 @@ func (sp *spec) find(s *state, uid uint64) int32 {
 		}
 	}
 	return nobody
+}
+
+// withUID is the account with the uid of a call if it is like that, or nobody. It may be one whose uid no answer has shown.
+func (sp *spec) withUID(s *state, st *step, like func(acct int32) bool) int32 {
+	if st.uid == 0 {
+		return nobody
+	}
+	if acct := sp.find(s, st.uid); acct != nobody {
+		if like(acct) {
+			return acct
+		}
+		return nobody
+	}
+	unsure := slices.DeleteFunc(slices.Clone(sp.unsure), func(acct int32) bool { return !like(acct) || s.accounts[acct].uid != 0 })
+	if len(unsure) == 0 || st.code() != "" {
+		return nobody
+	}
+	sp.imprecise = sp.imprecise || len(unsure) > 1
+	sp.isUID(s, unsure[0], st.uid)
+	return unsure[0]
 }
 
 // isConv says whether conv can be the conversation of two accounts.

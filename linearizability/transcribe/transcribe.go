@@ -109,7 +109,7 @@ func administration(cmd chat.Command) lin.Event {
 	case chat.SetRetention:
 		return setRetention(c)
 	}
-	return lin.Event{}
+	return program(cmd)
 }
 
 // setRetention gives a command that makes no sense too many seconds, which are refused alike.
@@ -260,9 +260,13 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 		e.UID, e.Epoch, e.Cursor = uint64(res.UID), res.Epoch, res.Cursor
 	case op == lin.OpSend:
 		e.Conv, e.Seq = uids(res.Members), res.Seq
+	case op == lin.OpAdmin && uint64(res.UID) == e.Pos: // what an entry makes has its position for an id
+		e.UID = e.Pos
+	case op == lin.OpAdmin && uint64(res.Conversation) == e.Pos:
+		e.Room = e.Pos
 	case op == lin.OpRoom:
 		e.Room, e.UID, e.Seq = uint64(res.Conversation), uint64(res.UID), res.Seq
-		if res.UID != 0 && res.Date != 0 { // a change of members, and its notice
+		if res.UID != 0 && res.Date != 0 && e.UID != e.Pos { // a change of members, and its notice
 			e.Last = res.Seq + 1
 		}
 	}

@@ -1,0 +1,236 @@
+package linearizability
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The specification of imports. An operator makes accounts, and fills hidden rooms with messages. Each such room then appears whole, as a
+// room, a group or a direct conversation. None of that is an event in a feed. A command that is repeated succeeds, and does nothing.
+
+// More kinds of OpAdmin. Those that make accounts have a Name, and their answers a UID unless they are repeats.
+const (
+	AdminImportMember = "import-member"
+	AdminImportGuest  = "import-guest"
+	AdminImportBot    = "import-bot"
+	AdminImportLabel  = "import-label" // never lives: a deleted person, or a program without an account
+
+	AdminImportBegin    = "import-begin"         // To, the hidden room's name; Conv, for a direct conversation → Room, unless it is a repeat
+	AdminImportPrivate  = "import-begin-private" // the same; a direct conversation is private
+	AdminImportMessage  = "import-message"       // Room Seq Body Root Both Edited, and UID, the author; 0: the system
+	AdminImportNotice   = "import-notice"        // the same
+	AdminImportFinish   = "import-finish"        // Room; To, if it becomes a room; Names, the members' uids, an owner's with "@" before it
+	AdminImportArchived = "import-finish-archived"
+)
+
+func (o *operation) isKind(kinds ...string) bool {
+	return o.op == opAdmin && slices.Contains(kinds, o.adminKind())
+}
+
+func (o *operation) importsAccount() bool {
+	return o.isKind(AdminImportMember, AdminImportGuest, AdminImportBot, AdminImportLabel)
+}
+
+func (o *operation) beginsImport() bool   { return o.isKind(AdminImportBegin, AdminImportPrivate) }
+func (o *operation) importsMessage() bool { return o.isKind(AdminImportMessage, AdminImportNotice) }
+func (o *operation) finishesImport() bool { return o.isKind(AdminImportFinish, AdminImportArchived) }
+
+func (o *operation) importsConversation() bool {
+	return o.beginsImport() || o.importsMessage() || o.finishesImport()
+}
+
+// importCall keeps the arguments of an OpAdmin that importsConversation.
+func (w *recordWriter) importCall(o *operation, l *line) {
+	call := roomCall{roomID: l.Room, seq: l.Seq, placement: placement{l.Root, l.Both && l.Root != 0}, spelt: normal(o.text())}
+	o.callDetails = &callDetails{roomCall: call, Conv: l.Conv, uid: l.UID, members: l.Names, edited: l.Edited, in: w.r}
+	if o.importsMessage() {
+		o.body = l.no[cBody]
+	}
+}
+
+// eachMember gives the uids that the end of an import lists, and whether each is an owner.
+func (o *operation) eachMember(yield func(uid uint64, owner bool) bool) {
+	for _, word := range o.members {
+		number, owner := strings.CutPrefix(word, "@")
+		if uid, err := strconv.ParseUint(number, 10, 64); err == nil && !yield(uid, owner) {
+			return
+		}
+	}
+}
+
+// importConversation executes a command that importsConversation. Why one is refused is outside the specification.
+func (sp *spec) importConversation(s *state, st *step) outcome {
+	if st.code() != "" {
+		return outcome{code: st.code()}
+	}
+	if st.beginsImport() {
+		if id := st.at; st.unknown() || st.ans.Room != 0 {
+			if st.ok() {
+				id = st.ans.Room
+			}
+			s.setRoom(room{no: sp.roomNo(roomKey{call: st.ID}), id: id, name: fold(st.spelt), spelt: st.spelt, archived: true,
+				private: st.adminKind() == AdminImportPrivate, creator: nobody, importing: st.operation})
+		}
+		return outcome{}
+	}
+	r, found := sp.byID(s, st)
+	switch {
+	case !found && sp.rooms.imports[st.roomID].isDirect(), found && r.importing == nil, found && st.importsMessage() && st.seq <= r.last.count():
+		return outcome{}
+	case !found:
+		return outcome{code: codeNoSuchRoom}
+	case st.finishesImport():
+		return outcome{code: sp.finishImport(s, st, r)}
+	}
+	author := sp.withUID(s, st, func(acct int32) bool { return s.accounts[acct].life != unborn })
+	if author == nobody && st.uid != 0 || st.seq != r.last.count()+1 {
+		return outcome{code: "E_BAD_IMPORT"}
+	}
+	r.last = r.last.then(sp.message(message{pos: st.at, author: author, op: st.operation}))
+	if st.edited || st.body == 0 {
+		r.edit(st.seq, st.body)
+	}
+	s.setRoom(r)
+	return outcome{}
+}
+
+// finishImport makes a hidden room appear, with everything read.
+func (sp *spec) finishImport(s *state, st *step, r room) string {
+	if pair := r.importing.Conv; st.spelt == "" && len(pair) > 0 {
+		return sp.finishDirect(s, r, sp.find(s, pair[0]), sp.find(s, pair[len(pair)-1]))
+	}
+	isGroup, last := st.spelt == "", r.last.count()
+	var people []int32
+	for uid, owner := range st.eachMember {
+		acct := sp.find(s, uid)
+		if acct == nobody {
+			return codeNoSuchUser
+		}
+		if people = append(people, acct); isGroup || s.accounts[acct].life == alive {
+			r.put(member{account: acct, inviter: acct, owner: owner && !isGroup, joined: last, mark: last})
+		}
+	}
+	r.importing, r.archived, r.private = nil, st.adminKind() == AdminImportArchived, r.private || isGroup
+	r.shared, r.archived = r.private, r.archived || r.private && len(r.living(s)) == 0
+	if r.setNames(st.spelt, nil); isGroup {
+		r.setNames(sp.groupName(people), nil)
+		r.retention = 0
+	}
+	switch other := s.roomNamed(r.name); {
+	case other == nil || !r.isLive(s):
+	case r.name != general || other.last != nil || r.private:
+		return codeNameTaken
+	default:
+		sp.replaceGeneral(s, *other, &r)
+	}
+	s.setRoom(r)
+	return ""
+}
+
+// replaceGeneral moves the members of an empty #general to an imported one.
+func (sp *spec) replaceGeneral(s *state, old room, r *room) {
+	for _, m := range old.members {
+		if _, listed := r.member(m.account); !listed {
+			m.joined, m.mark = r.last.count(), r.last.count()
+			r.put(m)
+		}
+		old.remove(m.account)
+	}
+	r.retention, old.archived, old.deleted = old.retention, true, true
+	s.setRoom(old)
+}
+
+// finishDirect moves the messages of a hidden room to the conversation of two accounts.
+func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
+	if a == nobody || b == nobody {
+		return codeNoSuchUser
+	}
+	r := sp.direct(s, a, b)
+	if r.last != nil {
+		return codeNameTaken
+	}
+	for seq := range hidden.last.count() {
+		m := hidden.last.at(seq + 1)
+		if m.author != a && m.author != b {
+			return "E_BAD_IMPORT"
+		}
+		r.last = r.last.then(sp.message(message{pos: m.pos, author: m.author, other: a + b - m.author, op: m.op}))
+	}
+	r.id, r.edits, r.details = hidden.id, hidden.edits, r.details.xor(hidden.details)
+	for _, acct := range []int32{a, b} {
+		m, _ := r.member(acct)
+		m.mark = r.last.count()
+		r.put(m)
+	}
+	s.replaceRoom(hidden.no, nil)
+	s.setConv(sp.convNo(a, b), r.last)
+	s.setRoom(r)
+	return ""
+}
+
+// An imported conversation, as the calls describe it. The zero value is none.
+type imported struct {
+	begin, finish *operation
+	last          uint64 // its last imported message
+}
+
+func (c imported) isDirect() bool {
+	return c.finish != nil && c.finish.spelt == "" && len(c.begin.Conv) > 0
+}
+
+func (c imported) isPrivate() bool {
+	return c.finish != nil && (c.begin.adminKind() == AdminImportPrivate || c.finish.spelt == "")
+}
+
+func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spelt) == general }
+
+// lists says that the account with a uid was a member when the conversation appeared.
+func (c imported) lists(uid uint64) bool {
+	if c.finish != nil {
+		for listed := range c.finish.eachMember {
+			if listed == uid {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// noteImport learns from a command that importsConversation, and may have succeeded.
+func (f *roomFacts) noteImport(o *operation) {
+	c := f.imports[o.roomID]
+	switch {
+	case o.beginsImport() && o.ok() && o.ans.Room != 0:
+		f.imports[o.ans.Room], f.began[o.ans.Room] = imported{begin: o}, o
+		return
+	case c.begin == nil || c.finish != nil:
+		return
+	case o.importsMessage():
+		c.last, f.edited = max(c.last, o.seq), true
+	default:
+		c.finish = o
+		if name := fold(o.spelt); c.isDirect() {
+			f.importedDirect[convOf(c.begin.Conv)] = c.last
+		} else if name != "" {
+			f.names[o.roomID], f.private[name] = name, f.private[name] || c.isPrivate()
+		}
+	}
+	f.imports[o.roomID] = c
+}
+
+// importDeed is adminDeed for imports, or empty.
+func (o *operation) importDeed() string {
+	switch {
+	case o.importsAccount():
+		return fmt.Sprintf("imports the %s %s", strings.TrimPrefix(o.adminKind(), "import-"), o.userName())
+	case o.beginsImport():
+		return "begins to import " + quoted(o.spelt)
+	case o.importsMessage():
+		return fmt.Sprintf("imports %d:%s as message %d of %s", o.uid, quoted(o.text()), o.seq, o.roomName())
+	case o.finishesImport():
+		return "ends the import of " + o.roomName()
+	}
+	return ""
+}

@@ -1,0 +1,71 @@
+package transcribe
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	lin "parley/linearizability"
+)
+
+// Post returns the call of a post, with the token for its device and the key for its number. To must be empty if the token is a webhook's.
+func Post(q replica.Post) lin.Event {
+	e := send(chat.Send{To: q.To, Body: q.Body})
+	if q.To == "" {
+		e.Op, e.Kind = lin.OpRoom, lin.RoomSend
+	}
+	key := binary.BigEndian.Uint64(q.Key[:8])*0x9e3779b97f4a7c15 + binary.BigEndian.Uint64(q.Key[8:])*0xc2b2ae3d27d4eb4f
+	e.Dev, e.Dseq = token(q.Hash), (key^key>>32)%maxNumber+1
+	return e
+}
+
+// token names a token by its hash, which is no secret.
+func token(hash chat.InviteHash) string {
+	if hash == (chat.InviteHash{}) {
+		return ""
+	}
+	return fmt.Sprintf("%s%x", lin.TokenPrefix, hash[:])
+}
+
+func program(cmd chat.Command) lin.Event {
+	switch c := cmd.(type) {
+	case chat.CreateHook:
+		return in(c.Room, lin.Event{Kind: lin.RoomCreateHook, Name: c.Name, Body: token(c.Hash)})
+	case chat.RevokeHook:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminRevokeHook, UID: min(uint64(c.ID), maxNumber)}
+	case chat.CreateBot:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateBot, Name: c.Name, To: token(c.Hash)}
+	case chat.SetBotToken:
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminBotToken, Name: c.Name, To: token(c.Hash)}
+	case chat.ImportAccount:
+		return importAccount(c)
+	case chat.BeginImport:
+		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Private, lin.AdminImportPrivate, lin.AdminImportBegin), To: c.Name}
+		if c.Pair != [2]chat.UID{} {
+			e.Kind, e.Conv = lin.AdminImportPrivate, uids(c.Pair)
+		}
+		return e
+	case chat.ImportMessage:
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Notice, lin.AdminImportNotice, lin.AdminImportMessage), Room: uint64(c.Conversation),
+			Seq: c.Seq, UID: uint64(c.Author), Body: c.Body, Root: c.Root, Both: c.Placement == chat.InBoth, Edited: c.Edited}
+	case chat.FinishImport:
+		e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Archived, lin.AdminImportArchived, lin.AdminImportFinish), Room: uint64(c.Conversation), To: c.Name}
+		for _, uid := range c.Members {
+			e.Names = append(e.Names, fmt.Sprintf("%s%d", either(slices.Contains(c.Owners, uid), "@", ""), uid))
+		}
+		return e
+	}
+	return lin.Event{}
+}
+
+// importAccount has no word for a command that only ties a source to an account.
+func importAccount(c chat.ImportAccount) lin.Event {
+	kinds := map[chat.ImportRole]string{chat.AsMember: lin.AdminImportMember, chat.AsGuest: lin.AdminImportGuest, chat.AsBot: lin.AdminImportBot,
+		chat.AsDeleted: lin.AdminImportLabel, chat.AsLabel: lin.AdminImportLabel}
+	if c.Existing != 0 || kinds[c.Role] == "" {
+		return lin.Event{}
+	}
+	return lin.Event{Op: lin.OpAdmin, Kind: kinds[c.Role], Name: c.Name}
+}
