@@ -1,6 +1,10 @@
 package chat
 
-import "parley/core/row"
+import (
+	"slices"
+
+	"parley/core/row"
+)
 
 // What a search index needs to know of the rows, and of an account's rights.
 
@@ -50,6 +54,40 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 		}
 	}
 	return list
+}
+
+// HiddenRooms lists the public rooms that are still being imported. Their Audience is public, but nobody may read them yet.
+func (s *State) HiddenRooms() (list []ConversationID) {
+	for _, c := range s.imports.conversations {
+		if !c.done && !s.roomByID(c.id).private {
+			list = append(list, c.id)
+		}
+	}
+	return list
+}
+
+// AuthorsMeant lists the accounts that a viewer's search for a name means, as far as it sees them. The first is that of LastCalled.
+// Unless that is a living person, all accounts of this name that never lived follow: several hooks are often called alike.
+func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
+	last, known := s.LastCalled(name)
+	if !known {
+		return nil
+	}
+	list = []UID{last}
+	if a := s.byUID(last); a.ended != 0 || a.program {
+		for _, other := range s.authorsCalled(name) {
+			if other != a && other.neverLived() {
+				list = append(list, other.uid)
+			}
+		}
+	}
+	return slices.DeleteFunc(list, func(uid UID) bool { return !s.Sees(viewer, uid) && !s.isHookBeside(viewer, uid) })
+}
+
+// isHookBeside says whether an account is the label of a hook in one of a member's rooms.
+func (s *State) isHookBeside(member, label UID) bool {
+	p := s.program(label)
+	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool { return m.room.thread.id == p.room })
 }
 
 // LastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.

@@ -45,9 +45,10 @@ type fetch struct {
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
 
-	load   *load   // a feed's Load
-	filter Filter  // a Search's
-	survey *survey // a PreviewErasure's
+	load      *load      // a feed's Load
+	filter    Filter     // a Search's …
+	namesakes []chat.UID // … with these, as in Match
+	survey    *survey    // a PreviewErasure's
 
 	place    int // whose turn it was
 	loading  int // messages that this piece counts for

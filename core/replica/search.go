@@ -22,7 +22,7 @@ type Search struct {
 	Limit  int
 
 	// The filters. The zero value of each lets all messages pass.
-	From  string // the author's name; if no account has it, the last one that had it
+	From  string // the author's name: see chat.State.AuthorsMeant
 	Since int64  // Message.Date is at least this …
 	Until int64  // … and below this
 }
@@ -61,6 +61,9 @@ type Match struct {
 	Limit   int
 	Through raft.Index // the store will soon be here; the index should wait for that
 	Filter  Filter
+
+	Namesakes []chat.UID            // their messages pass as those of Filter.Author do
+	Hidden    []chat.ConversationID // do not look in these public rooms
 }
 
 // Filter has the filters of a Search, with the author's name looked up.
@@ -69,8 +72,8 @@ type Filter struct {
 	Since, Until int64
 }
 
-func (f Filter) passes(m *chat.Message) bool {
-	return (f.Author == 0 || m.Author == f.Author) && (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
+func (f Filter) passes(m *chat.Message, namesakes []chat.UID) bool {
+	return (f.Author == 0 || m.Author == f.Author || slices.Contains(namesakes, m.Author)) && (f.Since == 0 || m.Date >= f.Since) && (f.Until == 0 || m.Date < f.Until)
 }
 
 // Matched answers a Match.
@@ -94,13 +97,16 @@ func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
 // search begins to answer a Search.
 func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) {
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: &Found{Indexed: m.applied}}
-	author, known := m.chat.LastCalled(q.From)
-	if q.From != "" && (!known || !m.chat.Sees(uid, author)) {
-		m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch), Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
-		return
+	f.filter = Filter{Since: q.Since, Until: q.Until}
+	if q.From != "" {
+		authors := m.chat.AuthorsMeant(uid, q.From)
+		if len(authors) == 0 {
+			m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch), Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
+			return
+		}
+		f.filter.Author, f.namesakes = authors[0], authors[1:]
 	}
-	f.filter = Filter{Author: author, Since: q.Since, Until: q.Until}
-	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied, Filter: f.filter}
+	match := Match{Words: q.Words, Before: uint64(m.applied) + 1, Limit: q.limit() + 1, Through: m.applied, Filter: f.filter, Namesakes: f.namesakes}
 	if q.Before != 0 {
 		match.Before = min(match.Before, q.Before)
 	}
@@ -108,7 +114,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	case q.In == "" && m.chat.IsGuest(uid):
 		match.Spans = m.chat.Spans(uid)
 	case q.In == "":
-		match.Account, match.Spans = uid, m.chat.PrivateRooms(uid)
+		match.Account, match.Spans, match.Hidden = uid, m.chat.PrivateRooms(uid), m.chat.HiddenRooms()
 	case code == chat.OK:
 		match.Spans = []chat.Span{{Conversation: in.ID, First: in.First}}
 	case code != chat.NoSuchMessage: // else the two have said nothing yet
@@ -185,7 +191,7 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	for _, stored := range slices.Backward(rows) {
 		msg, err := chat.MessageOf(stored)
-		if !f.filter.passes(&msg) {
+		if !f.filter.passes(&msg, f.namesakes) {
 			continue
 		}
 		msg = m.present(&f, uid, msg)

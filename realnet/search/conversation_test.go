@@ -35,3 +35,36 @@ func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 		t.Errorf("a guest finds the entries %v, %v; want %d and %d", got, err, group.Index, reply.Index)
 	}
 }
+
+// A search for a hook's name means all hooks of that name, also revoked ones. A guest means those in its rooms. A living person
+// has the name alone.
+func TestHooksOfOneName(t *testing.T) {
+	f := newFixture(t, "ada", "gil")
+	f.at.Index, f.at.Level = f.at.Index+1, chat.Teams
+	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
+	hook := func(room, name string) chat.UID {
+		f.do("ada", chat.CreateHook{Room: chat.Where{Name: room}, Name: name, Hash: chat.InviteHash{byte(f.at.Index)}}, nil)
+		return chat.UID(f.at.Index)
+	}
+	for _, room := range []string{"#ops", "#dev"} {
+		f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: room}}, nil)
+	}
+	f.do("ada", chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#ops"}, User: "gil"}, nil)
+	f.at.Index++
+	f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: 1, Command: chat.SetRole{Name: "gil", Guest: true}}, new(chat.Outcome))
+	inOps, inDev := hook("#ops", "alerts"), hook("#dev", "alerts")
+	hook("#dev", "gil")
+	hook("#dev", "builds")
+	f.do("ada", chat.RevokeHook{ID: inOps}, nil)
+	ada, _ := f.chat.Lookup("ada")
+	gil, _ := f.chat.Lookup("gil")
+	for _, c := range []struct {
+		viewer chat.UID
+		name   string
+		want   []chat.UID
+	}{{ada, "Alerts", []chat.UID{inDev, inOps}}, {gil, "alerts", []chat.UID{inOps}}, {gil, "builds", nil}, {ada, "gil", []chat.UID{gil}}} {
+		if got := f.chat.AuthorsMeant(c.viewer, c.name); !slices.Equal(got, c.want) {
+			t.Errorf("for %d, %s means %v, want %v", c.viewer, c.name, got, c.want)
+		}
+	}
+}

@@ -75,6 +75,15 @@ func conversationTerm(id chat.ConversationID) string {
 	return "_c" + strconv.FormatUint(uint64(id), 10)
 }
 
+// anyOf is an expression that matches the term of any of some ids.
+func anyOf[ID any](term func(ID) string, ids []ID) string {
+	terms := make([]string, len(ids))
+	for i, id := range ids {
+		terms[i] = term(id)
+	}
+	return "(" + strings.Join(terms, " OR ") + ")"
+}
+
 // file is the database.
 type file struct{ *sql.DB }
 
@@ -224,11 +233,15 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	if err != nil {
 		return nil, err
 	}
-	if q.Filter.Author != 0 {
-		expression += " " + authorTerm(q.Filter.Author)
-	}
 	if expression != "" {
 		expression = "(" + expression + ") AND "
+	}
+	var authors, hidden string
+	if q.Filter.Author != 0 {
+		authors = anyOf(authorTerm, append([]chat.UID{q.Filter.Author}, q.Namesakes...)) + " AND "
+	}
+	if len(q.Hidden) > 0 {
+		hidden = " NOT " + anyOf(conversationTerm, q.Hidden)
 	}
 	first := map[string]uint64{} // by the term that gives access: the first number that may be read
 	if q.Account != 0 {
@@ -239,7 +252,7 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	}
 	for len(first) > 0 && len(entries) < q.Limit {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
-		hits, err := f.match(ctx, expression+"("+readers+")", within, q.Limit)
+		hits, err := f.match(ctx, "("+expression+authors+"("+readers+"))"+hidden, within, q.Limit)
 		if err != nil {
 			return nil, err
 		}
