@@ -36,7 +36,7 @@ func (c *Client) Kept(epoch uint64) uint64 {
 func boundToHistory(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
-		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser:
+		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook:
 		return true
 	}
 	return false
