@@ -21,7 +21,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// diaries are those of a cluster of real servers that talk, hand over and restart.
+// diaries are those of a cluster of real servers that talk, import, hand over and restart.
 func diaries(t *testing.T) [][]byte {
 	t.Helper()
 	dir := t.TempDir()
@@ -33,6 +33,7 @@ func diaries(t *testing.T) [][]byte {
 		ada.Say(t, "ada", body)
 	}
 	lead := c.Leader()
+	importAt(t, c.Dir((lead+1)%3))
 	c.Stop(lead)
 	ada.Say(t, "ada", "four")
 	c.Restart(lead)
@@ -51,6 +52,22 @@ func diaries(t *testing.T) [][]byte {
 		files = append(files, file)
 	}
 	return files
+}
+
+// importAt has the server in dir relay an imported message.
+func importAt(t *testing.T, dir string) {
+	im, err := realnet.OpenImport(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer im.Close()
+	room, err := im.Operate(t.Context(), chat.BeginImport{Source: "C1", Name: "#old"})
+	if err == nil {
+		_, err = im.Messages(t.Context(), []chat.ImportMessage{{Conversation: room.Conversation, Seq: 1, Body: "imported"}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // relive plays a diary to its end, and gives how that ended.

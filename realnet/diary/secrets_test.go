@@ -18,9 +18,10 @@ import (
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
-// No password, device secret, invite code or cluster secret is in a server's log, store or input log, in any usual notation.
+// No password, device secret, token, invite code or cluster secret is in a server's log, store or input log, in any usual notation.
 func TestServersKeepNoSecrets(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
@@ -62,10 +63,18 @@ func TestServersKeepNoSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	botToken, botHash := trust.NewToken()
+	hookToken, hookHash := trust.NewToken()
+	do(ada, chat.CreateBot{Name: "robot", Hash: botHash}, "")
+	do(ada, chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: hookHash}, "")
+	robot := realnettest.NewPerson("robot", botToken, c.Addresses())
+	defer robot.Close()
+	do(robot, chat.Login{Name: "robot"}, "")
 	c.Stop(0)
 
 	secrets := map[string][]byte{"the cluster's secret": c.Birth.Secret, "ada's device secret": ada.Secrets.Device[:], "bob's device secret": bob.Secrets.Device[:],
-		"the founding invite": c.Birth.FirstInvite(), "ada's invite": code, "the operator's invite": operators}
+		"the founding invite": c.Birth.FirstInvite(), "ada's invite": code, "the operator's invite": operators,
+		"the bot's token": []byte(botToken), "the webhook's token": []byte(hookToken)}
 	for _, password := range []string{"adalovelace-first", "bob-first", "eve-first", "changed", "mistyped", "assigned"} {
 		secrets["the password "+password] = []byte(password + "-password")
 	}
