@@ -151,6 +151,9 @@ var rooms = []room{
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/place"},
 	{name: "cmd/internal/safename"},
+	{name: "cmd/internal/slackarchive", ours: "realnet/slack", modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json golang.org/x/text"},
+	{name: "cmd/internal/slackimport", ours: "cmd/internal/overview cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/textio core/chat core/replica " +
+		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
@@ -186,7 +189,7 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
-	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
+	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackimport cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 cmd/internal/hinttest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},

@@ -26,6 +26,7 @@ func findsData(root *cobra.Command) {
 	for path, find := range map[string]func() (string, error){
 		"invite": findCluster, "members": findCluster, "lead": findCluster, "set": findCluster, "user": findCluster, "room": findCluster,
 		"upgrade": findCluster, "domain": findCluster, "files": findCluster, "backup create": findSource, "backup schedule": findServer,
+		"import":          findCluster,
 		"confirm-restore": findCluster, "retention": findCluster, "verify": findServer, "health": findServer, "log inspect": findServer,
 	} {
 		c, _, _ := root.Find(strings.Fields(path)) // a test runs each

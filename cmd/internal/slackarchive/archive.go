@@ -1,0 +1,249 @@
+// Package slackarchive reads the files and records of a Slack export, from a zip or a folder. It unpacks nothing, trusts nothing,
+// and knows nothing of clusters: package slackimport decides what the records become.
+package slackarchive
+
+import (
+	"archive/zip"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"parley/realnet/slack"
+)
+
+// Slack's JSON shrinks to about a tenth, and deflate's limit is a thousandth. Small files may shrink as they like.
+const (
+	maxExpansion = 300
+	smallJSON    = 32 << 20
+	smallUpload  = 1 << 30
+)
+
+// Archive is an open export.
+type Archive struct {
+	close   func() error
+	lists   map[string]*File    // the files beside users.json, by name
+	days    map[string][]*File  // by folder
+	folders map[string][]string // the keys of days, by their lower case
+	uploads map[string]*File    // by the file's id
+}
+
+// File is one file of an export.
+type File struct {
+	Name string // its path in the zip or folder
+	Size int64
+
+	zipped *zip.File // either this …
+	folder fs.FS     // … or this
+}
+
+// Error says what is wrong with an export.
+type Error struct {
+	Text, Hint string
+}
+
+func (e *Error) Error() string { return e.Text }
+
+const exportAgain = "download the export again, or make a new one"
+
+func fault(hint, format string, args ...any) error {
+	return &Error{slack.Redact(fmt.Sprintf(format, args...)), hint}
+}
+
+// Open opens a zip or a folder, and checks the names and sizes of its files.
+func Open(name string) (*Archive, error) {
+	info, err := os.Stat(name)
+	switch {
+	case err != nil:
+		return nil, err
+	case info.IsDir():
+		root, err := os.OpenRoot(name)
+		if err != nil {
+			return nil, err
+		}
+		a, err := FromFolder(root.FS())
+		return owning(root, a, err)
+	case !info.Mode().IsRegular():
+		return nil, fault("save the export in a file first", "it is neither a file nor a folder")
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	a, err := FromZip(f, info.Size())
+	return owning(f, a, err)
+}
+
+func owning(source io.Closer, a *Archive, err error) (*Archive, error) {
+	if err != nil {
+		return nil, errors.Join(err, source.Close())
+	}
+	a.close = source.Close
+	return a, nil
+}
+
+// Close closes what Open has opened.
+func (a *Archive) Close() error {
+	if a.close == nil {
+		return nil
+	}
+	return a.close()
+}
+
+// FromFolder is Open for an export that is unpacked.
+func FromFolder(folder fs.FS) (*Archive, error) {
+	var files []*File
+	err := fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && isLitter(name):
+			return fs.SkipDir
+		case entry.IsDir() || isLitter(name):
+			return nil
+		case !entry.Type().IsRegular():
+			return notRegular(name)
+		}
+		info, err := entry.Info()
+		if err == nil {
+			files = append(files, &File{Name: name, Size: info.Size(), folder: folder})
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return arrange(files)
+}
+
+func notRegular(name string) error {
+	return fault("an export has only plain files and folders: remove it, or put a copy in its place", "%q is a symbolic link or a special file", name)
+}
+
+// FromZip is Open for a zip.
+func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
+	z, err := zip.NewReader(r, size)
+	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
+		return nil, notZip(r, err)
+	}
+	var files []*File
+	var packed, json uint64
+	for _, f := range z.File {
+		name := strings.ReplaceAll(f.Name, `\`, "/") // as some programs on Windows write it
+		if leaves(name) {
+			return nil, fault("Slack writes no such paths: find out where this zip came from", "the path %q leads out of the export", f.Name)
+		}
+		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || isLitter(name) {
+			continue
+		}
+		if err := checkEntry(f, size); err != nil {
+			return nil, err
+		}
+		if packed += f.CompressedSize64; path.Ext(name) == ".json" {
+			json += f.UncompressedSize64
+		}
+		if packed > uint64(size) || json > smallJSON+maxExpansion*uint64(size) {
+			return nil, fault(bombHint, "it expands to more than %d times its size, or its files overlap: the limit is reached at %q", maxExpansion, f.Name)
+		}
+		files = append(files, &File{Name: path.Clean(name), Size: int64(f.UncompressedSize64), zipped: f})
+	}
+	return arrange(files)
+}
+
+const bombHint = "no export of Slack does that. If you trust this zip, unpack it and import the folder"
+
+func notZip(r io.ReaderAt, err error) error {
+	if errors.As(err, new(*fs.PathError)) {
+		return err
+	}
+	var start [4]byte
+	if n, _ := r.ReadAt(start[:], 0); string(start[:n]) == "PK\x03\x04" {
+		return fault(exportAgain, "the zip is truncated or damaged: the list of files at its end cannot be read")
+	}
+	return fault("give the zip that Slack made, or the folder into which it was unpacked", "it is not a zip file")
+}
+
+// checkEntry trusts the sizes that a zip declares, because package zip fails as soon as a file exceeds its own.
+func checkEntry(f *zip.File, zipSize int64) error {
+	small := uint64(smallUpload)
+	if path.Ext(f.Name) == ".json" {
+		small = smallJSON
+	}
+	switch {
+	case !f.Mode().IsRegular():
+		return notRegular(f.Name)
+	case f.Flags&1 != 0:
+		return fault("unpack the zip with its password, and import the folder", "%q is encrypted", f.Name)
+	case f.CompressedSize64 > uint64(zipSize):
+		return fault(exportAgain, "the zip is truncated or damaged: %q is larger than the whole", f.Name)
+	case f.UncompressedSize64 > small && f.UncompressedSize64/maxExpansion > f.CompressedSize64:
+		return fault(bombHint, "%q expands from %s to %s: the limit is %d times its size",
+			f.Name, humanize.IBytes(f.CompressedSize64), humanize.IBytes(f.UncompressedSize64), maxExpansion)
+	}
+	return nil
+}
+
+// leaves says whether a path would lead out of the folder into which a zip is unpacked.
+func leaves(name string) bool {
+	hasDrive := len(name) > 2 && name[1:3] == ":/"
+	return hasDrive || strings.HasPrefix(name, "/") || strings.Contains("/"+name+"/", "/../")
+}
+
+// isLitter knows what macOS adds to a folder or a zip.
+func isLitter(name string) bool {
+	base := path.Base(name)
+	return strings.Contains("/"+name+"/", "/__MACOSX/") || base == ".DS_Store" || strings.HasPrefix(base, "._")
+}
+
+// Open reads the file's bytes. In a zip, the last read fails if they are damaged.
+func (f *File) Open() (io.ReadCloser, error) {
+	var r io.ReadCloser
+	var err error
+	if f.zipped != nil {
+		r, err = f.zipped.Open()
+	} else {
+		r, err = f.folder.Open(f.Name)
+	}
+	if err != nil {
+		return nil, f.unreadable(err)
+	}
+	return r, nil
+}
+
+// Check reads the whole file, if it has a checksum.
+func (f *File) Check() error {
+	r, err := f.Open()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if f.zipped != nil {
+		if _, err := io.Copy(io.Discard, r); err != nil {
+			return f.unreadable(err)
+		}
+	}
+	return nil
+}
+
+func (f *File) unreadable(err error) error {
+	switch {
+	case errors.Is(err, zip.ErrAlgorithm):
+		return fault("unpack the zip, and import the folder", "%q is compressed with method %d, and only deflate can be read", f.Name, f.zipped.Method)
+	case errors.Is(err, zip.ErrFormat):
+		return fault(exportAgain, "%q is damaged in the zip, or expands beyond the size that it declares", f.Name)
+	case f.zipped == nil || errors.As(err, new(*fs.PathError)):
+		return fault("", "read %q: %v", f.Name, err)
+	}
+	return fault(exportAgain, "%q is damaged in the zip: %v", f.Name, err)
+}
+
+func sortByName(files []*File) {
+	slices.SortStableFunc(files, func(a, b *File) int { return cmp.Compare(a.Name, b.Name) })
+}

@@ -1,0 +1,149 @@
+package slackarchive
+
+import (
+	"strconv"
+	"strings"
+
+	"parley/realnet/slack"
+)
+
+// The records, with the fields that an import uses. Those called Parley follow cmd/internal/slackexport/extra.go.
+
+// User is a record of users.json, or the "user_profile" of a message.
+type User struct {
+	ID              String `json:"id"`
+	Team            String `json:"team_id"`
+	Name            String `json:"name"`
+	RealName        String `json:"real_name"`
+	Deleted         Flag   `json:"deleted"`
+	Bot             Flag   `json:"is_bot"`
+	Admin           Flag   `json:"is_admin"`
+	Restricted      Flag   `json:"is_restricted"`
+	UltraRestricted Flag   `json:"is_ultra_restricted"`
+	Stranger        Flag   `json:"is_stranger"` // of another workspace, in a shared channel
+	Profile         Object[struct {
+		RealName    String `json:"real_name"`
+		DisplayName String `json:"display_name"`
+		Title       String `json:"title"`
+		Email       String `json:"email"`
+		BotID       String `json:"bot_id"`
+	}] `json:"profile"`
+	Parley Object[struct {
+		Name      String `json:"name"`
+		Kind      String `json:"kind"`
+		Suspended Flag   `json:"suspended"`
+	}] `json:"parley"`
+}
+
+// Conversation is a record of the four lists of conversations.
+type Conversation struct {
+	ID       String       `json:"id"`
+	Name     String       `json:"name"`
+	Creator  String       `json:"creator"`
+	Members  List[String] `json:"members"`
+	Archived Flag         `json:"is_archived"`
+	// Other programs than Slack put all kinds into channels.json.
+	Private  Flag          `json:"is_private"`
+	Direct   Flag          `json:"is_im"`
+	Multiple Flag          `json:"is_mpim"`
+	Topic    Object[Topic] `json:"topic"`
+	Purpose  Object[Topic] `json:"purpose"`
+	Pins     List[Object[struct {
+		TS   String `json:"id"`
+		User String `json:"user"`
+	}]] `json:"pins"`
+	Parley Object[struct {
+		Name   String       `json:"name"`
+		Topic  String       `json:"topic"`
+		Owners List[String] `json:"owners"`
+	}] `json:"parley"`
+}
+
+// Topic is the topic or the purpose of a channel.
+type Topic struct {
+	Value String `json:"value"`
+}
+
+// Message is a record of a day file.
+type Message struct {
+	slack.Content
+	Subtype     String       `json:"subtype"`
+	TS          String       `json:"ts"`
+	ThreadTS    String       `json:"thread_ts"`
+	Broadcast   Flag         `json:"reply_broadcast"`
+	User        String       `json:"user"`
+	UserProfile Object[User] `json:"user_profile"`
+	BotID       String       `json:"bot_id"`
+	Username    String       `json:"username"`
+	BotProfile  Object[struct {
+		Name String `json:"name"`
+	}] `json:"bot_profile"`
+	Edited     Flag                   `json:"edited"`
+	Reactions  List[Object[Reaction]] `json:"reactions"`
+	Files      List[Object[Shared]]   `json:"files"`
+	File       Object[Shared]         `json:"file"` // before 2018
+	PinnedTo   Flag                   `json:"pinned_to"`
+	PinnedInfo Object[struct {
+		By String `json:"pinned_by"`
+	}] `json:"pinned_info"`
+	Comment Object[struct {
+		User String `json:"user"`
+		Text String `json:"comment"`
+	}] `json:"comment"`
+	Parley Object[struct {
+		Text    String `json:"text"`
+		Date    String `json:"date"`
+		Notice  Flag   `json:"notice"`
+		Deleted Flag   `json:"deleted"`
+		Quote   String `json:"quote"`
+	}] `json:"parley"`
+}
+
+// Reaction is one emoji on a message.
+type Reaction struct {
+	Name   String       `json:"name"`
+	Users  List[String] `json:"users"`
+	Count  String       `json:"count"` // Slack lists only the first users
+	Parley Object[struct {
+		Emoji String `json:"emoji"`
+	}] `json:"parley"`
+}
+
+// Shared is a file in a message. Its links carry a token: print none of them.
+type Shared struct {
+	ID       String `json:"id"`
+	Name     String `json:"name"`
+	Title    String `json:"title"`
+	User     String `json:"user"`
+	Mode     String `json:"mode"`
+	Type     String `json:"mimetype"`
+	Size     String `json:"size"`
+	External Flag   `json:"is_external"`
+	Link     String `json:"url_private"`
+	Download String `json:"url_private_download"`
+}
+
+// Number is 0 if the text is no whole number.
+func (s String) Number() int64 {
+	n, err := strconv.ParseInt(string(s), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+// Time reads a ts, such as "1452837318.000002", in Unix nanoseconds. It is 0 if the text is none. A float64 would make neighbours equal.
+func (s String) Time() int64 {
+	whole, fraction, _ := strings.Cut(strings.TrimSpace(string(s)), ".")
+	seconds, err := strconv.ParseUint(whole, 10, 33) // until the year 2242
+	if err != nil || strings.Trim(fraction, "0123456789") != "" {
+		return 0
+	}
+	ns := int64(seconds)
+	for i := range 9 {
+		if ns *= 10; i < len(fraction) {
+			ns += int64(fraction[i] - '0')
+		}
+	}
+	return ns
+}

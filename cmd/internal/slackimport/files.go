@@ -1,0 +1,205 @@
+package slackimport
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"golang.org/x/sync/errgroup"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
+	"parley/realnet/slack"
+)
+
+// file is a file in a message.
+type file struct {
+	name, mediaType string
+	in              *target
+	key             uint64 // the same in every run, so that one finds what the last has uploaded
+
+	// Where its bytes are, if they are to be had.
+	upload *slackarchive.File
+	link   *url.URL
+
+	atSlack bool   // it has a link that was not to be followed
+	failure string // why it cannot be imported, if the operator could do something about it
+	id      chat.FileID
+}
+
+func (f *file) hasSource() bool { return f.upload != nil || f.link != nil }
+
+// withFiles lists the files of a record. Those of other services are only links, so they join the text.
+func (b *builder) withFiles(t *target, e *entry, m *slackarchive.Message, text string) (string, []*file) {
+	var files []*file
+	for i, shared := range filesOf(m) {
+		f := &file{name: fileName(shared, b.site.MaxBody), mediaType: string(shared.Type), in: t, upload: b.archive.Upload(string(shared.ID))}
+		sum := sha256.Sum256(fmt.Append(nil, t.source, " ", e.ts, " ", i))
+		f.key = binary.BigEndian.Uint64(sum[:])
+		if link := externalLink(shared); link != "" && f.upload == nil {
+			text = strings.TrimPrefix(text+"\n["+inLabel.Replace(f.name)+"]("+link+")", "\n")
+			b.report.Files.External++
+			continue
+		}
+		b.findSource(f, shared)
+		files = append(files, f)
+	}
+	return text, files
+}
+
+var (
+	inLabel = strings.NewReplacer("[", "(", "]", ")")
+	inLink  = strings.NewReplacer("(", "%28", ")", "%29", " ", "%20")
+)
+
+func fileName(shared *slackarchive.Shared, maxBody int) string {
+	name := cmp.Or(string(shared.Name), strings.NewReplacer("/", "-", `\`, "-").Replace(slack.Redact(string(shared.Title))))
+	switch {
+	case name == "" && shared.Mode == "tombstone":
+		name = "deleted in Slack"
+	case name == "" && shared.Mode == "hidden_by_limit":
+		name = "hidden by the limit of Slack's free plan"
+	}
+	letters := []rune(chat.FileName(slack.Redact(name)))
+	for len(letters) > 1 && len(chat.WithFiles("", string(letters))) > maxBody {
+		letters = letters[1:] // the end tells the type
+	}
+	return chat.FileName(string(letters))
+}
+
+// externalLink is empty unless the file lies with another service, such as Google Drive.
+func externalLink(shared *slackarchive.Shared) string {
+	link, err := url.Parse(slack.Redact(string(shared.Link)))
+	if err != nil || !bool(shared.External) && shared.Mode != "external" || link.Scheme != "https" && link.Scheme != "http" || atSlack(link) {
+		return ""
+	}
+	query := link.Query()
+	if query.Has("t") { // where Slack puts its token, whatever that looks like
+		query.Del("t")
+		link.RawQuery = query.Encode()
+	}
+	return inLink.Replace(link.String())
+}
+
+func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
+	size := shared.Size.Number()
+	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
+	switch {
+	case f.upload != nil:
+		size = f.upload.Size
+	case err != nil || link.Host == "":
+		return
+	case !b.downloads:
+		f.atSlack = true
+		return
+	case !atSlack(link):
+		f.failure = "its link is not one to Slack's hosts over HTTPS"
+		return
+	default:
+		f.link = link
+	}
+	if size > b.site.MaxFile {
+		f.failure = fmt.Sprintf("it has %s, and max-file is %s", humanize.IBytes(uint64(size)), humanize.IBytes(uint64(b.site.MaxFile)))
+	} else if size == 0 && f.upload != nil {
+		f.failure = "it is empty"
+	}
+	if f.failure != "" {
+		f.upload, f.link = nil, nil
+	}
+}
+
+// countFiles takes it that all will be stored. isThere says that an earlier run has sent their message.
+func (b *builder) countFiles(files []*file, isThere bool) {
+	for _, f := range files {
+		switch counts := &b.report.Files; {
+		case f.link != nil && isThere:
+			counts.Earlier++
+		case f.hasSource():
+			counts.Imported++
+		case f.atSlack:
+			counts.AtSlack++
+		default:
+			b.leaveOut(f)
+		}
+	}
+}
+
+func (p *plan) leaveOut(f *file) {
+	if p.report.Files.Unavailable++; f.failure != "" {
+		p.report.adapt("file", "%s: only the name of the file %q is kept: %s", f.in.shownName(), f.name, f.failure)
+	}
+}
+
+// fileStore brings files into the cluster.
+type fileStore struct {
+	to        Cluster
+	transport http.RoundTripper
+	maxFile   int64
+	failed    []*file // in the order of their messages
+}
+
+const parallelFiles = 4
+
+// attach stores the files of a batch, and completes its messages.
+func (s *fileStore) attach(ctx context.Context, b batch) error {
+	tasks, ctx := errgroup.WithContext(ctx)
+	tasks.SetLimit(parallelFiles)
+	for i := range b.list {
+		for _, f := range b.files[i] {
+			if f.hasSource() {
+				tasks.Go(func() error { return s.store(ctx, f) })
+			}
+		}
+	}
+	if err := tasks.Wait(); err != nil {
+		return err
+	}
+	for i := range b.list {
+		var missing, stored []string
+		var ids []chat.FileID
+		for _, f := range b.files[i] {
+			if f.id != 0 {
+				stored, ids = append(stored, f.name), append(ids, f.id)
+			} else if missing = append(missing, f.name); f.hasSource() {
+				s.failed = append(s.failed, f)
+			}
+		}
+		b.list[i].Body, b.list[i].Files = chat.WithFiles(b.list[i].Body, append(missing, stored...)...), chat.FileIDsOf(ids...)
+	}
+	return nil
+}
+
+// store ends the import after a failure that may pass, because a message cannot get its file later.
+func (s *fileStore) store(ctx context.Context, f *file) (err error) {
+	var body io.ReadCloser
+	var size int64
+	if f.upload != nil {
+		size = f.upload.Size
+		if body, err = f.upload.Open(); err != nil {
+			return err
+		}
+	} else if body, size, err = download(ctx, s.transport, f, s.maxFile); err != nil {
+		if why, isFinal := errors.AsType[unavailable](err); isFinal {
+			f.failure = string(why)
+			return nil
+		}
+		return refusal("the same command goes on from here. Without --download-files, the remaining files leave only their names",
+			"download the file %q: %v", f.name, err)
+	}
+	defer body.Close()
+	ctx, stop := context.WithTimeout(ctx, downloadTime)
+	defer stop()
+	stored, err := s.to.Upload(ctx, f.key, f.name, size, body)
+	if f.id = stored.ID; err != nil {
+		return fmt.Errorf("store the file %q: %w", f.name, err)
+	}
+	return nil
+}

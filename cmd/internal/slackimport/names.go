@@ -1,0 +1,109 @@
+package slackimport
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"parley/core/chat"
+	"parley/realnet/wire"
+)
+
+// Names that Parley does not allow, or that are taken.
+
+const maxAccountName = 32
+
+// accountName is the valid name that comes closest to a person's.
+func accountName(p *person) string {
+	if chat.ValidName(p.wanted) {
+		return p.wanted
+	}
+	mailbox, _, _ := strings.Cut(p.email, "@")
+	name := strings.ToLower(cmp.Or(plainName(p.wanted, false, maxAccountName), plainName(mailbox, false, maxAccountName)))
+	if name == "" && p.isProgram() {
+		return "bot"
+	}
+	if name = cmp.Or(name, strings.ToLower(plainName(p.id, false, maxAccountName)), "user"); !chat.ValidName(name) {
+		return name + "-slack" // it is reserved
+	}
+	return name
+}
+
+// roomName is the valid name that comes closest to one without its '#'.
+func roomName(wanted string) string {
+	if name := wire.NormalRoomName("#" + wanted); chat.ValidRoomName(name) {
+		return name
+	}
+	name := wire.NormalRoomName("#" + cmp.Or(plainName(wanted, true, chat.MaxRoomName), "room"))
+	if !chat.ValidRoomName(name) {
+		return withSuffix(name, "-slack", 1+chat.MaxRoomName) // it is reserved
+	}
+	return name
+}
+
+var spelledOut = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "Ae", "œ", "oe", "Œ", "Oe", "ø", "o", "Ø", "O", "ł", "l", "Ł", "L",
+	"đ", "d", "Đ", "D", "ð", "d", "þ", "th", "ı", "i")
+
+// plainName keeps letters, digits and "._-", and puts a dash where other characters were. Without anyScript, letters lose their accents.
+func plainName(name string, anyScript bool, most int) string {
+	if anyScript {
+		name = norm.NFC.String(name)
+	} else {
+		name = norm.NFKD.String(spelledOut.Replace(name))
+	}
+	var plain []rune
+	for _, r := range name {
+		isSign := r == '.' || r == '_' || r == '-'
+		switch {
+		case len(plain) == most:
+		case isSign && len(plain) > 0, (anyScript || r <= unicode.MaxASCII) && chat.ValidRoomName("#"+string(r)):
+			plain = append(plain, r)
+		case !isSign && !unicode.IsMark(r) && len(plain) > 0 && plain[len(plain)-1] != '-':
+			plain = append(plain, '-')
+		}
+	}
+	return strings.TrimRight(string(plain), "-")
+}
+
+func withSuffix(name, suffix string, most int) string {
+	letters := []rune(name)
+	return string(letters[:min(len(letters), most-len(suffix))]) + suffix
+}
+
+// takenNames has the keys of the names that are not free. The value is the last number that was tried behind the name.
+type takenNames map[string]int
+
+func (t takenNames) has(name string) bool {
+	_, taken := t[chat.Key(name)]
+	return taken
+}
+
+// take reports whether the name was free.
+func (t takenNames) take(name string) bool {
+	if t.has(name) {
+		return false
+	}
+	t[chat.Key(name)] = 0
+	return true
+}
+
+// takeLike takes the name, or else the first free one of ada-2, ada-3, … or of #ops-slack, #ops-slack-2, …
+func (t takenNames) takeLike(name string) string {
+	for like := name; ; {
+		if t.take(like) {
+			return like
+		}
+		t[chat.Key(name)]++
+		switch n := t[chat.Key(name)]; {
+		case !chat.IsRoom(name):
+			like = withSuffix(name, fmt.Sprint("-", n+1), maxAccountName)
+		case n == 1:
+			like = wire.NormalRoomName(withSuffix(name, "-slack", 1+chat.MaxRoomName))
+		default:
+			like = wire.NormalRoomName(withSuffix(name, fmt.Sprint("-slack-", n), 1+chat.MaxRoomName))
+		}
+	}
+}

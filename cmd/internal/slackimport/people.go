@@ -1,0 +1,187 @@
+package slackimport
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/cmd/internal/slackexport"
+	"parley/core/chat"
+)
+
+// person is a user of the export, or an author that users.json lacks.
+type person struct {
+	id     string
+	wanted string // the name in the export; empty while only the id is known
+	listed bool   // in users.json
+	role   chat.ImportRole
+
+	displayName, title, email string
+	admin, suspended          bool
+
+	// The plan sets these.
+	name      string
+	uid       chat.UID
+	existing  bool // the operator has matched an account
+	made      bool // by an earlier run
+	unclaimed bool // the account waits for its person
+}
+
+// nobody is the author of what the system wrote, and of roots that are deleted or missing.
+const nobody = -1
+
+// people are those of users.json in its order, and then the others as the first pass meets them.
+type people struct {
+	team    string
+	all     []*person
+	byID    map[string]int32
+	byBotID map[string]int32
+	apps    map[string]string // names of bots by their ids, as notices tell them
+}
+
+func readPeople(list *slackarchive.File) (*people, error) {
+	p := &people{byID: map[string]int32{}, byBotID: map[string]int32{}, apps: map[string]string{}}
+	teams := map[string]int{}
+	err := decodeAll(list, func(u *slackarchive.User) {
+		id := string(cmp.Or(u.ID, u.Name))
+		if _, known := p.byID[id]; known || id == "" {
+			return
+		}
+		if slackexport.Kind(u.Parley.Is.Kind) == slackexport.System {
+			p.byID[id] = nobody
+			return
+		}
+		if team := string(u.Team); team != "" && !u.Stranger {
+			if teams[team]++; teams[team] > teams[p.team] {
+				p.team = team
+			}
+		}
+		if i := p.add(listedPerson(id, u)); u.Profile.Is.BotID != "" {
+			p.byBotID[string(u.Profile.Is.BotID)] = i
+		}
+	})
+	return p, err
+}
+
+const slackbot = "USLACKBOT"
+
+var rolesOfKinds = map[slackexport.Kind]chat.ImportRole{
+	slackexport.Member: chat.AsMember, slackexport.Guest: chat.AsGuest, slackexport.Bot: chat.AsBot,
+	slackexport.Deleted: chat.AsDeleted, slackexport.Label: chat.AsLabel,
+}
+
+func listedPerson(id string, u *slackarchive.User) *person {
+	profile, extra := &u.Profile.Is, &u.Parley.Is
+	p := &person{
+		id: id, listed: true, wanted: string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)), role: chat.AsMember,
+		displayName: string(cmp.Or(profile.RealName, u.RealName, profile.DisplayName)), title: string(profile.Title),
+		email: string(profile.Email), admin: bool(u.Admin),
+	}
+	switch role, ours := rolesOfKinds[slackexport.Kind(extra.Kind)]; {
+	case ours:
+		p.role, p.displayName, p.suspended = role, string(profile.DisplayName), bool(extra.Suspended)
+	case id == slackbot || bool(u.Deleted && u.Bot):
+		p.role = chat.AsLabel
+	case bool(u.Deleted || u.Stranger):
+		p.role = chat.AsDeleted
+	case bool(u.Bot):
+		p.role = chat.AsBot
+	case bool(u.Restricted || u.UltraRestricted):
+		p.role = chat.AsGuest
+	}
+	return p
+}
+
+func (p *people) add(new *person) int32 {
+	p.byID[new.id] = int32(len(p.all))
+	p.all = append(p.all, new)
+	return p.byID[new.id]
+}
+
+// find gives the person with an id, or nil.
+func (p *people) find(id slackarchive.String) *person {
+	if i, known := p.byID[string(id)]; known && i != nobody {
+		return p.all[i]
+	}
+	return nil
+}
+
+// meet finds the person with an id, or adds one who cannot sign in. The profile in their message, if there is one, gives a name.
+func (p *people) meet(id slackarchive.String, profile *slackarchive.User) int32 {
+	i, known := p.byID[string(id)]
+	switch {
+	case id == "" || i == nobody:
+		return nobody
+	case !known && id == slackbot:
+		return p.add(&person{id: slackbot, wanted: "slackbot", role: chat.AsLabel})
+	case !known:
+		i = p.add(&person{id: string(id), role: chat.AsDeleted})
+	}
+	if met := p.all[i]; met.wanted == "" && profile != nil {
+		met.wanted, met.displayName = string(cmp.Or(profile.Name, profile.RealName)), string(profile.RealName)
+	}
+	return i
+}
+
+var addedApp = regexp.MustCompile(`/services/(B\w+)\|([^>]+)>`)
+
+func (p *people) authorOf(m *slackarchive.Message) int32 {
+	if m.Subtype == "bot_add" {
+		if found := addedApp.FindStringSubmatch(string(m.Body)); found != nil {
+			p.apps[found[1]] = found[2]
+		}
+	}
+	id := cmp.Or(m.User, m.Comment.Is.User, m.File.Is.User)
+	if id == "" && m.BotID == "" && m.Username == "" && len(m.Files) > 0 {
+		id = m.Files[0].Is.User
+	}
+	name := string(cmp.Or(m.Username, m.BotProfile.Is.Name))
+	bot, isBotUser := p.byBotID[string(m.BotID)]
+	switch _, known := p.byID[string(id)]; {
+	case id != "" && (m.BotID == "" || m.UserProfile.Present || known):
+		return p.meet(id, &m.UserProfile.Is)
+	case isBotUser && (m.Username == "" || strings.EqualFold(name, p.all[bot].wanted)):
+		return bot
+	case m.BotID == "" && name == "":
+		return p.meet("unknown", nil)
+	}
+	label := string(m.BotID) + "/" + name // one program may write under many names
+	if i, known := p.byID[label]; known {
+		return i
+	}
+	return p.add(&person{id: label, wanted: name, displayName: name, role: chat.AsLabel})
+}
+
+// nameUnknown names those of whom the export has only an id.
+func (p *people) nameUnknown() {
+	for _, who := range p.all {
+		if who.wanted == "" && who.role == chat.AsLabel {
+			who.wanted = cmp.Or(p.apps[strings.TrimSuffix(who.id, "/")], "bot")
+		}
+		who.wanted = cmp.Or(who.wanted, strings.ToLower(who.id))
+	}
+}
+
+// source is what the cluster remembers an account or a conversation by. Ids are unique only within a workspace.
+func (p *people) source(id string) string {
+	source := cmp.Or(p.team, "slack") + "/" + id
+	if len(source) > maxSource || strings.ContainsFunc(source, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return fmt.Sprintf("%x", sha256.Sum256([]byte(source)))
+	}
+	return source
+}
+
+const maxSource = 200 // bytes
+
+// sourceOf adds the name where an export does not tell its workspace, or two such exports would mix up their people.
+func (p *people) sourceOf(who *person) string {
+	if p.team == "" && who.listed {
+		return p.source(who.id + "/" + who.wanted)
+	}
+	return p.source(who.id)
+}
+
+func (p *person) isProgram() bool { return p.role == chat.AsBot || p.role == chat.AsLabel }

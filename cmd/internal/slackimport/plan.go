@@ -1,0 +1,417 @@
+package slackimport
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
+	"parley/realnet/slack"
+)
+
+// plan says what each person and conversation becomes. Making it changes nothing in the cluster.
+//
+// Names are given in two rounds: first those that are free as they are, then the others in the export's order. An account or a room
+// of an earlier run has the name that this gave it. So the names of the rest come out the same, however many are made already.
+type plan struct {
+	*Export
+	site      chat.ImportSite
+	targets   []*target
+	roomNames takenNames
+	names     slack.Names
+	resumed   bool // an earlier run has begun a conversation, so it has made all accounts
+}
+
+// target is a conversation in the cluster. One of the export has several if it has grown since an earlier import was finished.
+type target struct {
+	from    *conversation
+	source  string
+	entries []entry
+	earlier chat.ImportedConversation // zero if it is new
+	later   bool                      // it has what an earlier target of the conversation lacks
+
+	kind     kind // here
+	name     string
+	wanted   string // the name that it would have, if that were free
+	whyRoom  string // why a direct or group conversation becomes a private room
+	members  []*person
+	archived bool
+	id       chat.ConversationID
+
+	// The second pass counts these.
+	messages                      uint64
+	records, split, lostReactions int
+}
+
+// provisionalUID is the first of the uids that the plan gives to accounts that are not made yet. No log is as long.
+const provisionalUID = chat.UID(1) << 62
+
+func newPlan(x *Export, site chat.ImportSite, matches []Match) (*plan, error) {
+	p := &plan{Export: x, site: site, roomNames: takenNames{}}
+	if err := p.planAccounts(matches); err != nil {
+		return nil, err
+	}
+	earlier := map[string]chat.ImportedConversation{}
+	for _, c := range site.Conversations {
+		earlier[c.Source] = c
+	}
+	for _, c := range x.conversations {
+		if err := p.addTargets(c, earlier); err != nil {
+			return nil, err
+		}
+	}
+	p.planKinds()
+	p.planNames()
+	p.names = p.namesInTexts()
+	for _, t := range p.targets {
+		living := slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() })
+		if !t.earlier.Done && site.MaxMembers > 0 && int64(len(living)) > site.MaxMembers {
+			return nil, refusal(fmt.Sprintf("parleyd set max-members %d", len(living)), "%s has %d members, and the limit is max-members=%d",
+				t.shownName(), len(living), site.MaxMembers)
+		}
+	}
+	return p, nil
+}
+
+func (p *plan) planAccounts(matches []Match) error {
+	earlier, living, taken := map[string]chat.ImportedAccount{}, map[string]chat.Account{}, takenNames{}
+	for _, a := range p.site.Accounts {
+		earlier[a.Source] = a
+	}
+	for _, a := range p.site.Living {
+		living[chat.Key(a.Name)] = a
+		taken.take(a.Name)
+	}
+	for i, who := range p.people.all {
+		who.uid = provisionalUID + chat.UID(i)
+		if a, made := earlier[p.people.sourceOf(who)]; made {
+			who.made, who.uid, who.name, who.role, who.existing = true, a.UID, a.Name, a.Role, a.Existing
+		}
+	}
+	for _, m := range matches {
+		if err := p.match(m, living[chat.Key(m.Account)]); err != nil {
+			return err
+		}
+	}
+	for _, who := range p.people.all {
+		if who.name == "" && !who.role.Lives() {
+			who.name = accountName(who)
+		} else if who.name == "" && chat.ValidName(who.wanted) && taken.take(who.wanted) {
+			who.name = who.wanted
+		}
+	}
+	for _, who := range p.people.all {
+		if who.name == "" {
+			who.name = taken.takeLike(accountName(who))
+		}
+	}
+	return nil
+}
+
+func (p *plan) match(m Match, account chat.Account) error {
+	switch who, err := p.people.matched(m); {
+	case err != nil:
+		return err
+	case account.UID == 0:
+		return m.refusal("parleyd user list shows all names", "no account is called %q", m.Account)
+	case who.made && who.uid != account.UID:
+		return m.refusal("that cannot be changed: remove the line", "an earlier import has made %q the account %s", m.Slack, who.name)
+	case who.existing && who.uid != account.UID:
+		return m.refusal("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
+	case !who.made:
+		who.existing, who.uid, who.name, who.role = true, account.UID, account.Name, roleOf(account)
+	}
+	return nil
+}
+
+func roleOf(a chat.Account) chat.ImportRole {
+	switch {
+	case a.Bot:
+		return chat.AsBot
+	case a.Guest:
+		return chat.AsGuest
+	}
+	return chat.AsMember
+}
+
+// A mark has the ts of its message, and that of the conversation's first. So the last mark tells which span of time the cluster has.
+func markOf(first, ts int64) string { return formatTS(ts) + " " + formatTS(first) }
+
+func spanOf(mark string) (first, last int64) {
+	ts, since, _ := strings.Cut(mark, " ")
+	return slackarchive.String(since).Time(), slackarchive.String(ts).Time()
+}
+
+// addTargets gives each finished import of a conversation its span of the messages. The rest goes to the next target.
+func (p *plan) addTargets(c *conversation, earlier map[string]chat.ImportedConversation) error {
+	rest := c.entries
+	c.entries = nil
+	for n := 1; n == 1 && c.kind > group || len(rest) > 0; n++ {
+		t := &target{from: c, source: p.people.source(c.id), later: n > 1, kind: c.kind, archived: bool(c.record.Archived)}
+		if t.later {
+			t.source = p.people.source(fmt.Sprint(c.id, "+", n))
+		}
+		t.earlier = earlier[t.source]
+		t.id, p.resumed = t.earlier.ID, p.resumed || t.earlier.ID != 0
+		first, last := spanOf(t.earlier.Mark)
+		from, to := 0, len(rest)
+		if t.earlier.Done {
+			from, _ = slices.BinarySearchFunc(rest, first, compareTS)
+			to, _ = slices.BinarySearchFunc(rest, last+1, compareTS)
+		}
+		t.entries, rest = linkThreads(rest[from:to:to]), slices.Concat(rest[:from], rest[to:])
+		if !t.continues(first, last, to-from) {
+			return t.differs()
+		}
+		p.targets = append(p.targets, t)
+	}
+	return nil
+}
+
+// continues says whether the messages fit what an earlier run has imported, from first to last.
+func (t *target) continues(first, last int64, records int) bool {
+	_, hasLast := slices.BinarySearchFunc(t.entries, last, compareTS)
+	hasFirst := len(t.entries) > 0 && t.entries[0].ts == first
+	if t.earlier.Done { // Slack may have lost old messages since, or people have deleted some
+		return records == 0 || (hasFirst || hasLast) && uint64(records) <= t.earlier.Messages
+	}
+	return t.earlier.Messages == 0 || hasFirst && hasLast
+}
+
+func (t *target) differs() error {
+	hint := "give the export that was imported before, or use a new cluster"
+	if name, isRoom := strings.CutPrefix(t.earlier.Name, "#"); isRoom {
+		if !t.earlier.Done || t.archived {
+			name = fmt.Sprint(name, ":", t.earlier.ID)
+		}
+		hint = fmt.Sprintf("give the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name)
+	}
+	return refusal(hint, "an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body", t.from.title())
+}
+
+// title names a conversation as the export does.
+func (c *conversation) title() string {
+	if c.kind > group {
+		return fmt.Sprintf("the channel %q", c.wantedName())
+	}
+	return fmt.Sprintf("the %s conversation %q", kindWords[c.kind], c.id)
+}
+
+var kindWords = []string{direct: "direct", group: "group", private: "private", public: "public"}
+
+func (c *conversation) wantedName() string {
+	return norm.NFC.String(strings.TrimPrefix(string(cmp.Or(c.record.Parley.Is.Name, c.record.Name, c.record.ID)), "#"))
+}
+
+// planKinds finds the direct and group conversations that must become rooms.
+func (p *plan) planKinds() {
+	taken := map[string]bool{}
+	for _, pair := range p.site.Pairs {
+		taken[fmt.Sprint(slices.Compact(pair[:]))] = true
+	}
+	for _, people := range p.site.Groups {
+		taken[fmt.Sprint(slices.Sorted(slices.Values(people)))] = true
+	}
+	for _, t := range p.targets {
+		var hasLabel bool
+		if t.members, hasLabel = p.membersOf(t); t.kind > group {
+			continue
+		}
+		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
+		t.whyRoom = p.misfit(t, hasLabel)
+		isUnique := t.kind == direct || !t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() })
+		switch {
+		case t.earlier.Done && !chat.IsRoom(t.earlier.Name):
+			t.whyRoom = ""
+		case t.whyRoom != "":
+		case t.earlier.Done || isUnique && taken[key]:
+			t.whyRoom = haveOne
+		case isUnique:
+			taken[key] = true
+		}
+		if t.whyRoom != "" {
+			t.kind = private
+		}
+	}
+}
+
+const haveOne = "these people have one already"
+
+// membersOf leaves out programs without an account, which can be members of nothing. Without a list, the authors are the members.
+func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
+	seen := map[chat.UID]bool{}
+	add := func(who *person) {
+		switch {
+		case who == nil || seen[who.uid]:
+		case who.role == chat.AsLabel:
+			hasLabel = true
+		default:
+			members, seen[who.uid] = append(members, who), true
+		}
+	}
+	for _, id := range t.from.record.Members {
+		add(p.people.find(id))
+	}
+	for i := 0; t.from.record.Members == nil && i < len(t.entries); i++ {
+		if author := t.entries[i].author; author != nobody {
+			add(p.people.all[author])
+		}
+	}
+	return members, hasLabel
+}
+
+// misfit says why the export's direct or group conversation cannot be one here, if it cannot.
+func (p *plan) misfit(t *target, hasLabel bool) string {
+	keys := takenNames{}
+	outside := func(e entry) bool {
+		return !e.is(isMissing|isTombstone) && (e.author == nobody || e.is(isNotice) ||
+			!slices.ContainsFunc(t.members, func(who *person) bool { return who.uid == p.people.all[e.author].uid }))
+	}
+	switch n := len(t.members); {
+	case t.kind == direct && hasLabel:
+		return "it is with a program that has no account"
+	case t.kind == direct && (n == 0 || n > 2):
+		return fmt.Sprintf("it has %d members", n)
+	case t.kind == direct && slices.ContainsFunc(t.entries, outside):
+		return "a third author has written in it"
+	case t.kind == group && (n < chat.MinGroup || n > chat.MaxGroup):
+		return fmt.Sprintf("a group has %d to %d members, and it has %d", chat.MinGroup, chat.MaxGroup, n)
+	case t.kind == group && slices.ContainsFunc(t.members, func(who *person) bool { return !keys.take(who.name) }):
+		return "two of its members have the same name"
+	}
+	return ""
+}
+
+func uidsOf(people []*person) (uids []chat.UID) {
+	for _, who := range people {
+		uids = append(uids, who.uid)
+	}
+	return uids
+}
+
+func (p *plan) planNames() {
+	for _, name := range p.site.RoomNames {
+		p.roomNames.take(name)
+	}
+	// New accounts join #general, so only a public room may have that name. An empty one gives way.
+	generalIsFree := p.site.EmptyGeneral || !p.roomNames.has(chat.General)
+	p.roomNames.take(chat.General)
+	for _, t := range p.targets {
+		if t.wanted = t.wantedName(); t.earlier.Done && chat.IsRoom(t.earlier.Name) {
+			t.name = t.earlier.Name
+			generalIsFree = generalIsFree && chat.Key(t.name) != chat.General
+			if !t.sharesName() {
+				p.roomNames.take(t.name) // the cluster does not list it if it is archived
+			}
+		}
+	}
+	for _, t := range p.targets {
+		switch {
+		case t.name != "" || !t.wantsOwnName():
+		case chat.Key(t.wanted) == chat.General && t.kind == public && generalIsFree && !t.archived:
+			t.name, generalIsFree = t.wanted, false
+		case t.sharesName() || p.roomNames.take(t.wanted):
+			t.name = t.wanted
+		}
+	}
+	for _, t := range p.targets {
+		if t.kind > group && t.name == "" {
+			t.name = p.roomNames.takeLike(t.wanted)
+		}
+	}
+}
+
+// namesInTexts tells what mentions and links to channels become.
+func (p *plan) namesInTexts() slack.Names {
+	rooms := map[string]string{}
+	for _, t := range p.targets {
+		if !t.later && t.from.kind > group {
+			rooms[t.from.id] = t.name[1:]
+		}
+	}
+	return slack.Names{Channel: func(id string) string { return rooms[id] }, User: func(id string) string {
+		if who := p.people.find(slackarchive.String(id)); who != nil {
+			return who.name
+		}
+		return ""
+	}}
+}
+
+// wantsOwnName says that it is a channel whose name is allowed as it is.
+func (t *target) wantsOwnName() bool {
+	return t.from.kind > group && !t.later && strings.EqualFold(t.wanted[1:], t.from.wantedName())
+}
+
+// sharesName is for an archived room of Parley, which may have the name of another room.
+func (t *target) sharesName() bool {
+	return t.archived && t.from.record.Parley.Present && t.wantsOwnName()
+}
+
+// wantedName is the name that it would have as a room.
+func (t *target) wantedName() string {
+	switch t.from.kind {
+	case direct:
+		return roomName("dm-" + t.memberNames("-"))
+	case group:
+		return roomName("group-" + t.memberNames("-"))
+	}
+	return roomName(t.from.wantedName())
+}
+
+func (t *target) memberNames(between string) string {
+	var names []string
+	for _, who := range t.members {
+		names = append(names, who.name)
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(chat.Key(a), chat.Key(b)) })
+	return strings.Join(names, between)
+}
+
+func (t *target) shownName() string {
+	if t.kind > group {
+		return t.name
+	}
+	return t.memberNames(",")
+}
+
+// topicOf has both of Slack's lines about a channel. whole is longer if it had to be cut.
+func (p *plan) topicOf(t *target) (topic, whole string) {
+	r := t.from.record
+	switch {
+	case t.from.kind <= group: // Slack's own words: "Group messaging with: …"
+	case r.Parley.Present:
+		whole = strings.ReplaceAll(string(r.Parley.Is.Topic), "\x00", "")
+	default:
+		lines := []string{convert(r.Topic.Is.Value, p.names), convert(r.Purpose.Is.Value, p.names)}
+		whole = strings.Join(slices.DeleteFunc(slices.Compact(lines), func(line string) bool { return line == "" }), " · ")
+	}
+	if len(whole) <= chat.MaxTopic {
+		return whole, whole
+	}
+	end := chat.MaxTopic - len("…")
+	for !utf8.RuneStart(whole[end]) {
+		end--
+	}
+	return whole[:end] + "…", whole
+}
+
+func (p *plan) ownersOf(t *target) (owners []chat.UID) {
+	ids := t.from.record.Parley.Is.Owners
+	if !t.from.record.Parley.Present {
+		ids = append(ids, t.from.record.Creator)
+	}
+	for _, id := range ids {
+		if who := p.people.find(id); who != nil && (who.role == chat.AsMember || t.from.record.Parley.Present) {
+			owners = append(owners, who.uid)
+		}
+	}
+	if t.from.kind <= group { // nobody was above the others there
+		return uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return who.role != chat.AsMember }))
+	}
+	return owners
+}

@@ -1,0 +1,325 @@
+// Package slackimport brings a Slack export into a cluster, for parleyd import. docs/import.md describes the result.
+//
+// Read is the first pass: it checks all files, and keeps an index of the messages without their texts. Import makes a plan from
+// that index and from what the cluster has, and reads the messages again in the order of their dates. The importer keeps no state
+// of its own. The same export and the same cluster give the same plan, so a second run goes on where the first one ended.
+package slackimport
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/internal/slackarchive"
+	"parley/realnet/progress"
+	"parley/realnet/slack"
+)
+
+// Export is an export that has been checked. It can be imported once.
+type Export struct {
+	archive       *slackarchive.Archive
+	days          []*slackarchive.File
+	people        *people
+	conversations []*conversation
+	report        Report
+}
+
+// conversation is one of the export.
+type conversation struct {
+	record  *slackarchive.Conversation
+	id      string
+	kind    kind
+	days    []*slackarchive.File
+	entries []entry // by ts, which is unique
+}
+
+type kind uint8
+
+const (
+	direct kind = iota
+	group
+	private
+	public
+)
+
+// entry stands for a message between the passes. There are millions, so it is small and has no pointer.
+type entry struct {
+	ts, thread int64 // in nanoseconds; thread is the ts of its root, or 0
+	offset     int64
+	size       int32
+	day        int32  // in Export.days
+	author     int32  // in people.all, or nobody
+	seq        uint32 // of its first part, once the second pass has reached it
+	flags      entryFlags
+}
+
+type entryFlags uint8
+
+const (
+	isEdited    entryFlags = 1 << iota
+	isTombstone            // Slack has deleted it
+	isMissing              // it has no record, and only replies name it
+	isNotice
+	opensThread
+	endsThread
+)
+
+func (e *entry) is(f entryFlags) bool { return e.flags&f != 0 }
+
+func (e *entry) place() slackarchive.Place { return slackarchive.Place{Offset: e.offset, Size: e.size} }
+
+func compareTS(e entry, ts int64) int { return cmp.Compare(e.ts, ts) }
+
+// skippedSubtypes are the records that are no messages, with their reasons.
+var skippedSubtypes = map[slackarchive.String]Reason{
+	"channel_join": joined, "group_join": joined, "channel_leave": left, "group_leave": left,
+	"channel_topic": topicSet, "group_topic": topicSet, "channel_purpose": topicSet, "group_purpose": topicSet,
+	"pinned_item": pinNotice, "unpinned_item": pinNotice,
+	"message_changed": changeNotice, "message_deleted": changeNotice, "message_replied": changeNotice,
+}
+
+// Read checks all that an import will read. Its errors about the export are *slackarchive.Error.
+func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
+	x := &Export{archive: archive, report: newReport()}
+	var err error
+	if x.people, err = readPeople(archive.List(slackarchive.Users)); err != nil {
+		return nil, err
+	}
+	if err := x.readLists(); err != nil {
+		return nil, err
+	}
+	var total int64
+	for _, c := range x.conversations {
+		for _, day := range c.days {
+			total += day.Size
+		}
+	}
+	defer progress.From(ctx).Start("checking the export", total, progress.Bytes)()
+	checked := map[*slackarchive.File]bool{}
+	for _, c := range x.conversations {
+		for _, day := range c.days {
+			if err := x.readDay(ctx, c, day, checked); err != nil {
+				return nil, err
+			}
+		}
+		x.sort(c)
+		if c.kind <= group && len(c.entries) > 0 { // these need their members, even those whom users.json lacks
+			for _, id := range c.record.Members {
+				x.people.meet(id, nil)
+			}
+		}
+	}
+	x.people.nameUnknown()
+	return x, nil
+}
+
+// decodeAll calls each for the records of a list.
+func decodeAll[T slackarchive.User | slackarchive.Conversation](list *slackarchive.File, each func(*T)) error {
+	if list == nil {
+		return nil
+	}
+	return list.Records(func(raw []byte, at slackarchive.Place) error {
+		record, err := slackarchive.Decode[T](raw)
+		if err != nil {
+			return list.Refuse(at, err)
+		}
+		each(record)
+		return nil
+	})
+}
+
+func (x *Export) readLists() error {
+	known := map[string]*slackarchive.Conversation{}
+	// The private lists come first: what two lists claim must not become public.
+	for k, name := range []string{direct: slackarchive.Directs, group: slackarchive.Multiple, private: slackarchive.Groups, public: slackarchive.Channels} {
+		err := decodeAll(x.archive.List(name), func(r *slackarchive.Conversation) {
+			id := string(cmp.Or(r.ID, r.Name))
+			if first := known[id]; first != nil && first.Name != r.Name && r.Name != "" && first.Name != "" { // two with one id
+				id += "/" + string(r.Name)
+			}
+			if id != "" && known[id] == nil {
+				known[id] = r
+				x.conversations = append(x.conversations, &conversation{record: r, id: id, kind: kindOf(r, kind(k))})
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	slices.SortStableFunc(x.conversations, func(a, b *conversation) int { return cmp.Compare(a.kind, b.kind) })
+	for _, exact := range []bool{true, false} {
+		for _, c := range x.conversations {
+			for _, folder := range []slackarchive.String{c.record.Name, c.record.ID} {
+				if c.days == nil {
+					c.days = x.archive.TakeDays(string(folder), exact)
+				}
+			}
+		}
+	}
+	for _, folder := range x.archive.Untaken() {
+		x.report.adapt("folder", "the folder %q is not read, because no list of conversations has it", folder)
+	}
+	return nil
+}
+
+func kindOf(r *slackarchive.Conversation, listed kind) kind {
+	switch {
+	case bool(r.Direct):
+		return direct
+	case bool(r.Multiple):
+		return group
+	case bool(r.Private):
+		return min(listed, private)
+	}
+	return listed
+}
+
+func (x *Export) readDay(ctx context.Context, c *conversation, day *slackarchive.File, checked map[*slackarchive.File]bool) error {
+	x.days = append(x.days, day)
+	line, shown, garbled := progress.From(ctx), int64(0), 0
+	err := day.Records(func(raw []byte, at slackarchive.Place) error {
+		line.Add(at.Offset - shown)
+		shown = at.Offset
+		x.report.Read++
+		m, err := slackarchive.Decode[slackarchive.Message](raw)
+		if err != nil {
+			return day.Refuse(at, err)
+		}
+		if reason := skipReason(m); reason != "" {
+			x.report.skip(reason)
+			return ctx.Err()
+		}
+		if !utf8.Valid(raw) {
+			garbled++
+		}
+		e := x.entryOf(m)
+		e.day, e.offset, e.size = int32(len(x.days)-1), at.Offset, at.Size
+		c.entries = append(c.entries, e)
+		return cmp.Or(x.checkUploads(m, checked), ctx.Err())
+	})
+	if line.Add(day.Size - shown); garbled > 0 {
+		x.report.adapt("text", "%q is not UTF-8: some characters become \uFFFD in %s", day.Name, overview.Count(garbled, "message"))
+	}
+	return err
+}
+
+func skipReason(m *slackarchive.Message) Reason {
+	switch {
+	case skippedSubtypes[m.Subtype] != "":
+		return skippedSubtypes[m.Subtype]
+	case m.TS.Time() == 0:
+		return noTS
+	case m.Subtype == "tombstone" || bool(m.Parley.Is.Deleted) || len(filesOf(m)) > 0:
+	case strings.TrimSpace(string(m.Body)) == "" && textOf(m, slack.Names{}, true) == "":
+		return empty
+	}
+	return ""
+}
+
+func (x *Export) entryOf(m *slackarchive.Message) entry {
+	e := entry{ts: m.TS.Time(), thread: m.ThreadTS.Time(), author: nobody}
+	if e.thread >= e.ts {
+		e.thread = 0
+	}
+	if m.Subtype == "tombstone" && !m.Parley.Is.Deleted { // its user is Slackbot
+		e.flags = isTombstone
+		return e
+	}
+	if m.Edited {
+		e.flags |= isEdited
+	}
+	if m.Parley.Is.Notice {
+		e.flags |= isNotice
+	}
+	e.author = x.people.authorOf(m)
+	for _, reaction := range m.Reactions {
+		for _, id := range reaction.Is.Users {
+			x.people.meet(id, nil)
+		}
+	}
+	return e
+}
+
+func (x *Export) checkUploads(m *slackarchive.Message, checked map[*slackarchive.File]bool) error {
+	for _, f := range filesOf(m) {
+		if upload := x.archive.Upload(string(f.ID)); upload != nil && !checked[upload] {
+			checked[upload] = true
+			if err := upload.Check(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sort orders the messages, whichever day they were filed under. Of those with one ts it keeps the edited one, or else the first.
+func (x *Export) sort(c *conversation) {
+	slices.SortFunc(c.entries, func(a, b entry) int {
+		if a.ts != b.ts {
+			return cmp.Compare(a.ts, b.ts)
+		}
+		return cmp.Or(cmp.Compare(a.flags&isTombstone, b.flags&isTombstone), cmp.Compare(b.flags&isEdited, a.flags&isEdited),
+			cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
+	})
+	roots := map[int64]bool{} // of the tombstones, whether they have replies
+	kept := c.entries[:0]
+	for _, e := range c.entries {
+		if len(kept) > 0 && kept[len(kept)-1].ts == e.ts {
+			x.report.skip(duplicate)
+			continue
+		}
+		if kept = append(kept, e); e.is(isTombstone) {
+			roots[e.ts] = false
+		} else if _, ok := roots[e.thread]; ok {
+			roots[e.thread] = true
+		}
+	}
+	c.entries = slices.DeleteFunc(kept, func(e entry) bool {
+		useless := e.is(isTombstone) && !roots[e.ts]
+		if useless {
+			x.report.skip(deleted)
+		}
+		return useless
+	})
+}
+
+// linkThreads gives every reply a root that is no reply, adds the roots that are missing, and marks where threads begin and end.
+func linkThreads(entries []entry) []entry {
+	var missing []entry
+	for i := range entries {
+		e := &entries[i]
+		if e.thread == 0 {
+			continue
+		}
+		if root, found := slices.BinarySearchFunc(entries[:i], e.thread, compareTS); !found {
+			missing = append(missing, entry{ts: e.thread, author: nobody, flags: isMissing})
+		} else if entries[root].thread != 0 {
+			e.thread = entries[root].thread
+		} else if entries[root].is(isNotice) {
+			e.thread = 0
+		}
+	}
+	if len(missing) > 0 {
+		entries = append(entries, missing...)
+		slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.ts, b.ts) })
+		entries = slices.Compact(entries)
+	}
+	for i := len(entries) - 1; i >= 0; i-- {
+		if e := &entries[i]; e.thread != 0 {
+			if root, _ := slices.BinarySearchFunc(entries, e.thread, compareTS); !entries[root].is(opensThread) {
+				entries[root].flags |= opensThread
+				e.flags |= endsThread
+			}
+		}
+	}
+	return entries
+}
+
+// formatTS writes a time as Slack does.
+func formatTS(ns int64) string {
+	return strings.TrimSuffix(fmt.Sprintf("%d.%09d", ns/1e9, ns%1e9), "000")
+}

@@ -1,0 +1,136 @@
+package slackimport
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/cmd/internal/slackarchive"
+)
+
+// The second pass needs the records by date, over all conversations, and a zip gives each file only from its beginning. So it takes a
+// window of the next records, reads them in the order in which they lie, and then visits them by date. A file that has more than
+// one window stays open.
+
+const (
+	windowBytes  = 16 << 20
+	maxOpenFiles = 200
+)
+
+// ref is an entry of a target.
+type ref struct{ target, entry int32 }
+
+type rereader struct {
+	*plan
+	unread  []int32 // how many entries each day file still has
+	cursors map[int32]*slackarchive.Cursor
+	buffer  []byte
+}
+
+func (p *plan) entryAt(r ref) *entry { return &p.targets[r.target].entries[r.entry] }
+
+func (p *plan) byDate() []ref {
+	total := 0
+	for _, t := range p.targets {
+		total += len(t.entries)
+	}
+	order := make([]ref, 0, total)
+	for i, t := range p.targets {
+		for j := range t.entries {
+			order = append(order, ref{int32(i), int32(j)})
+		}
+	}
+	slices.SortFunc(order, func(a, b ref) int {
+		return cmp.Or(cmp.Compare(p.entryAt(a).ts, p.entryAt(b).ts), cmp.Compare(a.target, b.target))
+	})
+	return order
+}
+
+// reread visits the entries with their records. A missing root has an empty one.
+func (p *plan) reread(order []ref, visit func(*target, *entry, *slackarchive.Message) error) error {
+	r := rereader{plan: p, unread: make([]int32, len(p.days)), cursors: map[int32]*slackarchive.Cursor{}}
+	defer func() {
+		for _, c := range r.cursors {
+			c.Close()
+		}
+	}()
+	for _, at := range order {
+		if e := p.entryAt(at); !e.is(isMissing) {
+			r.unread[e.day]++
+		}
+	}
+	for len(order) > 0 {
+		records, err := r.window(order)
+		if err != nil {
+			return err
+		}
+		for i, raw := range records {
+			e, m := p.entryAt(order[i]), &slackarchive.Message{}
+			if !e.is(isMissing) {
+				if m, err = slackarchive.Decode[slackarchive.Message](raw); err != nil || m.TS.Time() != e.ts {
+					return fmt.Errorf("%q has changed since it was checked", p.days[e.day].Name)
+				}
+			}
+			if err := visit(p.targets[order[i].target], e, m); err != nil {
+				return err
+			}
+		}
+		order = order[len(records):]
+	}
+	return nil
+}
+
+// window reads the first records of order.
+func (r *rereader) window(order []ref) (records [][]byte, err error) {
+	n, size := 0, 0
+	for ; n < len(order) && size < windowBytes; n++ {
+		size += int(r.entryAt(order[n]).size)
+	}
+	r.buffer, records = slices.Grow(r.buffer[:0], size), make([][]byte, n)
+	places := make([]int32, n)
+	for i := range places {
+		places[i] = int32(i)
+	}
+	slices.SortFunc(places, func(i, j int32) int {
+		a, b := r.entryAt(order[i]), r.entryAt(order[j])
+		return cmp.Or(cmp.Compare(a.day, b.day), cmp.Compare(a.offset, b.offset))
+	})
+	free, previous := r.buffer[:size], int32(-1)
+	for _, i := range places {
+		e := r.entryAt(order[i])
+		if e.is(isMissing) {
+			continue
+		}
+		if e.day != previous && len(r.cursors) > maxOpenFiles {
+			r.close(previous)
+		}
+		records[i], free, previous = free[:e.size], free[e.size:], e.day
+		if err := r.read(e, records[i]); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
+}
+
+func (r *rereader) read(e *entry, record []byte) error {
+	if c := r.cursors[e.day]; c == nil || c.Passed(e.place()) {
+		r.close(e.day)
+		c, err := r.days[e.day].Text()
+		if err != nil {
+			return err
+		}
+		r.cursors[e.day] = c
+	}
+	err := r.cursors[e.day].Record(e.place(), record)
+	if r.unread[e.day]--; r.unread[e.day] == 0 {
+		r.close(e.day)
+	}
+	return err
+}
+
+func (r *rereader) close(day int32) {
+	if c := r.cursors[day]; c != nil {
+		c.Close()
+		delete(r.cursors, day)
+	}
+}

@@ -1,0 +1,149 @@
+package slackimport
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"parley/cmd/internal/slackarchive"
+	"parley/core/chat"
+	"parley/realnet/slack"
+)
+
+// What one record becomes: its text, its reactions, and the parts into which it is split.
+
+// textOf is the text without files.
+func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string {
+	if exact := strings.ReplaceAll(string(m.Parley.Is.Text), "\x00", ""); exact != "" {
+		return exact
+	}
+	text := m.Text(names, fromProgram)
+	if text == "" && m.Comment.Present {
+		text = convert(m.Comment.Is.Text, names)
+	}
+	return text
+}
+
+func convert(text slackarchive.String, names slack.Names) string {
+	return slack.Content{Body: slack.String(text)}.Text(names, false)
+}
+
+// filesOf lists the files that a message shares. A comment on a file only refers to it.
+func filesOf(m *slackarchive.Message) (files []*slackarchive.Shared) {
+	for i := range m.Files {
+		if m.Files[i].Present {
+			files = append(files, &m.Files[i].Is)
+		}
+	}
+	if len(files) == 0 && m.File.Present && m.Subtype != "file_comment" && m.Subtype != "file_mention" {
+		files = append(files, &m.File.Is)
+	}
+	return files
+}
+
+// part is one message in Parley. Its body is the text and a line for each file, whether the file's bytes arrive or not.
+// So the numbers of messages do not depend on downloads.
+type part struct {
+	text  string
+	files []*file
+}
+
+// split cuts a text and its files into messages of at most maxBody bytes. There is at least one.
+func split(text string, files []*file, maxBody int) (parts []part) {
+	for len(text) > maxBody {
+		var head string
+		if head, text = cutText(text, maxBody); strings.TrimSpace(head) != "" {
+			parts = append(parts, part{text: head})
+		}
+	}
+	if text != "" || len(parts) == 0 {
+		parts = append(parts, part{text: text})
+	}
+	size := len(parts[len(parts)-1].text)
+	for _, f := range files {
+		line := len(chat.WithFiles("", f.name))
+		if size > 0 && (size+1+line > maxBody || len(parts[len(parts)-1].files) == chat.MaxFiles) {
+			parts, size = append(parts, part{}), 0
+		}
+		last := &parts[len(parts)-1]
+		last.files, size = append(last.files, f), size+min(size, 1)+line
+	}
+	return parts
+}
+
+const fence = "```"
+
+// cutText cuts at the end of a line if it can, or else of a word. A block of code is closed, and opened again in the rest.
+func cutText(text string, most int) (head, rest string) {
+	keepsCode := most >= 64 && strings.Contains(text[:most], fence)
+	if keepsCode {
+		most -= len("\n" + fence)
+	}
+	end := most
+	for end > 0 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	if end == 0 { // a max-body below 4
+		_, size := utf8.DecodeRuneInString(text)
+		return "?", text[size:]
+	}
+	head, rest = text[:end], text[end:]
+	for _, gap := range []byte{'\n', ' '} {
+		if i := strings.LastIndexByte(text[:end+1], gap); i > end/2 {
+			head, rest = text[:i], text[i+1:]
+			break
+		}
+	}
+	if keepsCode && strings.Count(head, fence)%2 == 1 && strings.Contains(rest, fence) {
+		return head + "\n" + fence, fence + "\n" + rest
+	}
+	return head, rest
+}
+
+// reactionsOf merges the names that give one emoji, such as +1 and thumbsup. It counts the reactions that cannot be kept.
+func (p *people) reactionsOf(m *slackarchive.Message) (list []chat.ImportedReaction, lost int) {
+	total := 0
+	for _, reaction := range m.Reactions {
+		r := &reaction.Is
+		lost += max(int(min(r.Count.Number(), 1<<20))-len(r.Users), 0)
+		emoji := emojiOf(r)
+		at := slices.IndexFunc(list, func(have chat.ImportedReaction) bool { return sameEmoji(have.Emoji, emoji) })
+		for _, id := range r.Users {
+			by := p.find(id)
+			switch {
+			case by == nil || emoji == "" || total == chat.MaxImportedReactions || at < 0 && len(list) == chat.MaxImportedEmoji:
+				lost++
+				continue
+			case at < 0:
+				at, list = len(list), append(list, chat.ImportedReaction{Emoji: emoji})
+			}
+			if !slices.Contains(list[at].By, by.uid) {
+				list[at].By = append(list[at].By, by.uid)
+				total++
+			}
+		}
+	}
+	return list, lost
+}
+
+// sameEmoji ignores the variation selector, as the chat does.
+func sameEmoji(a, b string) bool {
+	return strings.ReplaceAll(a, "\ufe0f", "") == strings.ReplaceAll(b, "\ufe0f", "")
+}
+
+// emojiOf is empty if the reaction has no name.
+func emojiOf(r *slackarchive.Reaction) string {
+	if exact := string(r.Parley.Is.Emoji); chat.ValidImportedEmoji(exact) {
+		return exact
+	}
+	emoji, _ := slack.Emoji(string(r.Name))
+	if chat.ValidImportedEmoji(emoji) {
+		return emoji
+	}
+	if r.Name == "" {
+		return ""
+	}
+	name, _, _ := strings.Cut(string(r.Name), "::")
+	return ":" + cmp.Or(strings.ToLower(plainName(name, false, 30)), "emoji") + ":"
+}

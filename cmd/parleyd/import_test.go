@@ -1,0 +1,60 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"parley/core/chat"
+	"parley/realnet/realnettest"
+)
+
+// An operator tries an export, repairs it, imports it with a file, and imports it again.
+func TestImportSlackThroughAServer(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
+	c.Leader()
+	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
+	o, export := operator{t: t, dir: c.Dir(0)}, t.TempDir()
+	err := os.CopyFS(export, fstest.MapFS{
+		"users.json":    {Data: []byte(`[{"id":"U1","name":"ada","profile":{"email":"ada@example.com"}},{"id":"U2","name":"bob","deleted":true}]`)},
+		"channels.json": {Data: []byte(`[{"id":"C1","name":"ops","members":["U1","U2"]}]`)},
+		"ops/2020-09-13.json": {Data: []byte(`[{"subtype":"channel_join","user":"U1","ts":"1600000000.000100"},
+			{"user":"U1","ts":"1600000001.000100","text":"the plan","files":[{"id":"F1","name":"plan.txt"}]},
+			{"user":"U2","ts":"1600000002.000100","thread_ts":"1600000001.000100","text":"good"}]`)},
+		"ops/2020-09-14.json":   {Data: []byte("[\n{\"text\":}]")},
+		"__uploads/F1/plan.txt": {Data: []byte("move in")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.sees("import slack", exitUsage, "parleyd import slack EXPORT")
+	o.sees("import slack "+export, exitNo, `broken JSON in "ops/2020-09-14.json", line 2, column 9`)
+	if err := os.Remove(filepath.Join(export, "ops", "2020-09-14.json")); err != nil {
+		t.Fatal(err)
+	}
+	o.sees("import slack --dry-run "+export, exitOK, "Balance: 3 read = 2 imported + 1 skipped 1 skipped: notices that somebody joined")
+	o.sees("user suspend ada", exitNo, "no account has that name")
+
+	var out, errs bytes.Buffer
+	code := run([]string{"import", "slack", export, "--json", "--data", o.dir}, stdio{strings.NewReader(""), &out, &errs})
+	var got struct {
+		Read, Imported, Skipped, Already int
+		Files                            struct{ Imported int }
+		Invites                          []struct{ Name, Email, Link string }
+	}
+	if err := json.Unmarshal(out.Bytes(), &got); code != exitOK || err != nil {
+		t.Fatalf("exit %d, %v:\n%s%s", code, err, &out, &errs)
+	}
+	if got.Read != 3 || got.Imported != 2 || got.Skipped != 1 || got.Already != 0 || got.Files.Imported != 1 ||
+		len(got.Invites) != 1 || got.Invites[0].Email != "ada@example.com" || !strings.Contains(got.Invites[0].Link, "ada.") {
+		t.Errorf("the report is %s", &out)
+	}
+	o.sees("room list", exitOK, "#ops")
+	o.sees("import slack "+export, exitOK, "2 were there already")
+	o.sees("import slack "+export, exitOK, "ada ada@example.com ")
+}
