@@ -148,6 +148,9 @@ func (s *State) showRoom(r *room, name string, archived bool, members []*account
 	if r.shared {
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	}
+	if r.creatorLeft = r.thread.last == 0; r.creatorLeft { // or its first member would count as its creator
+		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
+	}
 	for _, a := range members {
 		s.join(r, a)
 		out.Joined = append(out.Joined, a.uid)

@@ -166,6 +166,14 @@ func TestImportGivesWayToWhatIsThere(t *testing.T) {
 	stands(t, w.store.all())
 }
 
+// An imported room counts against nobody, also if it has no message.
+func TestImportedRoomHasNoCreator(t *testing.T) {
+	w := withFiles(t)
+	id := w.importing(BeginImport{Source: "C1", Name: "#ops"})
+	w.operated(FinishImport{Conversation: id, Name: "#ops", Members: []UID{w.uid("ada")}}, OK)
+	equal(t, "what counts against its member", w.reload().rooms.tallies[w.uid("ada")], tally{})
+}
+
 // A message that does not fit is refused, and leaves nothing.
 func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 	w := withFiles(t)

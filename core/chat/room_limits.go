@@ -175,7 +175,7 @@ func (s *State) checkTallies() error {
 	return nil
 }
 
-// roomCreatorTable has a row for each room whose creator left it at level Teams.
+// roomCreatorTable has a row for each room whose creator left it at level Teams. One that was imported without messages has the account 0.
 var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "account")}
 
 var roomCreatorState = &table{
@@ -198,12 +198,12 @@ func (r *room) creatorRow() row.Row {
 }
 
 func (s *State) loadCreator(v []row.Value) error {
-	r, a := s.roomByID(ConversationID(v[0].Int)), s.byUID(UID(v[1].Int))
-	if r == nil || a == nil {
+	r, uid := s.roomByID(ConversationID(v[0].Int)), UID(v[1].Int)
+	if r == nil || uid != 0 && s.byUID(uid) == nil {
 		return fmt.Errorf("no room %d, or no account %d", v[0].Int, v[1].Int)
 	}
 	r.creatorLeft = true
-	s.setCreator(r, a.uid)
+	s.setCreator(r, uid)
 	return nil
 }
 
