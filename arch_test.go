@@ -156,6 +156,7 @@ var rooms = []room{
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
+	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/place cmd/internal/textio", modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
@@ -194,7 +195,7 @@ var rooms = []room{
 	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/pushmock"},
-	{name: "cmd/parleybench", ours: "cmd/parleybench/gauge cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire"},
+	{name: "cmd/parleybench", ours: "cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire"},
 	{name: "cmd/parleystorm", ours: machines + " linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},
 	// It measures others, too, and knows nothing of ours.

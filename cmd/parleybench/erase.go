@@ -118,10 +118,7 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 		return nil, fmt.Errorf("read %s: %s: %w", doomedName, last.Code, err)
 	}
 	r.id = last.Thread.Conversation
-	return r, poll(ctx, "the search index", func() bool {
-		found, err := reader.client.Ask(ctx, replica.Search{Words: "absent", Limit: 1}, false)
-		return err == nil && found.Found != nil && found.Found.Indexed >= last.Pos.Index
-	})
+	return r, awaitIndex(ctx, reader)
 }
 
 // readable says whether a history still has the text of the room's last message, which goes last.

@@ -1,7 +1,7 @@
 // Command parleybench measures a running cluster over its public interface, or one that it starts by
 // itself: how many requests a second are answered and how soon, what that costs the servers, and how
 // long nothing is acknowledged when the leader is killed or stopped. With --files it measures uploads instead (files.go),
-// with --push notifications (push.go), and with --erase and --retention erasure (erase.go, erase_disk.go).
+// with --push notifications (push.go), with --erase and --retention erasure (erase.go, erase_disk.go), and with --import imports (import.go).
 //
 // Each connection is an account with a device of its own. So many share a stream and its TCP connection
 // (--share), as clients of a program do that serves many people; with --share 1 all are programs of their
@@ -46,6 +46,9 @@ func main() {
 func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(args) > 0 && args[0] == "figures" {
 		return figures(ctx, args[1:], out)
+	}
+	if len(args) > 0 && args[0] == "slack" {
+		return writeSlackExport(args[1:], out)
 	}
 	o, err := parse(args, out)
 	if err != nil {

@@ -61,6 +61,10 @@ type options struct {
 	retention  time.Duration   // 0: none
 	purgeAfter []time.Duration // for each of erase; the last one also for the rest
 
+	// Imports.
+	imports int // messages; 0: none
+	parleyd string
+
 	// How long.
 	warmup   time.Duration
 	duration time.Duration
@@ -95,7 +99,8 @@ func parse(args []string, out io.Writer) (*options, error) {
 	var o options
 	t := o.define(f)
 	f.Usage = func() {
-		fmt.Fprint(out, "parleybench [flags]\nparleybench figures FILE [NAME…]   all tables of a page, or those named\n\n",
+		fmt.Fprint(out, "parleybench [flags]\nparleybench figures FILE [NAME…]   all tables of a page, or those named\n",
+			"parleybench slack FILE [MESSAGES]   write a Slack export with every oddity, and so many ordinary messages\n\n",
 			"One of the flags that take LIST may be several numbers, as in 1,64,256: a run for each.\n\n")
 		f.PrintDefaults()
 	}
@@ -175,6 +180,9 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.purgeAfter = []time.Duration{defaultPurgeAfter}
 	f.Func("purge-after", "with --erase or --retention: servers wait for `DURATION` before a purge, or one for each kind (default 2m)", o.setPurgeAfter)
 
+	o.list(f, &o.imports, "import", 0, 100_000_000, "with --start and --rate: print a table on importing a Slack export of `LIST` messages")
+	f.StringVar(&o.parleyd, "parleyd", "", "with --import: the `PROGRAM` that imports (default: ./cmd/parleyd is built)")
+
 	f.DurationVar(&o.warmup, "warmup", time.Second, "how long to run before measuring")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Second, "of one request")
@@ -245,6 +253,8 @@ func (o *options) check() error {
 		{erases && (o.files+o.push != "" || o.erase != nil && o.retention != 0), "one of --erase, --retention, --files and --push"},
 		{erases && (o.json || o.svg+o.record+o.latencies != "" || o.outages > 0), "--erase and --retention only print their table, and stop no leader"},
 		{o.erase != nil && o.messages == 0, "--erase: say how many, with --messages"},
+		{o.imports > 0 && (o.start == 0 || o.rate == 0), "--import needs --start and --rate"},
+		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
 		{o.retention < 0 || o.retention%time.Second != 0, "--retention: whole seconds"},
 		{o.retention != 0 && (o.keep != "" || o.busy > 0), "--retention starts two clusters, without --keep and --busy"},
 		{o.rounds < 1, "--rounds: at least 1"},

@@ -49,7 +49,7 @@ func (s *sweep) run(ctx context.Context, tell func(*report)) error {
 	return nil
 }
 
-// tableBenchmark is one value of --files or --push, or --erase, or --retention. Each run gives rows of its table.
+// tableBenchmark is one value of --files or --push, or --erase, --retention or --import. Each run gives rows of its table.
 type tableBenchmark struct {
 	columns string
 	run     func(context.Context, *options) (rows []string, err error)
@@ -64,6 +64,8 @@ func (o *options) table() tableBenchmark {
 		return eraseBenchmark
 	case o.retention != 0:
 		return retentionBenchmark
+	case o.imports != 0:
+		return importBenchmark
 	}
 	return fileBenchmarks[o.files]
 }

@@ -1,0 +1,89 @@
+// Package slacktest writes Slack exports for tests and benchmarks. Each has every oddity that real ones are known to have (oddities.go),
+// and as many ordinary messages as are asked for (ordinary.go). It shares no code with the importer.
+package slacktest
+
+import (
+	"archive/zip"
+	"compress/flate"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+// FileToken stands in the links of all files. It must never be shown or stored.
+const FileToken = "xoxe-1111-2222-3333-notarealtoken"
+
+// Counts says what an export has.
+type Counts struct {
+	Records  int // in the day files of listed conversations
+	Messages int // those of them that somebody wrote. The others are joins, leaves, and notes of changes
+}
+
+// WriteFile writes an export with so many ordinary messages. The same number gives the same bytes.
+func WriteFile(path string, ordinary int) (Counts, error) {
+	f, err := os.Create(path)
+	if err != nil {
+		return Counts{}, err
+	}
+	w := &writer{zip: zip.NewWriter(f)}
+	w.zip.RegisterCompressor(zip.Deflate, w.compressor)
+	w.lists()
+	w.oddities()
+	w.ordinary(ordinary)
+	return w.counts, errors.Join(w.err, w.zip.Close(), f.Close())
+}
+
+// writer keeps its first error.
+type writer struct {
+	zip    *zip.Writer
+	flate  *flate.Writer
+	counts Counts
+	err    error
+}
+
+type object = map[string]any
+
+// topFolder is there because people unpack an export, and zip it again.
+const topFolder = "Example Slack export/"
+
+func (w *writer) compressor(to io.Writer) (_ io.WriteCloser, err error) {
+	if w.flate == nil {
+		w.flate, err = flate.NewWriter(to, flate.BestSpeed)
+	} else {
+		w.flate.Reset(to)
+	}
+	return w.flate, err
+}
+
+// file adds one whose name is UTF-8 without the flag that says so, as Slack's are.
+func (w *writer) file(name string, data []byte) {
+	to, err := w.zip.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, NonUTF8: true})
+	if err == nil {
+		_, err = to.Write(data)
+	}
+	w.err = errors.Join(w.err, err)
+}
+
+func (w *writer) json(name string, v any) {
+	data, err := json.MarshalIndent(v, "", "    ")
+	w.err = errors.Join(w.err, err)
+	w.file(topFolder+name, data)
+}
+
+// pacific is where Slack cuts its days.
+var pacific = time.FixedZone("PST", -8*3600)
+
+// firstDay is when the team began to write.
+var firstDay = time.Date(2021, time.March, 1, 0, 0, 0, 0, pacific)
+
+func dayFile(folder string, day int) string {
+	return folder + "/" + firstDay.AddDate(0, 0, day).Format(time.DateOnly) + ".json"
+}
+
+// ts is the id of a message at a second of a day.
+func ts(day, second int) string {
+	return fmt.Sprintf("%d.%06d", firstDay.Unix()+int64(day*24*3600+second), second%1000*100)
+}

@@ -1,0 +1,102 @@
+package slacktest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+)
+
+// Ordinary messages have all the fields that Slack writes today, so that they are as long as real ones: about 900 bytes each.
+// A fifth are replies, a tenth have a reaction, and one in twenty is edited.
+
+const (
+	people   = 50
+	channels = 20
+	perFile  = 50 // messages of a channel on one day
+)
+
+func personID(n int) string { return fmt.Sprintf("U%09d", n) }
+
+func ordinaryPeople() (list []object) {
+	for n := range people {
+		list = append(list, person(personID(n), fmt.Sprint("person", n), fmt.Sprint("Person ", n), nil))
+	}
+	return list
+}
+
+func ordinaryChannels() (list []object) {
+	var members []string
+	for n := range people {
+		members = append(members, personID(n))
+	}
+	for n := range channels {
+		list = append(list, channel(fmt.Sprintf("C%09d", n), fmt.Sprint("team-", n), nil, members...))
+	}
+	return list
+}
+
+func (w *writer) ordinary(n int) {
+	w.counts.Records, w.counts.Messages = w.counts.Records+n, w.counts.Messages+n
+	random := rand.New(rand.NewPCG(4, 1))
+	words := rand.NewZipf(random, 1.1, 3, 50_000)
+	var data []byte
+	for file := 0; n > 0; file, n = file+1, n-perFile {
+		data = append(data[:0], '[')
+		for i := range min(n, perFile) {
+			data = append(appendOrdinary(data, random, words, file/channels, i), ',')
+		}
+		data[len(data)-1] = ']'
+		w.file(topFolder+dayFile(fmt.Sprint("team-", file%channels), file/channels), data)
+	}
+}
+
+// appendOrdinary appends message i of a day. The first five may get replies, on that day and the next.
+func appendOrdinary(b []byte, random *rand.Rand, words *rand.Zipf, day, i int) []byte {
+	const roots, apart = 5, 600
+	author, text := random.IntN(people), sentence(random, words)
+	b = fmt.Appendf(b, ordinaryRecord, personID(author), ts(day, i*apart), random.Uint64(), random.Uint64(), text, author)
+	if i >= roots && random.IntN(9) < 2 {
+		b = fmt.Appendf(b, ",\n        \"thread_ts\": %q", ts(max(day-random.IntN(2), 0), random.IntN(roots)*apart))
+	}
+	if random.IntN(10) == 0 {
+		b = fmt.Appendf(b, ",\n        \"reactions\": [{\"name\": \"+1\", \"users\": [%q], \"count\": 1}]", personID(random.IntN(people)))
+	}
+	if random.IntN(20) == 0 {
+		b = fmt.Appendf(b, ",\n        \"edited\": {\"user\": %q, \"ts\": %q}", personID(author), ts(day, i*apart+1))
+	}
+	return append(b, "\n    }"...)
+}
+
+const ordinaryRecord = `
+    {
+        "user": %[1]q,
+        "type": "message",
+        "ts": %[2]q,
+        "client_msg_id": "%016[3]x%016[4]x",
+        "text": %[5]q,
+        "team": "T0EXAMPLE",
+        "user_team": "T0EXAMPLE",
+        "source_team": "T0EXAMPLE",
+        "user_profile": {
+            "avatar_hash": "0123456789ab",
+            "image_72": "https:\/\/avatars.example.org\/%[1]s_72.png",
+            "real_name": "Person %[6]d",
+            "display_name": "person%[6]d",
+            "name": "person%[6]d",
+            "is_restricted": false
+        },
+        "blocks": [{"type": "rich_text", "block_id": "aB3", "elements": [{"type": "rich_text_section", "elements": [{"type": "text", "text": %[5]q}]}]}]`
+
+// sentence has some words that are common, and some that are rare, as a search index meets them.
+func sentence(random *rand.Rand, words *rand.Zipf) string {
+	const consonants, vowels = "bdfgklmnprst", "aeiou"
+	var text strings.Builder
+	for range 4 + random.IntN(22) {
+		for n := words.Uint64() + 1; n > 0; n /= 60 {
+			text.WriteByte(consonants[n%12])
+			text.WriteByte(vowels[n%60/12])
+		}
+		text.WriteByte(' ')
+	}
+	return strings.TrimSpace(text.String())
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"parley/cmd/internal/slacktest"
+	"parley/cmd/parleybench/gauge"
+	"parley/core/replica"
+	"parley/realnet/wire"
+)
+
+// The benchmark of imports. The real parleyd imports a generated export through a server that does not lead, while people send.
+
+var importBenchmark = tableBenchmark{"messages | export | imported after | a second | searchable after | importer's processor time | importer's memory | " +
+	"a server's memory | others' p99 before | meanwhile | slowest | failed | store", timeImport}
+
+// writeSlackExport is the subcommand slack.
+func writeSlackExport(args []string, out io.Writer) error {
+	n, err := strconv.Atoi(append(args, "0", "0")[1])
+	if len(args) == 0 || len(args) > 2 || err != nil || n < 0 {
+		return usageError{errors.New("slack FILE [MESSAGES]")}
+	}
+	counts, err := slacktest.WriteFile(args[0], n)
+	if err == nil {
+		_, err = fmt.Fprintf(out, "%d records, of which %d are messages\n", counts.Records, counts.Messages)
+	}
+	return err
+}
+
+func timeImport(ctx context.Context, o *options) (rows []string, err error) {
+	err = withCluster(ctx, o, func(own *cluster, l *load) error {
+		job := importJob{parleyd: o.parleyd, export: filepath.Join(own.dir, "slack.zip")}
+		if err := job.prepare(ctx, own, o.imports); err != nil {
+			return err
+		}
+		l.timeline = &timeline{}
+		l.begin()
+		wait(ctx, o.warmup, nil)
+		l.window.open()
+		rest := clock()
+		wait(ctx, o.duration, nil)
+		begin := clock()
+		err := job.run(ctx, own)
+		end := clock()
+		l.window.close()
+		if l.stop(); err != nil {
+			return err
+		}
+		if err := awaitIndex(ctx, l.conns[0]); err != nil {
+			return err
+		}
+		serverMB := 0.0
+		for _, p := range own.replicas {
+			serverMB = max(serverMB, p.memory())
+		}
+		before, meanwhile := l.timeline.within([]span{{rest, begin}}), l.timeline.within([]span{{begin, end}})
+		rows = append(rows, fmt.Sprintf("%s | %s MB | %.1f s | %s | %.0f s | %.1f s | %.0f MB | %.0f MB | %s ms | %s ms | %s ms | %d | %s MB",
+			gauge.Thousands(float64(job.counts.Messages)), mbText(job.bytes), (end-begin).Seconds(), gauge.Thousands(float64(job.counts.Messages)/(end-begin).Seconds()),
+			(clock()-begin).Seconds(), job.cpu.Seconds(), job.peakMB, serverMB,
+			gauge.Digits(before.P99), gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed(), mbText(own.diskUse().store)))
+		return nil
+	})
+	return rows, err
+}
+
+// awaitIndex waits until a search covers all that is applied now.
+func awaitIndex(ctx context.Context, c *conn) error {
+	now, err := c.client.Ask(ctx, replica.Whoami{}, false)
+	if err != nil {
+		return err
+	}
+	return poll(ctx, "the search index", func() bool {
+		found, err := c.client.Ask(ctx, replica.Search{Words: "absent", Limit: 1}, false)
+		return err == nil && found.Found != nil && found.Found.Indexed >= now.Pos.Index
+	})
+}
+
+// importJob is one run of parleyd import slack.
+type importJob struct {
+	parleyd, export string
+	counts          slacktest.Counts
+	bytes           int64 // of the export
+
+	cpu    time.Duration
+	peakMB float64
+}
+
+// prepare writes the export, and builds parleyd unless one was named.
+func (j *importJob) prepare(ctx context.Context, own *cluster, messages int) (err error) {
+	if j.parleyd == "" {
+		j.parleyd = filepath.Join(own.dir, "parleyd")
+		if said, err := exec.CommandContext(ctx, "go", "build", "-o", j.parleyd, "./cmd/parleyd").CombinedOutput(); err != nil {
+			return fmt.Errorf("build parleyd: %w: run this at the top of the repository, or give --parleyd\n%s", err, said)
+		}
+	}
+	if j.counts, err = slacktest.WriteFile(j.export, messages); err != nil {
+		return err
+	}
+	info, err := os.Stat(j.export)
+	if err == nil {
+		j.bytes = info.Size()
+	}
+	return err
+}
+
+// run fails unless the balance has all messages.
+func (j *importJob) run(ctx context.Context, own *cluster) error {
+	at := slices.IndexFunc(own.replicas, func(p *process) bool { return p.status(ctx).GetRole() != wire.Role_ROLE_LEADER })
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, j.parleyd, "import", "slack", j.export, "--json", "--data", own.replicas[max(at, 0)].dir)
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for len(ended) == 0 { // the kernel's own count would include the memory of this process
+		j.peakMB = max(j.peakMB, gauge.PeakMB(cmd.Process.Pid))
+		time.Sleep(20 * time.Millisecond)
+	}
+	if err := <-ended; err != nil {
+		return fmt.Errorf("parleyd import: %w\n%s", err, &stderr)
+	}
+	j.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	var balance struct{ Read, Imported int }
+	if err := json.Unmarshal(stdout.Bytes(), &balance); err != nil {
+		return fmt.Errorf("read the balance: %w", err)
+	}
+	if balance.Read != j.counts.Records || balance.Imported != j.counts.Messages {
+		return fmt.Errorf("the balance is %+v, and the export has %+v", balance, j.counts)
+	}
+	return nil
+}
