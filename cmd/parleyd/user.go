@@ -71,7 +71,7 @@ func newUser(io stdio) *cobra.Command {
 	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
 	reset := add("reset NAME", "Print a link with which a person chooses a new password, once", f.reset)
 	reset.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
-	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d")
+	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an imported account that is unclaimed")
 	add("passwd NAME", "Set a new password, typed or from standard input, and log the account out everywhere", f.passwd)
 	add("role NAME admin|member|guest", "Make an account an administrator, a member or a guest", f.role).Flags().StringVar(&f.record, "record", "", recordUsage)
 	add("suspend NAME", "Log an account out everywhere, and refuse its logins", func(ctx context.Context, args []string) error {
@@ -279,7 +279,10 @@ func explainRefused(err *realnet.RefusedError) error {
 	case chat.BadInvite:
 		return usage("an invite has 1 to %d uses, and lasts %d days at most", chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
 	case chat.BadReset:
-		return usage("a reset link lasts %v at most", realnet.Lifetime(chat.MaxResetLifeNs))
+		return usage("a reset link lasts %v at most, or %v for an imported account that is unclaimed",
+			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
+	case chat.IsBot:
+		return &exitError{exitNo, explainedRefusal{err, "a bot has a token, and no password"}, "parleyd bot token NAME gives it a new one"}
 	case chat.NoPasswords:
 		return errors.New("this cluster has no passwords: its auth is open")
 	case chat.TooManyInvites:
