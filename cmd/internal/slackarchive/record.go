@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"parley/realnet/slack"
 )
 
@@ -43,11 +45,11 @@ type Conversation struct {
 	Members  List[String] `json:"members"`
 	Archived Flag         `json:"is_archived"`
 	// Other programs than Slack put all kinds into channels.json.
-	Private  Flag          `json:"is_private"`
-	Direct   Flag          `json:"is_im"`
-	Multiple Flag          `json:"is_mpim"`
-	Topic    Object[Topic] `json:"topic"`
-	Purpose  Object[Topic] `json:"purpose"`
+	Private  Flag  `json:"is_private"`
+	Direct   Flag  `json:"is_im"`
+	Multiple Flag  `json:"is_mpim"`
+	Topic    Topic `json:"topic"`
+	Purpose  Topic `json:"purpose"`
 	Pins     List[Object[struct {
 		TS   String `json:"id"`
 		User String `json:"user"`
@@ -60,8 +62,19 @@ type Conversation struct {
 }
 
 // Topic is the topic or the purpose of a channel.
-type Topic struct {
-	Value String `json:"value"`
+type Topic String
+
+// UnmarshalJSONFrom takes Slack's object, and also a plain text.
+func (t *Topic) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if d.PeekKind() != '{' {
+		return (*String)(t).UnmarshalJSONFrom(d)
+	}
+	var topic Object[struct {
+		Value String `json:"value"`
+	}]
+	err := topic.UnmarshalJSONFrom(d)
+	*t = Topic(topic.Is.Value)
+	return err
 }
 
 // Message is a record of a day file.

@@ -41,6 +41,9 @@ func (p *plan) describePerson(who *person) {
 	default:
 		p.report.adapt("account", "%q (%s) becomes %s: %s is another account", who.wanted, line(who.id), who.name, accountName(who))
 	}
+	if who.foreign {
+		p.report.adapt("account", "%s is of another workspace, and becomes a guest", who.name)
+	}
 	if who.role.Lives() && (cleanLine(who.displayName, chat.MaxDisplayName) != cleanLine(who.displayName, len(who.displayName)) ||
 		cleanLine(who.title, chat.MaxTitle) != cleanLine(who.title, len(who.title))) {
 		p.report.adapt("profile", "the display name or the title of %s is cut to %d characters", who.name, chat.MaxTitle)

@@ -54,7 +54,7 @@ func (p *plan) importMessages(ctx context.Context, to Cluster, transport http.Ro
 			}
 			return ctx.Err()
 		}}
-		err := p.reread(order, func(t *target, e *entry, m *slackarchive.Message) error {
+		err := p.reread(order, windowBytes, func(t *target, e *entry, m *slackarchive.Message) error {
 			line.Add(1)
 			return cmp.Or(b.add(t, e, m), ctx.Err())
 		})

@@ -19,8 +19,8 @@ type person struct {
 	listed bool   // in users.json
 	role   chat.ImportRole
 
-	displayName, title, email string
-	admin, suspended          bool
+	team, displayName, title, email string
+	admin, suspended, foreign       bool
 
 	// The plan sets these.
 	name      string
@@ -63,6 +63,11 @@ func readPeople(list *slackarchive.File) (*people, error) {
 			p.byBotID[string(u.Profile.Is.BotID)] = i
 		}
 	})
+	for _, who := range p.all { // a shared channel's people are no members of this workspace, and must not read its other channels
+		if who.role == chat.AsMember && who.team != "" && who.team != p.team {
+			who.role, who.foreign = chat.AsGuest, true
+		}
+	}
 	return p, err
 }
 
@@ -78,7 +83,7 @@ func listedPerson(id string, u *slackarchive.User) *person {
 	p := &person{
 		id: id, listed: true, wanted: string(cmp.Or(extra.Name, u.Name, profile.DisplayName, profile.RealName, u.RealName)), role: chat.AsMember,
 		displayName: string(cmp.Or(profile.RealName, u.RealName, profile.DisplayName)), title: string(profile.Title),
-		email: string(profile.Email), admin: bool(u.Admin),
+		team: string(u.Team), email: string(profile.Email), admin: bool(u.Admin),
 	}
 	switch role, ours := rolesOfKinds[slackexport.Kind(extra.Kind)]; {
 	case ours:

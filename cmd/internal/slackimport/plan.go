@@ -387,7 +387,7 @@ func (p *plan) topicOf(t *target) (topic, whole string) {
 	case r.Parley.Present:
 		whole = strings.ReplaceAll(string(r.Parley.Is.Topic), "\x00", "")
 	default:
-		lines := []string{convert(r.Topic.Is.Value, p.names), convert(r.Purpose.Is.Value, p.names)}
+		lines := []string{convert(r.Topic, p.names), convert(r.Purpose, p.names)}
 		whole = strings.Join(slices.DeleteFunc(slices.Compact(lines), func(line string) bool { return line == "" }), " · ")
 	}
 	if len(whole) <= chat.MaxTopic {

@@ -78,6 +78,7 @@ func compareTS(e entry, ts int64) int { return cmp.Compare(e.ts, ts) }
 var skippedSubtypes = map[slackarchive.String]Reason{
 	"channel_join": joined, "group_join": joined, "channel_leave": left, "group_leave": left,
 	"channel_topic": topicSet, "group_topic": topicSet, "channel_purpose": topicSet, "group_purpose": topicSet,
+	"channel_archive": archiveNotice, "group_archive": archiveNotice, "channel_unarchive": archiveNotice, "group_unarchive": archiveNotice,
 	"pinned_item": pinNotice, "unpinned_item": pinNotice,
 	"message_changed": changeNotice, "message_deleted": changeNotice, "message_replied": changeNotice,
 }

@@ -28,22 +28,24 @@ type Report struct {
 type Reason string
 
 const (
-	joined       Reason = "join"
-	left         Reason = "leave"
-	topicSet     Reason = "topic"
-	pinNotice    Reason = "pin"
-	changeNotice Reason = "change"
-	deleted      Reason = "deleted"
-	duplicate    Reason = "duplicate"
-	empty        Reason = "empty"
-	noTS         Reason = "no_ts"
+	joined        Reason = "join"
+	left          Reason = "leave"
+	topicSet      Reason = "topic"
+	archiveNotice Reason = "archive"
+	pinNotice     Reason = "pin"
+	changeNotice  Reason = "change"
+	deleted       Reason = "deleted"
+	duplicate     Reason = "duplicate"
+	empty         Reason = "empty"
+	noTS          Reason = "no_ts"
 )
 
 // Words completes a line that begins with a number of records.
 func (r Reason) Words() string {
 	return map[Reason]string{
 		joined: "notices that somebody joined", left: "notices that somebody left", topicSet: "notices of a new topic or purpose",
-		pinNotice: "notices of pins", changeNotice: "notices that a message was changed or deleted", deleted: "deleted messages without replies",
+		archiveNotice: "notices that a channel was archived or opened again",
+		pinNotice:     "notices of pins", changeNotice: "notices that a message was changed or deleted", deleted: "deleted messages without replies",
 		duplicate: "repeats of a message, with the same ts", empty: "without any text or file", noTS: "without a readable ts",
 	}[r]
 }

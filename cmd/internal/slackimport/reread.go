@@ -46,8 +46,8 @@ func (p *plan) byDate() []ref {
 	return order
 }
 
-// reread visits the entries with their records. A missing root has an empty one.
-func (p *plan) reread(order []ref, visit func(*target, *entry, *slackarchive.Message) error) error {
+// reread visits the entries with their records, a window of so many bytes at a time. A missing root has an empty one.
+func (p *plan) reread(order []ref, window int, visit func(*target, *entry, *slackarchive.Message) error) error {
 	r := rereader{plan: p, unread: make([]int32, len(p.days)), cursors: map[int32]*slackarchive.Cursor{}}
 	defer func() {
 		for _, c := range r.cursors {
@@ -60,7 +60,7 @@ func (p *plan) reread(order []ref, visit func(*target, *entry, *slackarchive.Mes
 		}
 	}
 	for len(order) > 0 {
-		records, err := r.window(order)
+		records, err := r.window(order, window)
 		if err != nil {
 			return err
 		}
@@ -80,10 +80,10 @@ func (p *plan) reread(order []ref, visit func(*target, *entry, *slackarchive.Mes
 	return nil
 }
 
-// window reads the first records of order.
-func (r *rereader) window(order []ref) (records [][]byte, err error) {
+// window reads the first records of order, until they have most bytes.
+func (r *rereader) window(order []ref, most int) (records [][]byte, err error) {
 	n, size := 0, 0
-	for ; n < len(order) && size < windowBytes; n++ {
+	for ; n < len(order) && size < most; n++ {
 		size += int(r.entryAt(order[n]).size)
 	}
 	r.buffer, records = slices.Grow(r.buffer[:0], size), make([][]byte, n)

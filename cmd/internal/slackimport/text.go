@@ -25,7 +25,7 @@ func textOf(m *slackarchive.Message, names slack.Names, fromProgram bool) string
 	return text
 }
 
-func convert(text slackarchive.String, names slack.Names) string {
+func convert[T ~string](text T, names slack.Names) string {
 	return slack.Content{Body: slack.String(text)}.Text(names, false)
 }
 
