@@ -181,9 +181,10 @@ func TestWebhookOfAlertmanager(t *testing.T) {
 	texts = append(texts, "The leader does not serve.", "🟢 *[ParleyDiskFillsUp is resolved]")
 	c.arrives(texts[1])
 	c.arrives(texts[2])
+	failed := a.requests("failed_total")
+	t.Logf("%d requests have failed while the leader changed", failed)
 
 	c.kill(third)
-	failed := a.requests("failed_total")
 	a.tell("ParleyNoLeader", "There is no leader.", time.Hour)
 	realnettest.Until(t, "a refusal", func() bool { return a.requests("failed_total") > failed })
 	c.start(leader)

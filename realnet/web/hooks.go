@@ -169,7 +169,7 @@ func answerOf(r replica.Reply, to string) hookAnswer {
 	case chat.NotMember:
 		return hookAnswer{status: http.StatusForbidden, text: "not_in_channel"}
 	case chat.NoSuchRoom, chat.NoSuchUser:
-		if r.Result.Label == "archived" || to == "" && chat.Code(r.Code) == chat.NoSuchRoom {
+		if r.Result.Label == "archived" {
 			return hookAnswer{status: http.StatusGone, text: "channel_is_archived"}
 		}
 		if chat.Code(r.Code) == chat.NoSuchUser && to != "" {

@@ -149,7 +149,7 @@ func TestHookAnswers(t *testing.T) {
 	room.has("#ops", "hello", chat.CutText(strings.Repeat("ä", largePayload), chat.DefaultSettings().MaxBody))
 
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
-	v.posts(room.path, `{"text": "a"}`, "410 channel_is_archived")
+	v.posts(room.path, hello, "410 channel_is_archived")
 	room.do(chat.RevokeHook{ID: room.id})
 	v.posts(room.path, hello, "404 no_service")
 
