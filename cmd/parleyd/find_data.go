@@ -28,6 +28,7 @@ func findsData(root *cobra.Command) {
 		"upgrade": findCluster, "domain": findCluster, "files": findCluster, "backup create": findSource, "backup schedule": findServer,
 		"import":          findCluster,
 		"confirm-restore": findCluster, "retention": findCluster, "verify": findServer, "health": findServer, "log inspect": findServer,
+		"export": findCluster,
 	} {
 		c, _, _ := root.Find(strings.Fields(path)) // a test runs each
 		c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {

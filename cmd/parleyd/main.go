@@ -114,6 +114,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd files     list files that are lost or that a server lacks, and choose a bucket for them\n" +
 			"  parleyd invite    print a string with which a person or a server can join\n" +
 			"  parleyd import    bring people and their history from Slack\n" +
+			"  parleyd export    write people, rooms, messages and files as a zip in Slack's format\n" +
 			"  parleyd backup    keep its data in a file, and make a new cluster of it\n" +
 			"  parleyd verify    check a server's data for damage\n" +
 			"  parleyd condemn   say whose data is wrong, when servers differ and none is known to be right\n" +
@@ -136,7 +137,7 @@ func newRoot(io stdio) *cobra.Command {
 		c.Args = noArgs
 	}
 	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newRoom(io), newSet(io), newRetention(io))
-	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io), newFiles(io), newImport(io))
+	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io), newFiles(io), newImport(io), newExport(io))
 	findsData(root)
 	return root
 }

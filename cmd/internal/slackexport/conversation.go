@@ -119,7 +119,7 @@ func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error)
 			return nil, err
 		case missing != "":
 			r.Mode = "tombstone"
-			w.summary.Missing = append(w.summary.Missing, MissingFile{f.ID, f.Name, f.Size, o.folder, m.Seq, f.State == chat.FileLost, missing})
+			w.summary.Missing = append(w.summary.Missing, MissingFile{f.ID, f.Name, f.Size, o.folder, m.Seq, missing == whyLost || missing == whyErased, missing})
 		default:
 			r.URL = (&url.URL{Path: name}).EscapedPath()
 			w.summary.Files++
@@ -133,7 +133,7 @@ func (w *writer) writeFiles(o *outline, m *Message) (list []fileRecord, _ error)
 // writeFile fetches the whole file first, because a zip cannot take back a part of one.
 func (w *writer) writeFile(f chat.File, name string, date int64) (missing string, err error) {
 	if f.State == chat.FileLost {
-		return "it is lost", nil
+		return whyLost, nil
 	}
 	if err := w.fileCopy.empty(); err != nil {
 		return "", err

@@ -24,7 +24,6 @@ type profileRecord struct {
 	RealName    string `json:"real_name"`
 	DisplayName string `json:"display_name"`
 	Title       string `json:"title"`
-	Status      string `json:"status_text"`
 	BotID       string `json:"bot_id,omitempty"`
 }
 
@@ -32,7 +31,7 @@ func newUserRecord(id, team, name string, a Account) userRecord {
 	shown := cmp.Or(a.DisplayName, a.Name)
 	u := userRecord{ID: id, Team: team, Name: name, RealName: shown, Deleted: a.Kind == Deleted || a.Suspended, IsAdmin: a.Admin,
 		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isProgram() || a.Kind == System,
-		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title, Status: a.Status},
+		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title},
 		Extra:   UserExtra{Name: a.Name, Kind: a.Kind, Suspended: a.Suspended}}
 	if u.IsBot {
 		u.Profile.BotID = id // Slack has a second id here. With one, a reader that knows bots only by this one finds their reactions too

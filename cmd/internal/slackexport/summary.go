@@ -30,8 +30,19 @@ type MissingFile struct {
 	Size   int64       `json:"size"`
 	Folder string      `json:"folder"` // of its conversation
 	Seq    uint64      `json:"seq"`
-	Lost   bool        `json:"lost"` // the cluster has given it up, so another export would lack it too
+	Lost   bool        `json:"lost"` // the cluster has given it up or erased it, so another export would lack it too
 	Why    string      `json:"why"`
+}
+
+// Why a file is missing for good.
+const (
+	whyLost   = "it is lost"
+	whyErased = "it was erased during the export"
+)
+
+// Gone words a refusal of a download that no later export would be spared. For all others it is empty.
+func Gone(refusal chat.Code) string {
+	return map[chat.Code]string{chat.LostFile: whyLost, chat.NoSuchFile: whyErased}[refusal]
 }
 
 func (s *Summary) countConversation(t Type) {

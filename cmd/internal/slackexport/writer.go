@@ -31,10 +31,10 @@ type Source struct {
 
 // Account is a person or a program.
 type Account struct {
-	Name                       string
-	Kind                       Kind
-	DisplayName, Title, Status string
-	Admin, Suspended           bool
+	Name               string
+	Kind               Kind
+	DisplayName, Title string
+	Admin, Suspended   bool
 }
 
 // Conversation is a room, a group or a direct conversation.

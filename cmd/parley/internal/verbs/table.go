@@ -142,6 +142,8 @@ var mainVerbs = []verb{
 		arguments: []argument{argConversation}, command: markCommand(markUnread)},
 	{use: "mark all-read", short: "Mark every conversation and thread as read", command: markAllCommand},
 
+	{use: "export FILE", short: "Save all that you may read as a zip in Slack's format", group: groupMessages, command: exportCommand},
+
 	{use: "join [INVITE]", short: "Sign up with an invite", group: groupAccount, command: joinCommand},
 	{use: "signup NAME", short: "Make an account, and log in", group: groupAccount, command: signupCommand},
 	{use: "login NAME", short: "Log in", group: groupAccount, command: loginCommand},

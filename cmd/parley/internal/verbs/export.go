@@ -1,0 +1,137 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/slackexport"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/localfile"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/realnet/client"
+	"parley/realnet/progress"
+)
+
+func exportCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.ExactArgs(1)),
+		Long: `Save all that you may read as a zip in the format of Slack's exports: the public rooms, your private rooms, groups and
+direct conversations, with their threads, reactions, pins and files. Other chats can import it, and viewers can show it.
+
+Only you can read FILE. It appears when it is whole, and nothing is ever replaced; - is standard output. There, only
+exit code 0 says that all has come.
+
+A file that is lost is listed, and the export has its name. If no server can send a file just now, the export is saved
+without it, and the exit code is 1.`,
+		Example: "  parley export mine.zip",
+		RunE: func(cmd *cobra.Command, list []string) error {
+			switch file := list[0]; {
+			case file == "":
+				return problem.Usage("FILE is empty")
+			case file == "-" && a.Settings.JSON:
+				return problem.Usage("FILE - and --json both need standard output: give one")
+			case file == "-" && a.StdoutIsTerminal():
+				return &problem.Error{Exit: exit.Usage, Text: "a zip could take control of this terminal", Hint: "name a file, or redirect the output"}
+			}
+			return runSingle(withProgress(cmd.Context(), a), a, exportTo(list[0]))
+		},
+	}
+}
+
+// exportJSON is what --json prints.
+type exportJSON struct {
+	V    int    `json:"v"`
+	T    string `json:"t"` // export
+	File string `json:"file"`
+	slackexport.Summary
+}
+
+func exportTo(file string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
+		var sum slackexport.Summary
+		if file == "-" {
+			sum, err = writeExport(ctx, s, s.Stdout, os.TempDir())
+			r.Notes = []string{fmt.Sprint("exported ", sum)}
+		} else {
+			sum, err = saveExport(ctx, s, file)
+			r.Add(exportJSON{1, "export", file, sum}, fmt.Sprintf("exported to %s: %v", safe.Text(file), sum))
+		}
+		switch {
+		case errors.Is(err, fs.ErrExist):
+			return r, &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", file), Hint: "remove it, or choose another name"}
+		case errors.As(err, new(*problem.Error)):
+			return r, err
+		case err != nil && ctx.Err() != nil:
+			return r, s.Stopped(ctx)
+		case err != nil:
+			return r, unwritable(file, err)
+		}
+		for _, f := range sum.Missing {
+			r.Notes = append(r.Notes, safe.Text(f.String()))
+		}
+		if n := sum.Unexpected(); n > 0 {
+			r.Failed = &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the export was saved, but it lacks %d of its files", n), Hint: "it has all else; make another one later"}
+		}
+		return r, nil
+	}
+}
+
+func saveExport(ctx context.Context, s *cluster.Session, file string) (sum slackexport.Summary, _ error) {
+	if _, err := os.Lstat(file); err == nil {
+		return sum, fs.ErrExist
+	}
+	dir, name := filepath.Split(file)
+	draft, err := localfile.NewPrivateDraft(cmp.Or(dir, "."))
+	if err != nil {
+		return sum, err
+	}
+	defer draft.Close()
+	if sum, err = writeExport(ctx, s, draft, cmp.Or(dir, ".")); err != nil {
+		return sum, err
+	}
+	return sum, draft.SaveAs(name)
+}
+
+func writeExport(ctx context.Context, s *cluster.Session, out io.Writer, scratch string) (sum slackexport.Summary, _ error) {
+	r := newExportReader(ctx, s)
+	from, messages, err := r.source()
+	if err != nil {
+		return sum, err
+	}
+	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return fetchForExport(ctx, s, f, to) }
+	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
+	if sum, err = slackexport.Write(ctx, out, scratch, from); err != nil {
+		return sum, err
+	}
+	if r.sameHistory() != nil { // numbers and ids may mean something else since
+		return sum, &problem.Error{Exit: exit.NotApplied, Text: "the cluster was restored from a backup during the export", Hint: "run the command again"}
+	}
+	return sum, nil
+}
+
+// fetchForExport leaves out a file that cannot be had, as long as the cluster answers otherwise.
+func fetchForExport(ctx context.Context, s *cluster.Session, f chat.File, to io.Writer) (missing string, _ error) {
+	_, err := s.Link.Download(ctx, client.Download{File: f.Key(), To: to, Size: f.Size})
+	if err == nil || ctx.Err() != nil || errors.As(err, new(*fs.PathError)) {
+		return "", err
+	}
+	if refused, is := errors.AsType[*client.FileError](err); is && slackexport.Gone(chat.Code(refused.Code)) != "" {
+		return slackexport.Gone(chat.Code(refused.Code)), nil
+	}
+	if _, gone := s.Identity(ctx); gone != nil {
+		return "", gone
+	}
+	return problem.From(problem.OfTransfer(err, f.Name)).Text, nil
+}

@@ -1,0 +1,233 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"hash/fnv"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/slackexport"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/progress"
+)
+
+// exportReader reads all that an account may, with the queries of any client, one at a time. Each conversation ends where it
+// ended when it was listed.
+type exportReader struct {
+	ctx         context.Context
+	s           *cluster.Session
+	me          chat.UID
+	sameHistory func() error
+
+	summaries map[chat.ConversationID]chat.Summary
+	accounts  map[chat.UID]slackexport.Account
+	byName    map[string]chat.UID // by the name that is shown: "ada", "ada (deleted)"
+}
+
+func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
+	return &exportReader{ctx: ctx, s: s,
+		summaries: map[chat.ConversationID]chat.Summary{}, accounts: map[chat.UID]slackexport.Account{}, byName: map[string]chat.UID{}}
+}
+
+// source describes all but the bytes of files, and counts the messages.
+func (r *exportReader) source() (from slackexport.Source, messages int64, _ error) {
+	me, err := r.s.Identity(r.ctx)
+	if err != nil {
+		return from, 0, err
+	}
+	r.me, r.sameHistory = me.UID, r.s.SameHistory()
+	if err := r.readPeople(); err != nil {
+		return from, 0, err
+	}
+	r.note(me.UID, me.Name)
+	if err := r.listConversations(); err != nil {
+		return from, 0, err
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.summaries)) {
+		sum := r.summaries[id]
+		c, err := r.describe(sum)
+		if problem.HasCode(err, string(chat.NoSuchRoom)) { // it was deleted or left meanwhile
+			continue
+		} else if err != nil {
+			return from, 0, err
+		}
+		from.Conversations, messages = append(from.Conversations, c), messages+int64(sum.Last+1-sum.First)
+	}
+	for uid, a := range r.accounts {
+		if a.Kind != slackexport.Deleted {
+			from.Living = append(from.Living, uid)
+		}
+	}
+	from.Account, from.Messages = func(uid chat.UID) slackexport.Account { return r.accounts[uid] }, r.messages
+	from.Cluster, err = r.clusterID()
+	return from, messages, err
+}
+
+func (r *exportReader) clusterID() (string, error) {
+	for _, server := range r.s.Link.Status(r.ctx) {
+		if server.ClusterID != "" {
+			return server.ClusterID, nil
+		}
+	}
+	return "", &problem.Error{Exit: exit.NotApplied, Text: "no server tells the cluster's id in time", Hint: "run the command again"}
+}
+
+func (r *exportReader) readPeople() error {
+	for q := (replica.ListPeople{}); ; {
+		reply, err := r.s.Ask(r.ctx, q)
+		if reply.Code == string(replica.OlderServer) { // it has no profiles; members and authors are found in the conversations
+			return nil
+		} else if err != nil || reply.People == nil {
+			return err
+		}
+		for _, p := range reply.People.List {
+			a := slackexport.Account{Name: p.Name, Kind: slackexport.Member, DisplayName: p.DisplayName, Title: p.Title, Admin: p.Admin}
+			if p.Bot {
+				a.Kind = slackexport.Bot
+			} else if p.Guest {
+				a.Kind = slackexport.Guest
+			}
+			r.accounts[p.UID], r.byName[p.Name], q.After = a, p.UID, p.Name
+		}
+		if !reply.People.More || len(reply.People.List) == 0 {
+			return nil
+		}
+	}
+}
+
+// note adds an account that the directory does not have, such as a deleted one, or an author whom a guest no longer sees.
+func (r *exportReader) note(uid chat.UID, shown string) chat.UID {
+	if _, known := r.accounts[uid]; !known && uid != 0 {
+		a := slackexport.Account{Kind: slackexport.Member}
+		var mark string
+		if a.Name, mark, _ = strings.Cut(shown, " "); mark == "(bot)" {
+			a.Kind = slackexport.Label
+		} else if mark != "" {
+			a.Kind = slackexport.Deleted
+		}
+		r.accounts[uid], r.byName[shown] = a, uid
+	}
+	return uid
+}
+
+// named finds an account of which only the name is told, as with a reaction. One that is not known gets a uid that no cluster gives.
+func (r *exportReader) named(shown string) chat.UID {
+	if uid, known := r.byName[shown]; known || shown == "system" {
+		return uid
+	}
+	h := fnv.New32a()
+	h.Write([]byte(shown))
+	return r.note(1<<62|chat.UID(h.Sum32()), shown)
+}
+
+// listConversations finds the account's own, the public rooms that it has not joined, and those with people whom it blocks.
+func (r *exportReader) listConversations() error {
+	own, err := r.s.Conversations(r.ctx)
+	if err != nil {
+		return err
+	}
+	rooms, err := r.s.AllPages(r.ctx, func(last chat.Summary) replica.Query { return replica.ListRooms{After: last.Name} })
+	if err != nil {
+		return err
+	}
+	blocked, err := r.s.Ask(r.ctx, replica.ListBlocked{})
+	if err != nil {
+		return err
+	}
+	for _, name := range cmp.Or(blocked.Page, &replica.Page{}).Names {
+		sum, err := r.s.Summary(r.ctx, name)
+		if err != nil && !problem.HasCode(err, string(chat.NoSuchUser)) {
+			return err
+		}
+		own = append(own, sum)
+	}
+	for _, sum := range slices.Concat(rooms, own) {
+		if sum.ID != 0 {
+			r.summaries[sum.ID] = sum
+		}
+	}
+	return nil
+}
+
+func (r *exportReader) describe(sum chat.Summary) (slackexport.Conversation, error) {
+	c := slackexport.Conversation{ID: sum.ID, Name: sum.Name, Topic: sum.Topic, Archived: sum.Archived}
+	if sum.Partner != 0 {
+		c.Type, c.Members = slackexport.Direct, []chat.UID{r.me, r.note(sum.Partner, sum.Name)}
+		return c, nil
+	}
+	l, err := r.s.Listing(r.ctx, replica.ListMembers{Room: chat.Where{ID: sum.ID}}, sum.Name)
+	if err != nil {
+		return c, err
+	}
+	for _, m := range l.Members {
+		if c.Members = append(c.Members, r.note(m.UID, m.Name)); m.Owner {
+			c.Owners = append(c.Owners, m.UID)
+		}
+	}
+	if sum.Private {
+		c.Type = slackexport.PrivateRoom
+	}
+	if sum.Group {
+		c.Type = slackexport.Group
+		for name := range strings.SplitSeq(sum.Name, ",") {
+			if !slices.ContainsFunc(l.Members, func(m chat.RoomMember) bool { return m.Name == name }) {
+				c.Members = append(c.Members, r.named(name+" (deleted)"))
+			}
+		}
+	}
+	return c, nil
+}
+
+func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexport.Message, error] {
+	return func(yield func(slackexport.Message, error) bool) {
+		sum := r.summaries[c.ID]
+		for q := (replica.History{Conversation: c.ID, After: sum.First - 1, Limit: exportPage}); q.After < sum.Last; {
+			reply, err := r.s.Ask(r.ctx, q)
+			if err != nil {
+				yield(slackexport.Message{}, err)
+				return
+			}
+			t := cmp.Or(reply.Thread, &replica.Thread{})
+			if len(t.Messages) == 0 { // it was deleted or left meanwhile, or the rest has expired
+				return
+			}
+			for i := range t.Messages {
+				r.note(t.Messages[i].Author, t.Author(i))
+			}
+			for i := 0; i < len(t.Messages) && t.Messages[i].Seq <= sum.Last; i++ {
+				if progress.From(r.ctx).Add(1); !yield(r.message(&t.Messages[i]), nil) {
+					return
+				}
+			}
+			q.After = max(q.After+1, t.Messages[len(t.Messages)-1].Seq)
+		}
+	}
+}
+
+// exportPage is how many messages are asked for at once; the cluster may give fewer.
+const exportPage = 500
+
+func (r *exportReader) message(from *chat.Message) slackexport.Message {
+	m, activity := slackexport.MessageOf(from), cmp.Or(from.Activity, &chat.Activity{})
+	if m.Pinned = activity.PinnedBy != ""; m.Pinned {
+		m.PinnedBy = r.named(activity.PinnedBy)
+	}
+	for _, shown := range activity.Reactions {
+		reaction := slackexport.Reaction{Emoji: shown.Emoji, Count: shown.Count}
+		for _, name := range shown.Names {
+			reaction.By = append(reaction.By, r.named(name))
+		}
+		if shown.Mine && !slices.Contains(reaction.By, r.me) {
+			reaction.By = append(reaction.By, r.me)
+		}
+		m.Reactions = append(m.Reactions, reaction)
+	}
+	return m
+}
