@@ -134,6 +134,8 @@ var rooms = []room{
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
+	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
+		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
 	{name: "realnet/web", ours: "realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",

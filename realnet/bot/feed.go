@@ -1,0 +1,265 @@
+package bot
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"log/slog"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+)
+
+// Messages yields the messages in the bot's conversations, each conversation's in order, beginning with those that came while it was
+// away. It leaves out the bot's own, notices such as a new topic, messages that were taken back, and edits.
+//
+// A message is handled when the loop's body ends, also by break or return. It is not, and comes again, if the body panics, the
+// process ends, or ctx has ended by then.
+//
+// The loop waits through all failures of servers. It ends when ctx does, or if the bot cannot go on: [Bot.Err] says why.
+// Only one loop may run at a time.
+func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
+	return func(yield func(*Message) bool) {
+		if !b.reading.CompareAndSwap(false, true) {
+			panic("bot: two loops over Messages at a time")
+		}
+		defer b.reading.Store(false)
+		err := errOtherHistory
+		for errors.Is(err, errOtherHistory) {
+			r := &reader{Bot: b, yield: yield}
+			if err = r.run(ctx); r.left && (err == errLeft || errors.Is(err, errOtherHistory)) {
+				err = nil
+			}
+		}
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.err = err
+	}
+}
+
+// Err says why the last loop over Messages has ended. It is nil if the body ended it, and the answer was sent.
+func (b *Bot) Err() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.err
+}
+
+var (
+	errOtherHistory = errors.New("the cluster went back to an earlier time")
+	errLeft         = errors.New("the body has left the loop")
+)
+
+// reader follows one feed, in one history of the cluster.
+type reader struct {
+	*Bot
+	yield func(*Message) bool
+	left  bool // yield has returned false
+
+	feed     *client.Feed
+	history  history
+	at       place // as it is stored
+	answered bool  // the present event has got an answer
+}
+
+// run ends only with an error. After errOtherHistory a new reader goes on.
+func (r *reader) run(ctx context.Context) error {
+	if err := r.inTurn(ctx, func() error { return r.attach(ctx) }); err != nil {
+		return err
+	}
+	defer r.feed.Close()
+	for {
+		p, err := r.feed.Next(ctx)
+		switch {
+		case err != nil:
+			return r.inTurn(ctx, func() error { return r.feedEnded(err) })
+		case p.Pos.Epoch != r.history.Epoch:
+			return errOtherHistory
+		case p.IsEvent():
+			if err := r.take(ctx, &p); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// attach sends what is pending, and opens the feed at the stored place. The caller has the turn.
+func (r *reader) attach(ctx context.Context) (err error) {
+	if _, err := r.followHistory(ctx); err != nil {
+		return err
+	}
+	if _, err := r.sendPending(ctx); err != nil {
+		return err
+	}
+	r.history = r.state.History
+	from := client.WatchFrom{Cursor: true, Level: chat.NewestLevel}
+	if at := r.state.Place; at != nil {
+		r.at = *at
+		from.Cursor, from.After, from.Anchor, from.Epoch = false, at.Event, at.Anchor, r.history.Epoch
+	}
+	if r.feed, err = r.client.Watch(ctx, from); err != nil {
+		return r.feedEnded(err)
+	}
+	if from.Cursor {
+		r.at = place{Event: r.feed.Attached().After}
+	}
+	if r.feed.Attached().Pos.Epoch != r.history.Epoch {
+		r.feed.Close()
+		return errOtherHistory
+	}
+	r.feed.Ack(r.at.Event) // the last run may have ended before it said so
+	return nil
+}
+
+// feedEnded says what follows from the end of a feed. The caller has the turn.
+func (r *reader) feedEnded(err error) error {
+	var ended *client.FeedEndedError
+	switch {
+	case errors.As(err, &ended) && !ended.WentBack && ended.Why != replica.OtherHistory:
+		return loggedOut(ended.Why, ended.By)
+	case ended == nil && !errors.As(err, new(*client.GapError)), r.state.Place == nil:
+		return err
+	}
+	slog.Warn("bot: the directory's place is not in the cluster's feed; going on from where the cluster has the bot", "reason", err)
+	next := r.state
+	next.Place = nil
+	if err := r.save(next); err != nil {
+		return err
+	}
+	return errOtherHistory
+}
+
+// settleWithin is how long the bot waits for the cluster to note its place.
+const settleWithin = time.Second
+
+// take handles an event, and acknowledges it once the place behind it is stored.
+func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
+	e, behind := p.Event, place{Event: p.Event.N}
+	r.answered = false
+	switch {
+	case e.Kind == chat.MessageEvent && p.Message != nil:
+		err = r.offer(ctx, p.Message, p.Room, authorOf(p), behind)
+	case e.Kind == chat.CatchUpEvent:
+		err = r.catchUp(ctx, p)
+	}
+	if err == nil && r.at.Event < e.N {
+		_, err = r.commit(ctx, nil, behind)
+	}
+	if r.at.Event < e.N {
+		return err
+	}
+	if p.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
+		r.feed.Ack(e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To})
+	} else {
+		r.feed.Ack(e.N)
+	}
+	if r.answered && (err == nil || err == errLeft) {
+		// The cluster notes acknowledgements only now and then. A backup between the answer and that note would have the
+		// message answered again after a restore, so this keeps the time short. Nothing else depends on it.
+		ctx, cancel := context.WithTimeout(ctx, settleWithin)
+		defer cancel()
+		_ = r.feed.Settle(ctx, e.N)
+	}
+	return err
+}
+
+func authorOf(p *replica.Push) string {
+	switch {
+	case p.Room != "":
+		return p.Author
+	case p.Message.Author == p.Members[0]:
+		return p.Names[0]
+	}
+	return p.Names[1]
+}
+
+// catchUpPage is how many messages are read at once.
+const catchUpPage = 100
+
+// catchUp offers the messages that an event names in the place of many events. Some may be erased, or out of the bot's reach by now.
+func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
+	e := p.Event
+	q := replica.History{Conversation: e.Conversation, After: max(e.From-1, r.at.Seq), Limit: catchUpPage}
+	if p.Room == "" {
+		q.Conversation, q.Members = 0, p.Members
+	}
+	for q.After < e.To {
+		reply, err := r.await(ctx, "read missed messages", client.Request{Query: q})
+		switch code := chat.Code(reply.Code); {
+		case reply.Pos.Epoch != r.history.Epoch && reply.Pos.Epoch != 0:
+			return errOtherHistory
+		case code == chat.NotMember, code == chat.NoSuchRoom, code == chat.NoSuchMessage:
+			return nil
+		case err != nil:
+			return err
+		case reply.Thread == nil || len(reply.Thread.Messages) == 0:
+			return nil
+		}
+		for i := range reply.Thread.Messages {
+			m := &reply.Thread.Messages[i]
+			if q.After = m.Seq; m.Seq > e.To {
+				break
+			}
+			if err := r.offer(ctx, m, p.Room, reply.Thread.Author(i), place{Event: e.N - 1, Seq: m.Seq}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// offer yields a message if it is for the bot, and commits the answer with the place behind the message.
+func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string, behind place) error {
+	if m.Author == r.account.UID || m.Notice || m.Unsent() || m.Program && !r.hearPrograms {
+		return nil
+	}
+	if err := ctx.Err(); err != nil { // the feed gives what it has even then
+		return err
+	}
+	var failed error // of a Flush; nothing may be committed after it, or a part would be missing
+	message, parts := newMessage(m, room, author, r.account.Name), 0
+	message.flush = func(part []chat.Command) (refused error) {
+		if parts++; failed == nil && (r.at.Message != m.Index || parts > r.at.Parts) {
+			at := r.at
+			at.Message, at.Parts = m.Index, parts
+			refused, failed = r.commit(ctx, part, at)
+		}
+		return errors.Join(failed, refused)
+	}
+	r.left = !r.yield(message)
+	message.flush = nil
+	if failed == nil {
+		_, failed = r.commit(ctx, message.answer, behind)
+	}
+	if failed == nil && r.left {
+		return errLeft
+	}
+	return failed
+}
+
+// commit stores an answer and a place in one write, and then sends the answer.
+func (r *reader) commit(ctx context.Context, answer []chat.Command, at place) (refused, err error) {
+	err = r.inTurn(ctx, func() (err error) {
+		if len(answer) > 0 { // after a restore its numbers may be those of other messages
+			if same, err := r.followHistory(ctx); err != nil {
+				return err
+			} else if !same {
+				return errOtherHistory
+			}
+		}
+		next := r.state
+		at.Anchor = r.feed.Anchor()
+		next.Place = &at
+		for _, cmd := range answer {
+			next.add(cmd, true)
+		}
+		if err := r.save(next); err != nil {
+			return err
+		}
+		r.at, r.answered = at, r.answered || len(answer) > 0
+		refused, err = r.sendPending(ctx)
+		return err
+	})
+	return refused, err
+}

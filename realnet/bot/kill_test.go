@@ -1,0 +1,163 @@
+package bot
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"parley/core/chat"
+	"parley/realnet/realnettest"
+)
+
+var kills = flag.Int("kills", 30, "how often a test with -slow kills its bot")
+
+// The bot of the manual answers each message once, however often it is killed, and also when the leader dies.
+func TestManualBotAnswersOnce(t *testing.T) {
+	onlyWithSlow(t)
+	w := newTeam(t, 3)
+	page, err := os.ReadFile("../../docs/bots.md")
+	w.must(err)
+	_, source, _ := strings.Cut(string(page), "```go\n")
+	source, _, _ = strings.Cut(source, "```")
+	if _, main, _ := strings.Cut(source, "func main"); strings.Count(main, "\n") > 15 {
+		t.Errorf("the bot's main has %d lines, want at most 15", strings.Count(main, "\n"))
+	}
+	program := filepath.Join(t.TempDir(), "echo")
+	w.must(os.WriteFile(program+".go", []byte(source), 0o666))
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, program+".go").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, c := range w.killWhilePeopleWrite(program, "You said: @echo last") {
+		var want []string
+		for _, text := range c.said {
+			want = append(want, "You said: "+text)
+		}
+		w.same(w.answers(c.who, c.with), want...)
+	}
+}
+
+// beTalkativeBot in the environment makes the test binary be talkativeBot.
+const beTalkativeBot = "PARLEY_TEST_BE_BOT"
+
+// talkativeBot gives an answer of several messages, whose texts and number differ between runs. It never returns.
+func talkativeBot() {
+	ctx, run := context.Background(), os.Getpid()
+	b, err := Open(ctx, "echo-state", Config{Server: os.Getenv("SERVER"), Name: "echo", Token: os.Getenv("TOKEN")})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for m := range b.Messages(ctx) {
+		for _, text := range talk(run, m.Text) {
+			m.Reply(text)
+		}
+	}
+	log.Fatal(b.Err())
+}
+
+func talk(run int, text string) (answer []string) {
+	for part := range 1 + run%3 {
+		answer = append(answer, fmt.Sprintf("%d part %d", run, part))
+	}
+	return append(answer, "end of "+text)
+}
+
+// People get the whole answer of one run, and nothing of another.
+func TestAnswerIsWholeAndOfOneRun(t *testing.T) {
+	onlyWithSlow(t)
+	w := newTeam(t, 3)
+	self, err := os.Executable()
+	w.must(err)
+	for _, c := range w.killWhilePeopleWrite(self, "end of @echo last") {
+		got, want := w.answers(c.who, c.with), []string(nil)
+		for _, text := range c.said {
+			var run int
+			_, _ = fmt.Sscan(got[min(len(want), len(got)-1)], &run) // a wrong text fails below
+			want = append(want, talk(run, text)...)
+		}
+		w.same(got, want...)
+	}
+}
+
+// conversation is what one person has said to the bot in one place.
+type conversation struct {
+	who  *realnettest.Person
+	with string
+	said []string
+}
+
+// killWhilePeopleWrite starts and kills a program again and again, and now and then the leader. Its last run goes on until each
+// conversation has lastAnswer.
+func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation {
+	all := []*conversation{{who: w.ada, with: "#ops"}, {who: w.ada, with: "echo"}, {who: w.person("bob"), with: "echo"}}
+	write := func(c *conversation, text string) {
+		c.said = append(c.said, "@echo "+text)
+		w.do(c.who, chat.Send{To: c.with, Body: "@echo " + text})
+	}
+	unfinished := 0
+	for round := range *kills {
+		before := w.stored()
+		kill := w.startBot(program)
+		for i := range 2 {
+			write(all[rand.N(len(all))], fmt.Sprint(round, "/", i))
+		}
+		if round > 5 && round%4 != 0 { // the others are killed while they start or log in
+			w.cluster.Until("the bot stores an answer", func() bool { return w.stored().Keys > before.Keys })
+		}
+		leader := -1
+		if round%30 == 10 {
+			leader = w.cluster.Leader()
+			write(all[0], fmt.Sprint(round, "/leader"))
+			w.cluster.Abort(leader)
+		}
+		<-time.After(rand.N(10 * time.Millisecond)) // it only chooses the moment: any is right
+		if kill(); len(w.stored().Pending) > 0 {
+			unfinished++
+		}
+		if leader >= 0 {
+			w.cluster.Restart(leader)
+		}
+	}
+	defer w.startBot(program)()
+	messages := 0
+	for _, c := range all {
+		write(c, "last")
+		messages += len(c.said)
+		w.cluster.Until("the last answer", func() bool {
+			answers := w.answers(c.who, c.with)
+			return len(answers) > 0 && answers[len(answers)-1] == lastAnswer
+		})
+	}
+	w.Logf("%d messages, %d kills, %d of them between storing an answer and finishing it", messages, *kills, unfinished)
+	return all
+}
+
+func (w *team) stored() state {
+	s, err := (&directory{path: w.dir}).readState()
+	w.must(err)
+	return s
+}
+
+// startBot gives a token only to a directory that is not logged in.
+func (w *team) startBot(program string) (kill func()) {
+	cmd := exec.CommandContext(w.ctx, program)
+	cmd.Dir, cmd.Stderr = filepath.Dir(w.dir), w.Output()
+	cmd.Env = append(os.Environ(), beTalkativeBot+"=1", "SERVER=", "TOKEN=")
+	if w.stored().Account.Name == "" {
+		cmd.Env = append(cmd.Env, "SERVER="+w.login.Server, "TOKEN="+w.login.Token)
+	}
+	w.must(cmd.Start())
+	return func() {
+		_ = cmd.Process.Kill() // if it has ended, Wait says how
+		if err := cmd.Wait(); cmd.ProcessState.Exited() {
+			w.Fatalf("the bot ended by itself: %v", err)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package bot
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// servers is the file that says where the cluster is.
+type servers struct {
+	From    string            `json:"from"`              // a hash of Config.Server, which may hold a secret code
+	Named   []string          `json:"named"`             // by Config.Server, without those that have left the cluster since
+	Members []string          `json:"members,omitempty"` // as the servers said last
+	Keys    trust.ClusterKeys `json:"keys"`
+}
+
+// firstContactWithin is how long servers that are named for the first time may take to answer.
+const firstContactWithin = 10 * time.Second
+
+// findServers gives the configuration of a client that follows the cluster's addresses and keys, and keeps them in the directory.
+func (d *directory) findServers(ctx context.Context, server string) (client.Config, error) {
+	var s servers
+	if err := d.read("servers", &s); err != nil {
+		return client.Config{}, err
+	}
+	server = strings.TrimSpace(server)
+	if from := fmt.Sprintf("%x", sha256.Sum256([]byte(server))); len(s.Named) == 0 || server != "" && from != s.From {
+		var err error
+		if s, err = meetServers(ctx, server, s.Keys); err != nil {
+			return client.Config{}, err
+		}
+		s.From = from
+		if err := d.write("servers", s); err != nil {
+			return client.Config{}, err
+		}
+	}
+	cfg := client.Config{Servers: slices.Clone(s.Named), Agent: "parley bot", FollowRestore: true}
+	for _, address := range s.Members {
+		if !slices.Contains(cfg.Servers, address) {
+			cfg.Servers = append(cfg.Servers, address)
+		}
+	}
+	var mu sync.Mutex // of s, from here on
+	keep := func(change func()) {
+		mu.Lock()
+		defer mu.Unlock()
+		change()
+		if err := d.write("servers", s); err != nil {
+			slog.Warn("bot: the servers cannot be remembered", "error", err)
+		}
+	}
+	cfg.Keys = trust.NewKeyring(s.Keys, func(keys trust.ClusterKeys) { keep(func() { s.Keys = keys }) })
+	cfg.MembersChanged = func(members []string) { keep(func() { s.follow(members) }) }
+	return cfg, nil
+}
+
+// follow takes in the members that a server has named.
+func (s *servers) follow(members []string) {
+	if len(members) == 0 {
+		return
+	}
+	gone := func(address string) bool {
+		return slices.Contains(s.Members, address) && !slices.Contains(members, address)
+	}
+	if s.Named = slices.DeleteFunc(s.Named, gone); len(s.Named) == 0 {
+		s.Named = slices.Clone(members)
+	}
+	s.Members = members
+}
+
+// meetServers reads Config.Server, and checks that one of them answers with a key that is known or vouched for.
+func meetServers(ctx context.Context, server string, known trust.ClusterKeys) (s servers, err error) {
+	ctx, cancel := context.WithTimeout(ctx, firstContactWithin)
+	defer cancel()
+	switch s.Keys = known; {
+	case server == "":
+		s.Named = client.DefaultServers
+	case strings.Contains(server, "://"):
+		var in trust.Invitation
+		in, err = trust.ResolveInvitation(ctx, server)
+		s.Named, s.Keys = in.Servers, in.ClusterKeys()
+	default:
+		s.Named, err = client.ServerAddresses(strings.Split(server, ","))
+	}
+	if err != nil {
+		return s, fmt.Errorf("read Config.Server: %w", err)
+	}
+	keys := trust.NewKeyring(s.Keys, nil)
+	visitor, err := client.New(client.Config{Servers: s.Named, Keys: keys})
+	if err != nil {
+		return s, err
+	}
+	defer visitor.Close()
+	if _, err := visitor.AnyStatus(ctx); err != nil {
+		remedy := "check that the servers run"
+		if server == "" || errors.As(err, new(*trust.TLSError)) {
+			remedy = "for Config.Server, take what parley invite --no-code prints"
+		}
+		return s, fmt.Errorf("reach %s: %w; %s", strings.Join(s.Named, ", "), err, remedy)
+	}
+	s.Keys = keys.Keys()
+	return s, nil
+}
