@@ -26,6 +26,7 @@ type testNode struct {
 	member realnet.Member
 	listen string
 	home   string
+	page   string             // what it gives as the URL of its page
 	stop   context.CancelFunc // nil: it is not running
 	ended  chan struct{}
 }
@@ -71,6 +72,7 @@ func (s *servers) start() error {
 func (n *testNode) start() error {
 	server, err := realnet.OpenServer(realnet.ServerConfig{
 		Dir: n.home, Logger: slog.New(slog.DiscardHandler), Argon: realnet.Argon{MemoryKiB: 8, Passes: 1, Lanes: 1},
+		Web: func(_ context.Context, g *realnet.Gateway) { g.Announce(n.page) },
 	})
 	if err != nil {
 		return err

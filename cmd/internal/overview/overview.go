@@ -106,6 +106,24 @@ func State(a chat.Account) string {
 	return "offline"
 }
 
+// Remark says what else is to be known of an account: that it is a bot, or was imported and has no password yet. Mostly it is empty.
+func Remark(a chat.Account) string {
+	switch {
+	case a.Bot && a.HasToken:
+		return "bot"
+	case a.Bot:
+		return "bot without a token"
+	case a.Unclaimed:
+		return "unclaimed"
+	}
+	return ""
+}
+
+// TokenNote says what to do with a bot's new token.
+func TokenNote(name string) string {
+	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name
+}
+
 // RoomName is the name by which commands reach a room. An archived one has given up its name, and needs its id.
 func RoomName(r chat.RoomOverview) string {
 	if r.Archived {
@@ -145,6 +163,9 @@ func roomLine(r chat.RoomOverview, width int) string {
 	if r.Archived {
 		state = "archived"
 	}
+	if r.Importing {
+		state = "importing"
+	}
 	line := fmt.Sprintf("%s  %-7s  %-8s  members %-4d  owners: %s", Pad(RoomName(r), width), kind, state, r.Members, cmp.Or(strings.Join(r.Owners, ", "), "none"))
 	if r.RetentionSec != 0 {
 		line += "  retention: " + Retention(r.RetentionSec)
@@ -161,7 +182,7 @@ type ResetFlag struct{ *trust.Lifetime }
 // Set reads the flag.
 func (f ResetFlag) Set(text string) error {
 	if f.Lifetime.Set(text) != nil {
-		return fmt.Errorf("want a time such as 2h or 3d, at most %v", trust.Lifetime(chat.MaxResetLifeNs))
+		return fmt.Errorf("want a time such as 2h or 3d, at most %v, or %v for an unclaimed account", trust.Lifetime(chat.MaxResetLifeNs), trust.Lifetime(chat.MaxClaimLifeNs))
 	}
 	return nil
 }

@@ -27,6 +27,8 @@ type Login struct {
 	Invite   []byte // the code of one, for a signup; with Reset, that of the link
 	Reset    bool   // Password is a new one
 
+	Claims bool // with Reset: the link was given as a personal invite
+
 	DisplayName string // that the account gets after a signup; empty: none
 }
 
@@ -76,7 +78,7 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 	if !errors.As(err, &p) || p.Code != string(replica.BadPassword) {
 		return
 	}
-	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset"
+	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset; an imported account first needs its personal invite"
 	if policy, _ := s.Policy(ctx); policy.Contact != "" { // the hint is of use without it
 		p.Hint += ". Whom to ask: " + policy.Contact
 	}

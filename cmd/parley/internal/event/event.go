@@ -35,6 +35,7 @@ type Event struct {
 	Placement    chat.Placement      `json:"placement,omitempty"`
 	QuotesMe     bool                `json:"quotes_me,omitempty"` // so it is a mention, whatever an edit makes of its text
 	Files        []File              `json:"files,omitempty"`
+	Program      bool                `json:"program,omitempty"` // a bot or a webhook wrote it
 
 	RemovedBy    string `json:"removed_by,omitempty"`    // it has lost its text to this owner or administrator …
 	AuthorErased bool   `json:"author_erased,omitempty"` // … or with its author's account

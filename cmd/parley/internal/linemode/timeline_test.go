@@ -121,7 +121,7 @@ func TestConversationTakenUp(t *testing.T) {
 func TestCompletions(t *testing.T) {
 	names := func(prefix string) []string { return []string{prefix + "1", prefix + "2"} }
 	d := atTerminal()
-	for line, want := range map[string]string{`\hi`: `[\history]`, `/h`: `[/history /help]`, "@b": "[@b1 @b2]", "@": "[@1 @2]",
+	for line, want := range map[string]string{`\hi`: `[\history]`, `/h`: `[/history /help /hook]`, "@b": "[@b1 @b2]", "@": "[@1 @2]",
 		`\send b`: "[b1 b2]", "ask b": "[b1 b2]", `a \h`: "[]", "": "[]", "a ": "[]"} {
 		if got := fmt.Sprint(d.completions(line, len(line), names)); got != want {
 			t.Errorf("%q gives %s, want %s", line, got, want)
@@ -132,7 +132,7 @@ func TestCompletions(t *testing.T) {
 // Each verb is taken as the help shows it, and the verbs of released versions stay.
 func TestHelpNamesAllCommands(t *testing.T) {
 	optional := regexp.MustCompile(` \[[^]]*]+`)
-	samples := strings.NewReplacer("#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell", " N", " 1")
+	samples := strings.NewReplacer("#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell", "WHAT", "list", " N", " 1")
 	for _, v := range AllVerbs {
 		d := atTerminal()
 		d.to = "#ops"

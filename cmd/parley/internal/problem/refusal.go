@@ -31,6 +31,7 @@ type Details struct {
 	Setting string // the cluster's setting that was to be changed
 	Notify  bool   // the notifications of Name were to be changed
 	Removes bool   // the message was to be removed
+	Bot     bool   // Name is that of a bot, or was to be
 	root    uint64 // E_IS_REPLY: the first message of its thread
 }
 
@@ -104,8 +105,8 @@ var sentences = map[string]sentence{
 	"E_NOT_ADMIN":        {exit.Refused, "only an administrator may do this", "whoever runs a server can make one: parleyd user role NAME admin --data DIR"},
 	"E_SUSPENDED":        {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
 
-	"E_NO_SUCH_RESET": {exit.Refused, "this reset link has expired, is used or was replaced", "ask an administrator for a new one"},
-	"E_BAD_RESET":     {exit.Data, "such a reset link cannot be made", "a reset link lasts 7 days at most"},
+	"E_NO_SUCH_RESET": {exit.Refused, "this reset link has expired, is used or was replaced", "ask an administrator for a new one. A personal invite is such a link; if you have used it, run parley login {bare}"},
+	"E_BAD_RESET":     {exit.Data, "such a reset link cannot be made", "a reset link lasts 7 days at most, and 30 for an imported account that is unclaimed"},
 	"E_NO_PASSWORDS":  {exit.Refused, "this cluster has no passwords", "anybody can log in to any account: parley login {bare}"},
 
 	"E_TOO_MANY_OWN_INVITES": {exit.Refused, "you have as many open invites as one account may (max-invites)",
@@ -139,6 +140,12 @@ var sentences = map[string]sentence{
 	"E_NOT_CONFIRMED":    {exit.Data, "the room has another name now: nothing was changed", "parley room list --all shows the names"},
 	"E_BAD_RETENTION":    {exit.Data, "the cluster does not take that retention", "give 1 to 36500 days, or off"},
 
+	"E_NO_SUCH_HOOK":   {exit.NoSuch, "there is no such webhook, or it is revoked", "parley hook list {conv} shows those of a room"},
+	"E_TOO_MANY_HOOKS": {exit.Refused, "there are too many webhooks", "revoke one first; parley hook list {conv} shows those of this room"},
+	"E_BAD_TOKEN":      {exit.Data, "the cluster does not take that token", "run the command again: it draws another one"},
+	"E_NOT_A_BOT":      {exit.Refused, "{name} is a person, and has no token", "parley bot list shows the bots"},
+	"E_IS_BOT":         {exit.Refused, "a bot has a token, and no password", "an administrator makes a new one: parley bot token {bare}"},
+
 	"E_BAD_SETTING": {exit.Data, "there is no such setting, or it cannot have that value", "parley settings lists them"},
 
 	"E_BAD_NOTIFY_SETTING": {exit.Data, "the cluster does not take that notification setting", "parley notifications shows the present ones"},
@@ -151,6 +158,7 @@ var sentences = map[string]sentence{
 	"E_PUSH_FAILED":      {exit.NotApplied, "the push service did not take the notification: {why}", "try again later, or tell whoever runs the servers"},
 
 	// Only operators and servers get these.
+	"E_BAD_IMPORT":    {exit.Data, "the cluster does not take that step of an import", ""},
 	"E_BAD_DOMAIN":    {exit.Data, "that cannot be the cluster's domain", ""},
 	"E_NO_DOMAIN":     {exit.Refused, "the cluster has no domain", ""},
 	"E_ORDER_NOT_DUE": {exit.Refused, "no certificate is due for that name", ""},
@@ -171,6 +179,11 @@ var (
 		"E_NO_SUCH_ROOM": {exit.NoSuch, "the group {name} is closed, or is not yours", "a group closes when one of its people is gone; write to those who are left"},
 		"E_BLOCKED":      {exit.Refused, "you have blocked one of {name}", "parley block lists who is blocked"},
 		"E_NOT_ALLOWED":  {exit.Refused, "one of {name} takes no messages from you", "leave that person out, or create a room"},
+	}
+	botSentences = map[string]sentence{
+		"E_NAME_TAKEN":   {exit.Taken, "the name {name} is taken", "choose another one; if it is this bot's, parley bot token {bare} makes a new token"},
+		"E_NO_SUCH_USER": {exit.NoSuch, "no such bot {name}", "parley bot list shows the bots"},
+		"E_YOURSELF":     {exit.Refused, "a bot cannot change its own token", "another administrator can"},
 	}
 	messageSentences = map[string]sentence{
 		"E_NO_SUCH_MESSAGE": {exit.Data, "there is no message {seq} in this conversation", "parley history {conv} shows the numbers"},
@@ -201,6 +214,8 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_TOO_MANY_NAMES", "old-names"}:            {"a room may have {n} old names", ""},
 	{"E_TOO_MANY_REPORTS", "own-reports"}:        {"one account may have {n} open reports", ""},
 	{"E_TOO_MANY_REPORTS", "reports"}:            {"the cluster may have {n} open reports", ""},
+	{"E_TOO_MANY_HOOKS", "room-hooks"}:           {"a room may have {n} webhooks", ""},
+	{"E_TOO_MANY_HOOKS", "own-hooks"}:            {"one account may make {n} webhooks", "ask another owner of {room} to make it"},
 
 	{"E_TOO_LARGE", "display-name"}: {"a display name may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "title"}:        {"a title may have {n} characters", "shorten it"},
@@ -261,6 +276,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if chat.IsGroup(d.Name) {
 		s = cmp.Or(groupSentences[code], s)
+	}
+	if d.Bot {
+		s = cmp.Or(botSentences[code], s)
 	}
 	if code == "E_BAD_NAME" {
 		d.Name = cmp.Or(d.Name, d.Room)

@@ -226,7 +226,7 @@ func (d *Device) Event(members [2]chat.UID, names [2]string, pos replica.Pos, m 
 		Members: event.MembersOf(members, m.Conversation), Names: names,
 		Seq: m.Seq, From: uint64(m.Author), Date: m.Date, Body: m.Body, ReplyTo: m.ReplyTo, Files: files,
 		Conversation: m.Conversation, Notice: m.Notice, Edited: m.Edited != 0,
-		Placement: m.Placement, Activity: m.Activity, RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased,
+		Placement: m.Placement, Activity: m.Activity, RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
 		Mention: fromOthers && format.HasMembers(names[0]) && (chat.Mentions(m.Body, d.Account) || chat.ReachOf(m.Body) != chat.ReachesNamed),
 	}
 }

@@ -39,17 +39,23 @@ func (p Painter) short(name string) string {
 const displayRunes = 40
 
 // author is who wrote a message. Anybody can take any display name, so the account's name stands behind it. A display name cannot
-// close the brackets that it stands in, or pose as a room before the author.
+// close the brackets that it stands in, or pose as a room before the author. People also see that a program wrote it.
 func (p Painter) author(e *event.Event) string {
+	mark := ""
+	if e.Program && p.Quotes && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name has it already
+		mark = programMark
+	}
 	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.Quotes {
-		return p.Name(e.Author())
+		return p.Name(e.Author()) + mark
 	}
 	shown := safe.Line(strings.NewReplacer("[", "(", "]", ")").Replace(e.DisplayName), displayRunes)
 	if strings.HasPrefix(shown, "#") {
 		shown = `"` + shown + `"`
 	}
-	return shown + " (" + p.Name(e.Author()) + ")"
+	return shown + " (" + p.Name(e.Author()) + ")" + mark
 }
+
+const programMark = " (bot)"
 
 // Name gives a name its colour, the same every time: a stable hash, so that a person learns it.
 func (p Painter) Name(s string) string {

@@ -99,6 +99,14 @@ func about(cmd chat.Command) (string, problem.Details) {
 		return "user erase " + c.Name, problem.Details{Name: c.Name}
 	case chat.SetRetention:
 		return "retention", problem.Details{}
+	case chat.CreateHook:
+		return "hook create " + c.Room.Name + " " + c.Name, problem.Details{Name: c.Name, Room: c.Room.Name}
+	case chat.RevokeHook:
+		return fmt.Sprint("hook revoke ", c.ID), problem.Details{}
+	case chat.CreateBot:
+		return "bot create " + c.Name, problem.Details{Name: c.Name, Bot: true}
+	case chat.SetBotToken:
+		return "bot " + word(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.DropFile:
 		return "remove an upload that was not sent", problem.Details{}
 	case chat.ConfigureRoom:

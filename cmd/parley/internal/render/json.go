@@ -49,6 +49,8 @@ type MessageJSON struct {
 	// Why it is unsent, unless its author took it back.
 	RemovedBy    string `json:"removed_by,omitempty"`
 	AuthorErased bool   `json:"author_erased,omitempty"`
+
+	Program bool `json:"program,omitempty"` // a bot or a webhook wrote it
 }
 
 // RoomJSON is a room in a list, or with a state what happened to it or to a member.
@@ -158,6 +160,7 @@ type AccountJSON struct {
 	Device string `json:"device,omitempty"`
 	Queued uint64 `json:"queued,omitempty"`
 	Role   string `json:"role,omitempty"` // admin; of parley user role also member
+	Bot    bool   `json:"bot,omitempty"`
 }
 
 // ConnJSON is news of the connection, or the status of a server.
@@ -218,7 +221,7 @@ func EventObject(e *event.Event) any {
 		At: TimeJSON(e.Date), Body: e.Body, Reply: e.ReplyTo, Mine: e.Own(),
 		Edited: e.Edited && !e.Unsent(), Unsent: e.Unsent(), Mention: e.Mention && !e.Unsent(), Quote: e.Quote,
 		Thread: e.Root(), Also: e.Placement == chat.InBoth, ActivityFields: activityFields(e.Activity), Files: e.Files,
-		RemovedBy: e.RemovedBy, AuthorErased: e.AuthorErased}
+		RemovedBy: e.RemovedBy, AuthorErased: e.AuthorErased, Program: e.Program}
 	if e.Recreated != 0 {
 		m.Recreated = TimeJSON(e.Recreated)
 	}

@@ -43,7 +43,9 @@ func loginCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	var c cluster.Login
 	cmd := &cobra.Command{
-		Args: args(cobra.ExactArgs(1)),
+		Args:    args(cobra.ExactArgs(1)),
+		Long:    "Log in. A bot gives its token in the place of a password.",
+		Example: "  parley login ada\n  parley login deploy --profile deploy --password-file token.txt",
 		RunE: func(cmd *cobra.Command, list []string) error {
 			c.Name = list[0]
 			return logIn(cmd.Context(), a, c, pw)
@@ -79,7 +81,9 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 		}
 	}
 	prompt := "Password: "
-	if c.Reset {
+	if c.Claims {
+		prompt = "Choose a password for " + c.Name + ": "
+	} else if c.Reset {
 		prompt = "New password for " + c.Name + ": "
 	}
 	if c.Password, err = pw.ifNeeded(ctx, s, prompt, c.Signup || c.Reset); err != nil {
@@ -95,6 +99,8 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	state, text := "logged in", "Login successful!"
 	if c.Signup {
 		state, text = "signed up", "Signup successful!"
+	} else if c.Claims {
+		text = "Welcome, " + safe.Text(c.Name) + ". Your password is set, and you are logged in."
 	} else if c.Reset {
 		text = render.ResetDone
 	}
@@ -157,6 +163,9 @@ func whoamiCommand(a *app.App) *cobra.Command {
 				out.Role, text = "admin", text+", administrator"
 			} else if me.Guest {
 				out.Role, text = "guest", text+", guest"
+			}
+			if me.Bot {
+				out.Bot, text = true, text+", bot"
 			}
 			return a.Show(out, text)
 		},

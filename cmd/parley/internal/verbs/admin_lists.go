@@ -30,6 +30,10 @@ type userJSON struct {
 	Role    string   `json:"role"`
 	State   string   `json:"state"`
 	Devices int      `json:"devices"`
+
+	Bot       bool `json:"bot,omitempty"`
+	HasToken  bool `json:"has_token,omitempty"`
+	Unclaimed bool `json:"unclaimed,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -53,7 +57,11 @@ func listUsersCommand(a *app.App) *cobra.Command {
 
 func typedUsers(d *linemode.Dialogue, _ linemode.Call) []linemode.Action { return d.Run(listUsers) }
 
-func listUsers(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+func listUsers(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	return listAccounts(ctx, s, func(chat.Account) bool { return true })
+}
+
+func listAccounts(ctx context.Context, s *cluster.Session, wanted func(chat.Account) bool) (r cluster.JobResult, _ error) {
 	for q := (replica.ListAccounts{}); ; {
 		reply, err := s.Query(ctx, q, problem.Details{})
 		page, err := listOf(reply.Accounts, err)
@@ -61,8 +69,10 @@ func listUsers(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ 
 			return r, err
 		}
 		for _, a := range page.Accounts {
-			u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices}
-			r.Add(u, fmt.Sprintf("%-20s  %-6s  %-9s  devices %d", safe.Text(u.Name), u.Role, u.State, u.Devices))
+			if wanted(a) {
+				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot, a.HasToken, a.Unclaimed}
+				r.Add(u, strings.TrimSpace(fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  %s", safe.Text(u.Name), u.Role, u.State, u.Devices, overview.Remark(a))))
+			}
 		}
 		if q.From = page.Next; q.From == "" {
 			return r, nil

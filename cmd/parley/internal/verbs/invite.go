@@ -194,12 +194,22 @@ func joinCommand(a *app.App) *cobra.Command {
 address again. Without an argument, join asks for the invite or reads it from standard input.
 That is safer: others on this machine can see a command line.
 
+A personal invite is for an account that was imported: join lets you choose its password, and logs in.
+
 In a profile that is logged in, an invite without a code replaces addresses and keys, and the login stays.`,
 		Example: "  parley join\n  parley join --name bot --password-file FILE < invite.txt",
 
 		Annotations: map[string]string{ownServers: "the invite names them"},
 		RunE: func(cmd *cobra.Command, list []string) error {
-			in, err := readInvitation(cmd.Context(), a, list)
+			text, err := linkText(cmd.Context(), a, strings.Join(list, ""), "Invite: ")
+			if err != nil {
+				return err
+			}
+			if strings.Contains(text, "/reset#") { // a personal invite is one
+				c.Claims = true
+				return useResetLink(cmd.Context(), a, text, c, pw)
+			}
+			in, err := readInvitation(cmd.Context(), text)
 			if err != nil {
 				return err
 			}
@@ -216,20 +226,17 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 	return cmd
 }
 
-// readInvitation takes the argument, or else reads standard input.
-func readInvitation(ctx context.Context, a *app.App, arguments []string) (in trust.Invitation, err error) {
-	text := strings.Join(arguments, "")
-	if text == "" || text == "-" {
-		text, err = a.PromptToken(ctx, "Invite: ")
+// linkText takes an invite or a reset link from the argument, or else from standard input.
+func linkText(ctx context.Context, a *app.App, argument, prompt string) (string, error) {
+	if argument != "" && argument != "-" {
+		return argument, nil
 	}
-	if err != nil {
-		return in, err
-	}
+	return a.PromptToken(ctx, prompt)
+}
+
+func readInvitation(ctx context.Context, text string) (in trust.Invitation, err error) {
 	if chat.IsRoom(text) {
 		return in, &problem.Error{Exit: exit.Data, Text: text + " is a room, not an invite", Hint: "parley room join " + shell.Word(text)}
-	}
-	if strings.Contains(text, "/reset#") {
-		return in, &problem.Error{Exit: exit.Data, Text: "this is a reset link, not an invite", Hint: "parley reset asks for it"}
 	}
 	if in, err = trust.ResolveInvitation(ctx, text); err != nil {
 		return in, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "it is the one line that parley invite or parleyd init has printed"}

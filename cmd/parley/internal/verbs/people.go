@@ -61,11 +61,23 @@ type personJSON struct {
 	Online      bool     `json:"online"`
 	Pos         uint64   `json:"pos,omitempty"`   // of a change
 	Photo       string   `json:"photo,omitempty"` // the key of its file
+	Bot         bool     `json:"bot,omitempty"`
 }
 
 func personObject(p chat.Person) personJSON {
 	return personJSON{V: 1, T: "person", Name: p.Name, UID: p.UID, DisplayName: p.DisplayName, Title: p.Title, Status: p.Status,
-		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo)}
+		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo), Bot: p.Bot}
+}
+
+// roleText is the role for people, who also see that an account is a bot.
+func (p personJSON) roleText() string {
+	switch {
+	case !p.Bot:
+		return p.Role
+	case p.Role == "member":
+		return "bot"
+	}
+	return p.Role + ", bot"
 }
 
 func photoKey(key chat.FileKey) string {
@@ -209,7 +221,7 @@ func (p personJSON) profileText() string {
 	if p.Photo != "" {
 		lines = append(lines, "photo:   yes")
 	}
-	return strings.Join(append(lines, "role:    "+p.Role), "\n")
+	return strings.Join(append(lines, "role:    "+p.roleText()), "\n")
 }
 
 func peopleCommand(a *app.App) *cobra.Command {
@@ -274,7 +286,7 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 }
 
 func (p personJSON) matches(words string) bool {
-	text := format.Plain(strings.Join([]string{"@" + p.Name, p.DisplayName, p.Role, p.Title, p.Status}, " "))
+	text := format.Plain(strings.Join([]string{"@" + p.Name, p.DisplayName, p.roleText(), p.Title, p.Status}, " "))
 	return !slices.ContainsFunc(strings.Fields(format.Plain(words)), func(word string) bool { return !strings.Contains(text, word) })
 }
 
@@ -284,6 +296,6 @@ func (p personJSON) cells() []string {
 	if status != "" {
 		status = "status: " + status
 	}
-	return []string{safe.Text(p.Name), p.Role, overview.State(chat.Account{Online: p.Online}),
+	return []string{safe.Text(p.Name), p.roleText(), overview.State(chat.Account{Online: p.Online}),
 		safe.Line(p.DisplayName, chat.MaxDisplayName), safe.Line(p.Title, chat.MaxTitle), status}
 }

@@ -25,7 +25,8 @@ func reactCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(3)),
 		Long: `React to a message. NUMBER is what parley history shows, or last. EMOJI is the emoji itself or its
-name: tada, :tada:, +1, :wave::skin-tone-4:. Each person gives an emoji once, so it is safe to repeat this.`,
+name: tada, :tada:, +1, :wave::skin-tone-4:. Each person gives an emoji once, so it is safe to repeat this.
+A custom reaction that came with an import, such as :partyparrot:, can be joined where a message has it.`,
 		Example:     "  parley react '#ops' 12 tada\n  parley react bob last +1 --remove",
 		Annotations: map[string]string{takesText: "CONV NUMBER"}, // -1 is an emoji, and no flag
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -48,7 +49,11 @@ func typedReact(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func react(m messageRef, word string, remove bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		emoji := render.Emoji(word)
-		if emoji == "" {
+		custom := emoji == "" // an import may have left a reaction of that name, and the cluster lets people join it
+		if custom {
+			emoji = ":" + strings.ToLower(strings.Trim(word, ":")) + ":"
+		}
+		if custom && !chat.ValidImportedEmoji(emoji) {
 			return r, unknownEmoji(word)
 		}
 		in, seq, err := m.find(ctx, s)
@@ -56,6 +61,9 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 			return r, err
 		}
 		reply, err := s.Decide(ctx, chat.React{In: in, Seq: seq, Emoji: emoji, Remove: remove}, problem.Details{Name: in.Name, Seq: seq})
+		if custom && problem.HasCode(err, string(chat.BadEmoji)) {
+			return r, unknownEmoji(word)
+		}
 		state, text := "reacted", "You reacted %s to message %d in %s."
 		if remove {
 			state, text = "reaction removed", "Your %s is removed from message %d in %s."

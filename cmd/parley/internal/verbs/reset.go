@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
@@ -32,12 +33,14 @@ func resetLinkCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Print a link with which NAME chooses a new password, once, in a browser or with parley reset. That logs NAME out
-everywhere else. Until then the password and the logins stay. An earlier link for NAME ends.`,
+everywhere else. Until then the password and the logins stay. An earlier link for NAME ends.
+
+For an imported account that is unclaimed, this is a new personal invite.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, makeResetLink(list[0], life))
 		},
 	}
-	cmd.Flags().Var(overview.ResetFlag{Lifetime: &life}, "expires", "it ends after this time, such as 2h; at most 7d")
+	cmd.Flags().Var(overview.ResetFlag{Lifetime: &life}, "expires", "it ends after this time, such as 2h; at most 7d, or 30d for an unclaimed account")
 	return cmd
 }
 
@@ -84,7 +87,7 @@ func explainResetRefusal(err error, name string) error {
 
 func useResetCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
-	c := cluster.Login{Reset: true}
+	var c cluster.Login
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Choose a new password with a reset link from an administrator, and log in. The account's other devices are logged out.
@@ -94,15 +97,7 @@ see a command line.`,
 
 		Annotations: map[string]string{ownServers: "the link names them"},
 		RunE: func(cmd *cobra.Command, list []string) error {
-			link, err := readResetLink(cmd.Context(), a, strings.Join(list, ""))
-			if err != nil {
-				return err
-			}
-			if err := forgetIfClosed(cmd.Context(), a); err != nil {
-				return err
-			}
-			c.Name, c.Invite = link.Name, link.Invitation.Code
-			return joinCluster(cmd.Context(), a, link.Invitation, c, pw)
+			return useResetLink(cmd.Context(), a, strings.Join(list, ""), c, pw)
 		},
 	}
 	pw.flags(cmd.Flags())
@@ -110,12 +105,28 @@ see a command line.`,
 	return cmd
 }
 
-func readResetLink(ctx context.Context, a *app.App, text string) (link trust.ResetLink, err error) {
-	if text == "" || text == "-" {
-		if text, err = a.PromptToken(ctx, "Reset link: "); err != nil {
-			return link, err
-		}
+// useResetLink sets the password of the link's account, and logs in. If c has a name, it must be that account's.
+func useResetLink(ctx context.Context, a *app.App, text string, c cluster.Login, pw *passwords) error {
+	text, err := linkText(ctx, a, text, "Reset link: ")
+	if err != nil {
+		return err
 	}
+	link, err := readResetLink(ctx, text)
+	if err != nil {
+		return err
+	}
+	if c.Name != "" && !format.SameName(c.Name, link.Name) {
+		return &problem.Error{Exit: exit.Usage, Text: "this link is for the account " + link.Name, Hint: "leave out --name"}
+	}
+	if err := forgetIfClosed(ctx, a); err != nil {
+		return err
+	}
+	c.Claims = c.Claims || strings.Contains(text, "/welcome")
+	c.Reset, c.Name, c.Invite = true, link.Name, link.Invitation.Code
+	return joinCluster(ctx, a, link.Invitation, c, pw)
+}
+
+func readResetLink(ctx context.Context, text string) (link trust.ResetLink, err error) {
 	if link, err = trust.ResolveResetLink(ctx, text); err != nil {
 		return link, &problem.Error{Exit: exit.Data, Text: err.Error(), Hint: "an administrator makes one with parley user reset NAME"}
 	}

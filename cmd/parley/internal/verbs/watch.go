@@ -38,7 +38,8 @@ conversations (alice, '#ops' or ada,bob), those only; the others stay unread. Wi
 before stays unread.
 
 What you wrote yourself, on any device, comes too, and has "mine":true. --others leaves it out: a
-program that answers each message needs that, or it answers itself.
+program that answers each message needs that, or it answers itself. What bots and webhooks write has
+"program":true; leave that out too, or two programs answer each other for ever.
 
 A message has "t":"msg". Edits have "t":"edit", changes of a room "notice", those of your membership "room".
 A reply in a thread is a message with "thread". --live adds "t":"activity" when the reactions, the pin or

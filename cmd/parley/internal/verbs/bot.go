@@ -1,0 +1,117 @@
+package verbs
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/core/chat"
+	"parley/realnet/trust"
+)
+
+// botVerbs are the rows of the table for the accounts of programs.
+var botVerbs = []verb{
+	{use: "bot", short: "For administrators: make accounts for programs, and revoke their tokens", group: groupAdministration, command: parentCommand,
+		line: `\bot WHAT [NAME]`, help: "bots; WHAT: create, list, token or revoke", section: linemode.ForAdministrators,
+		words: []string{"create", "list", "token", "revoke"}, typed: typedBot},
+	{use: "bot create NAME", short: "Make a bot, and print its token", command: botCommand(createBot,
+		`Make an account that is marked as a program, and print its token. The token is a secret, and is shown only now.
+The bot logs in with it, in the place of a password. It begins in no room: parley room invite ROOM NAME adds it.
+
+After exit code 75 the token is printed all the same, and works once parley outbox retry has succeeded.`)},
+	{use: "bot list", short: "Print the bots, and which of them have no token", command: listBotsCommand},
+	{use: "bot token NAME", short: "Print a new token for a bot; the old one ends", arguments: []argument{argPerson}, command: botCommand(replaceToken,
+		"Give a bot a new token, and print it. The old one stops working, and the bot is logged out everywhere.")},
+	{use: "bot revoke NAME", short: "End a bot's token, and log it out everywhere", arguments: []argument{argPerson}, command: botCommand(revokeToken,
+		"End a bot's token, and log it out everywhere. Its account, rooms and messages stay; parley bot token NAME makes a new token.")},
+}
+
+type botJSON struct {
+	V     int      `json:"v"`
+	T     string   `json:"t"`     // bot
+	State string   `json:"state"` // created, token set, revoked; pending: nobody knows yet whether the token is in force
+	Name  string   `json:"name"`
+	UID   chat.UID `json:"uid,omitempty"`
+	Token string   `json:"token,omitempty"`
+	Pos   uint64   `json:"pos,omitempty"`
+}
+
+func botCommand(job func(name string) cluster.Job, long string) func(*app.App) *cobra.Command {
+	return func(a *app.App) *cobra.Command {
+		return &cobra.Command{
+			Args: args(cobra.ExactArgs(1)),
+			Long: long,
+			RunE: func(cmd *cobra.Command, list []string) error {
+				return runSingle(cmd.Context(), a, aboutUser(list[0], job))
+			},
+		}
+	}
+}
+
+func listBotsCommand(a *app.App) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return runSingle(cmd.Context(), a, listBots) },
+	}
+}
+
+func typedBot(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	jobs := map[string]func(string) cluster.Job{"create": createBot, "token": replaceToken, "revoke": revokeToken}
+	switch words := strings.Fields(c.Rest); {
+	case len(words) == 0, len(words) == 1 && words[0] == "list":
+		return d.Run(listBots)
+	case len(words) == 2 && jobs[words[0]] != nil:
+		return d.Run(aboutUser(words[1], jobs[words[0]]))
+	}
+	return d.Invalid(c.Line, `it is \bot create NAME, \bot list, \bot token NAME or \bot revoke NAME`)
+}
+
+func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	r, err := listAccounts(ctx, s, func(a chat.Account) bool { return a.Bot })
+	if len(r.Lines) == 0 {
+		r.Notes = []string{"no bots"}
+	}
+	return r, err
+}
+
+func createBot(name string) cluster.Job {
+	return giveToken(name, "created", func(hash chat.InviteHash) chat.Command { return chat.CreateBot{Name: name, Hash: hash} })
+}
+
+func replaceToken(name string) cluster.Job {
+	return giveToken(name, "token set", func(hash chat.InviteHash) chat.Command { return chat.SetBotToken{Name: name, Hash: hash} })
+}
+
+// giveToken draws a token, has the command with its hash decided, and shows the token.
+func giveToken(name, state string, command func(chat.InviteHash) chat.Command) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		token, hash := trust.NewToken()
+		reply, err := administer(ctx, s, command(hash), problem.Details{Name: name, Bot: true})
+		made := botJSON{1, "bot", state, name, reply.Result.UID, token, uint64(reply.Pos.Index)}
+		switch {
+		case isUnsettled(err):
+			made.State, made.Pos, r.Failed = "pending", 0, err
+			r.Notes = []string{"keep this token: it works once the command is settled"}
+		case err != nil:
+			return r, err
+		default:
+			r.Notes = []string{overview.TokenNote(name)}
+		}
+		r.Add(made, token) // no Pos: --quiet prints it too
+		return r, nil
+	}
+}
+
+func revokeToken(name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		reply, err := administer(ctx, s, chat.SetBotToken{Name: name}, problem.Details{Name: name, Bot: true})
+		revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID, Pos: uint64(reply.Pos.Index)}
+		return cluster.Decided(reply, revoked, "The token of "+name+" is revoked, and it is logged out everywhere."), err
+	}
+}

@@ -1,0 +1,280 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/render"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// hookVerbs are the rows of the table for incoming webhooks.
+var hookVerbs = []verb{
+	{use: "hook", short: "For owners: let programs write to a room with an HTTP request", group: groupMessages, command: parentCommand,
+		line: `\hook WHAT [NAME]`, help: "its webhooks; WHAT: create, list or revoke", section: linemode.InRoom,
+		words: []string{"create", "list", "revoke"}, typed: typedHook},
+	{use: "hook create ROOM [NAME]", short: "Make a webhook, and print its URL", arguments: []argument{argRoom}, command: createHookCommand},
+	{use: "hook list [ROOM]", short: "Print a room's webhooks; for administrators, without ROOM, all", arguments: []argument{argRoom}, command: listHooksCommand},
+	{use: "hook revoke ROOM [ID|NAME]", short: "End a webhook; its messages stay", arguments: []argument{argRoom}, command: revokeHookCommand},
+}
+
+// defaultHookName is the author of a webhook's messages unless its maker chooses another.
+const defaultHookName = "webhook"
+
+type hookJSON struct {
+	V      int      `json:"v"`
+	T      string   `json:"t"`     // hook
+	State  string   `json:"state"` // active, created, revoked; pending: nobody knows yet whether it is created
+	ID     chat.UID `json:"id,omitempty"`
+	Name   string   `json:"name"`
+	Conv   string   `json:"conv"`
+	By     string   `json:"by,omitempty"`
+	At     string   `json:"at,omitempty"`
+	UsedAt string   `json:"used_at,omitempty"`
+	URL    string   `json:"url,omitempty"`
+	Pos    uint64   `json:"pos,omitempty"`
+}
+
+func hookObject(h chat.Hook, state string) hookJSON {
+	j := hookJSON{V: 1, T: "hook", State: state, ID: h.ID, Name: h.Name, Conv: h.RoomName, By: h.Maker, At: render.TimeJSON(h.Date)}
+	if h.LastDate != 0 {
+		j.UsedAt = render.TimeJSON(h.LastDate)
+	}
+	return j
+}
+
+// hookJob makes a job for a room, which may be missing, and for a webhook's name or id, which may be empty.
+type hookJob func(room chat.Where, which string) cluster.Job
+
+// with takes the room and the webhook from words, as far as they are there.
+func (job hookJob) with(words []string) (cluster.Job, error) {
+	if len(words) == 0 {
+		return job(chat.Where{}, ""), nil
+	}
+	room := chat.ParseWhere(format.NormalRoom(format.Room(words[0])))
+	return job(room, strings.Join(words[1:], "")), checkRoomName(room.Name)
+}
+
+func (job hookJob) command(a *app.App, least, most int) *cobra.Command {
+	return &cobra.Command{
+		Args: args(cobra.RangeArgs(least, most)),
+		RunE: func(cmd *cobra.Command, list []string) error {
+			do, err := job.with(list)
+			if err != nil {
+				return err
+			}
+			return runSingle(cmd.Context(), a, do)
+		},
+	}
+}
+
+func createHookCommand(a *app.App) *cobra.Command {
+	cmd := hookJob(createHook).command(a, 1, 2)
+	cmd.Long = `Make a webhook, and print its URL. Programs that can post to Slack or Mattermost can post there. Their messages
+come from "NAME (bot)"; without NAME, from "webhook (bot)". Only who manages the room may make one.
+
+The URL is a secret, and is shown only now. After exit code 75 it is printed all the same, and works once
+parley outbox retry has succeeded.`
+	cmd.Example = `  url=$(parley hook create ops alerts)
+  curl -d '{"text": "the backup is done"}' "$url"`
+	return cmd
+}
+
+func listHooksCommand(a *app.App) *cobra.Command {
+	cmd := hookJob(listHooks).command(a, 0, 1)
+	cmd.Long = "Print each webhook's id, name, room and maker, and when it was made and last used. The cluster does not have the URLs."
+	return cmd
+}
+
+func revokeHookCommand(a *app.App) *cobra.Command {
+	cmd := hookJob(revokeHook).command(a, 1, 2)
+	cmd.Long = "End a webhook: its URL stops working, and its messages stay. If the room has only one, it need not be named."
+	cmd.Example = "  parley hook revoke ops\n  parley hook revoke ops alerts"
+	return cmd
+}
+
+// typedHook takes the room from any place in the line, or else from the prompt.
+func typedHook(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+	words, room := strings.Fields(c.Rest), d.Conversation()
+	if i := slices.IndexFunc(words, chat.IsRoom); i >= 0 {
+		room = words[i]
+		words = slices.Delete(words, i, i+1)
+	}
+	if len(words) == 0 {
+		words = []string{"list"}
+	}
+	job := map[string]hookJob{"create": createHook, "list": listHooks, "revoke": revokeHook}[words[0]]
+	if job == nil || !chat.IsRoom(room) || len(words) > 2 || len(words) == 2 && words[0] == "list" {
+		return d.Invalid(c.Line, `it is \hook create #ROOM [NAME], \hook list #ROOM or \hook revoke #ROOM [ID|NAME]`)
+	}
+	do, err := job.with(append([]string{room}, words[1:]...))
+	if err != nil {
+		return d.Refuse(err)
+	}
+	return d.Run(do)
+}
+
+func createHook(room chat.Where, name string) cluster.Job {
+	return aboutUser(cmp.Or(name, defaultHookName), func(name string) cluster.Job {
+		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+			if _, err := askHooks(ctx, s, room); err != nil { // an older cluster and a missing right are told before a missing page
+				return r, err
+			}
+			page, err := hookPage(ctx, s)
+			if err != nil {
+				return r, err
+			}
+			token, hash := trust.NewToken()
+			reply, err := s.Decide(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash}, problem.Details{Name: name, Room: room.Name})
+			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name, URL: page + "/hooks/" + token, Pos: uint64(reply.Pos.Index)}
+			switch {
+			case isUnsettled(err):
+				made.State, made.Pos, r.Failed = "pending", 0, err
+				r.Notes = []string{"keep this URL: it works once the command is settled"}
+			case err != nil:
+				return r, err
+			default:
+				r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now", safe.Text(room.Name), name)}
+			}
+			if onOneMachine(page) {
+				r.Notes = append(r.Notes, "the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
+			}
+			r.Add(made, safe.Text(made.URL)) // no Pos: --quiet prints it too
+			return r, nil
+		}
+	})
+}
+
+// isUnsettled reports whether a command stays in the outbox, and may yet be applied. The outbox has only the hash of a token, so
+// the token must be shown now.
+func isUnsettled(err error) bool {
+	return errors.As(err, new(*client.UnknownError)) || errors.As(err, new(*app.Unsettled))
+}
+
+// hookPage gives the URL below which a server takes webhooks, if possible one that other machines can reach.
+func hookPage(ctx context.Context, s *cluster.Session) (string, error) {
+	server, err := s.AnyServerOf(ctx, s.Link)
+	if err != nil {
+		return "", err
+	}
+	page := server.Page
+	if page == "" || onOneMachine(page) {
+		for _, other := range s.Link.Status(ctx) {
+			if other.Page != "" && (page == "" || onOneMachine(page) && !onOneMachine(other.Page)) {
+				page = other.Page
+			}
+		}
+	}
+	if page == "" {
+		return "", &problem.Error{Exit: exit.NotApplied, Class: "not applied", Text: "no server serves the page, so none takes webhooks",
+			Hint: "whoever runs the servers can turn it on: parleyd serve --help"}
+	}
+	return strings.TrimSuffix(page, "/"), nil
+}
+
+func onOneMachine(page string) bool {
+	u, err := url.Parse(page)
+	if err != nil {
+		return false
+	}
+	address, _ := netip.ParseAddr(u.Hostname())
+	return address.IsLoopback() || u.Hostname() == "localhost"
+}
+
+func askHooks(ctx context.Context, s *cluster.Session, room chat.Where) ([]chat.Hook, error) {
+	reply, err := s.Query(ctx, replica.ListHooks{Room: room}, problem.Details{Room: room.Name})
+	list, err := listOf(reply.Hooks, err)
+	if err != nil {
+		if p := problem.From(err); p.Code == string(chat.NotAdmin) {
+			p.Text, p.Hint = "only an administrator may list all webhooks", "name a room that you own: parley hook list ROOM"
+			return nil, p
+		}
+		return nil, err
+	}
+	return list.Hooks, nil
+}
+
+func listHooks(room chat.Where, _ string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		hooks, err := askHooks(ctx, s, room)
+		var rows [][]string
+		for _, h := range hooks {
+			used := "never used"
+			if h.LastDate != 0 {
+				used = "last used " + format.Clock(h.LastDate)
+			}
+			rows = append(rows, []string{fmt.Sprint(h.ID), safe.Text(h.Name), safe.Text(h.RoomName), "by " + safe.Text(h.Maker), "since " + format.Day(h.Date), used})
+		}
+		for i, line := range overview.Table(rows) {
+			r.Add(hookObject(hooks[i], "active"), line)
+		}
+		if len(hooks) == 0 {
+			r.Notes = []string{"no webhooks"}
+		}
+		return r, err
+	}
+}
+
+func revokeHook(room chat.Where, which string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		sameHistory := s.SameHistory()
+		hooks, err := askHooks(ctx, s, room)
+		if err != nil {
+			return r, err
+		}
+		h, err := findHook(hooks, room, which)
+		if err = cmp.Or(err, sameHistory()); err != nil {
+			return r, err
+		}
+		reply, err := s.Decide(ctx, chat.RevokeHook{ID: h.ID}, problem.Details{Room: room.Name})
+		revoked := hookObject(h, "revoked")
+		revoked.Pos = uint64(reply.Pos.Index)
+		return cluster.Decided(reply, revoked, safe.Text(fmt.Sprintf("The webhook %s of %s is revoked.", h.Name, h.RoomName))), err
+	}
+}
+
+// findHook gives the one webhook that a person means by an id, by a name, or by nothing. An id goes before a name of digits.
+func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, error) {
+	var named []chat.Hook
+	for _, h := range hooks {
+		if which == strconv.FormatUint(uint64(h.ID), 10) {
+			return h, nil
+		}
+		if which == "" || format.SameName(h.Name, which) {
+			named = append(named, h)
+		}
+	}
+	d := problem.Details{Room: room.Name}
+	switch len(named) {
+	case 0:
+		p := problem.Refusal(0, string(chat.NoSuchHook), d).Local()
+		if which == "" { // the text never repeats it: it may be a URL
+			p.Text = room.Name + " has no webhook"
+		}
+		return chat.Hook{}, p
+	case 1:
+		return named[0], nil
+	}
+	return chat.Hook{}, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("that fits %d webhooks of %s: nothing was revoked", len(named), room.Name),
+		Hint: d.Fill("parley hook list {conv} shows their ids, and parley hook revoke {conv} ID ends one")}
+}
