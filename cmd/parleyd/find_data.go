@@ -27,7 +27,7 @@ func findsData(root *cobra.Command) {
 		"invite": findCluster, "members": findCluster, "lead": findCluster, "set": findCluster, "user": findCluster, "room": findCluster,
 		"upgrade": findCluster, "domain": findCluster, "files": findCluster, "backup create": findSource, "backup schedule": findServer,
 		"import":          findCluster,
-		"confirm-restore": findCluster, "retention": findCluster, "verify": findServer, "health": findServer, "log inspect": findServer,
+		"confirm-restore": findCluster, "retention": findCluster, "bot": findCluster, "verify": findServer, "health": findServer, "log inspect": findServer,
 		"export": findCluster,
 	} {
 		c, _, _ := root.Find(strings.Fields(path)) // a test runs each

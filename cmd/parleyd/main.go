@@ -109,6 +109,7 @@ func newRoot(io stdio) *cobra.Command {
 			"  parleyd set       show or change settings\n" +
 			"  parleyd domain    serve the page over HTTPS, with certificates that renew themselves\n" +
 			"  parleyd user      list and manage accounts\n" +
+			"  parleyd bot       make accounts for programs, and revoke their tokens\n" +
 			"  parleyd room      list, manage, clean up and delete rooms\n" +
 			"  parleyd retention show or set after how many days messages are erased\n" +
 			"  parleyd files     list files that are lost or that a server lacks, and choose a bucket for them\n" +
@@ -136,7 +137,7 @@ func newRoot(io stdio) *cobra.Command {
 	for _, c := range root.Commands() {
 		c.Args = noArgs
 	}
-	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newRoom(io), newSet(io), newRetention(io))
+	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newBot(io), newRoom(io), newSet(io), newRetention(io))
 	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io), newFiles(io), newImport(io), newExport(io))
 	findsData(root)
 	return root

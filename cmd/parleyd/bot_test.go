@@ -1,0 +1,43 @@
+package main
+
+import (
+	"crypto/sha256"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/realnettest"
+)
+
+// An operator makes a bot, and replaces and revokes its token. Only the newest token logs in.
+func TestOperatorManagesBots(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
+	o := operator{t: t, dir: c.Dir(0)}
+	newToken := func(verb string) string {
+		var out, errs strings.Builder
+		if code := run([]string{"bot", verb, "echo", "--data", o.dir}, stdio{nil, &out, &errs}); code != exitOK {
+			t.Fatalf("bot %s: exit %d: %s", verb, code, &errs)
+		}
+		return strings.TrimSuffix(out.String(), "\n")
+	}
+	logsIn := func(token string, want replica.Code) {
+		t.Helper()
+		p := realnettest.NewPerson("echo", token, c.Addresses())
+		defer p.Close()
+		if r, err := p.Command(t.Context(), chat.Login{Name: "echo", Token: sha256.Sum256(p.Secrets.Device[:])}); r.Code != string(want) || err != nil {
+			t.Errorf("the login gives %q, %v; want %q", r.Code, err, want)
+		}
+	}
+	first, second := newToken("create"), newToken("token")
+	logsIn(first, replica.BadPassword)
+	logsIn(second, "")
+	o.sees("bot create echo", exitNo, "parleyd bot token echo")
+	o.sees("bot create a/b", exitUsage, "cannot be a bot's name")
+	o.sees("bot token nobody", exitNo, "no bot has that name")
+	o.sees("bot list --json", exitOK, `"has_token":true`)
+	o.sees("bot revoke echo", exitOK, "echo has no token")
+	o.sees("bot list", exitOK, "echo member offline no 0")
+	logsIn(second, replica.BadPassword)
+}
