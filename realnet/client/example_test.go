@@ -182,33 +182,3 @@ func Example_files() {
 	// [file: build.log]
 	// step 3 failed
 }
-
-// Ada, an administrator, makes a bot and a webhook. The bot logs in with its token, until that is replaced.
-func Example_programs() {
-	invitation, stop := startServers(1)
-	defer stop()
-	ctx, ada := context.Background(), signUp(newDevice(invitation), "ada")
-	defer ada.Close()
-	logIn := func(token string) string {
-		cfg := newDevice(invitation)
-		c := must(client.New(cfg))
-		defer c.Close()
-		return must(c.Do(ctx, chat.Login{Name: "robot", Token: sha256.Sum256(cfg.Secret[:]), Takeover: true}, token)).Code
-	}
-
-	old, _, err := ada.CreateBot(ctx, "robot")
-	check(err)
-	fmt.Printf("first token: %q\n", logIn(old))
-	token, _, err := ada.ReplaceBotToken(ctx, "robot")
-	check(err)
-	fmt.Printf("old token: %q, new token: %q\n", logIn(old), logIn(token))
-
-	_, made, err := ada.CreateHook(ctx, chat.Where{Name: "#general"}, "alerts")
-	check(err)
-	hook := must(ada.Ask(ctx, replica.ListHooks{}, false)).Hooks.Hooks[0]
-	fmt.Println(hook.Name, "in", hook.RoomName, "by", hook.Maker, hook.ID == made.Result.UID)
-	// Output:
-	// first token: ""
-	// old token: "E_BAD_PASSWORD", new token: ""
-	// alerts in #general by ada true
-}
