@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,7 +59,8 @@ INSERT OR IGNORE INTO edits VALUES (1, 0);`
 	matchSQL = `
 WITH hit AS MATERIALIZED (
 	SELECT rowid AS id FROM $part WHERE $part MATCH ?1 AND rowid >= ?2 AND rowid < ?3
-	AND (?5 OR (SELECT date >= ?6 AND date < ?7 FROM origin WHERE origin.id = $part.rowid))
+	AND (?5 OR (SELECT date >= ?6 AND date < ?7 AND conversation NOT IN (SELECT value FROM json_each(?8))
+		FROM origin WHERE origin.id = $part.rowid))
 	ORDER BY rowid DESC LIMIT ?4)
 SELECT id, iif(private, conversation, 0), seq FROM hit CROSS JOIN origin USING (id) ORDER BY id DESC`
 )
@@ -75,11 +77,10 @@ func conversationTerm(id chat.ConversationID) string {
 	return "_c" + strconv.FormatUint(uint64(id), 10)
 }
 
-// anyOf is an expression that matches the term of any of some ids.
-func anyOf[ID any](term func(ID) string, ids []ID) string {
-	terms := make([]string, len(ids))
-	for i, id := range ids {
-		terms[i] = term(id)
+func anyAuthor(uids []chat.UID) string {
+	terms := make([]string, len(uids))
+	for i, uid := range uids {
+		terms[i] = authorTerm(uid)
 	}
 	return "(" + strings.Join(terms, " OR ") + ")"
 }
@@ -209,16 +210,20 @@ func (u *update) withdraw(parts []part, d *document) bool {
 	return u.err == nil
 }
 
-// scope is the entries and the dates that one query looks at.
+// scope is the entries, dates and rooms that one query looks at.
 type scope struct {
 	entryRange
-	anyDate      bool
+	anyOrigin    bool // the next need not be checked
 	since, until int64
+	hidden       string // the rooms to leave out, as a JSON array. As terms behind a NOT, hundreds of them are slow
 }
 
 func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
-	s := scope{entryRange{before: q.Before}, q.Filter.Since == 0 && q.Filter.Until == 0, cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64)}
-	if s.anyDate {
+	anyDate := q.Filter.Since == 0 && q.Filter.Until == 0
+	hidden, _ := json.Marshal(append([]chat.ConversationID{}, q.Hidden...)) // plain numbers
+	s := scope{entryRange{before: q.Before}, anyDate && len(q.Hidden) == 0,
+		cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64), string(hidden)}
+	if anyDate {
 		return s, nil
 	}
 	const days = "SELECT ifnull(min(first), 0), min(ifnull(max(last) + 1, 0), ?) FROM day WHERE id BETWEEN ? AND ?"
@@ -236,12 +241,8 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	if expression != "" {
 		expression = "(" + expression + ") AND "
 	}
-	var authors, hidden string
 	if q.Filter.Author != 0 {
-		authors = anyOf(authorTerm, append([]chat.UID{q.Filter.Author}, q.Namesakes...)) + " AND "
-	}
-	if len(q.Hidden) > 0 {
-		hidden = " NOT " + anyOf(conversationTerm, q.Hidden)
+		expression += anyAuthor(append([]chat.UID{q.Filter.Author}, q.Namesakes...)) + " AND "
 	}
 	first := map[string]uint64{} // by the term that gives access: the first number that may be read
 	if q.Account != 0 {
@@ -252,7 +253,7 @@ func (f file) find(ctx context.Context, expression string, q *replica.Match) (en
 	}
 	for len(first) > 0 && len(entries) < q.Limit {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
-		hits, err := f.match(ctx, "("+expression+authors+"("+readers+"))"+hidden, within, q.Limit)
+		hits, err := f.match(ctx, expression+"("+readers+")", within, q.Limit)
 		if err != nil {
 			return nil, err
 		}
@@ -289,7 +290,7 @@ func (f file) match(ctx context.Context, expression string, s scope, limit int) 
 
 // match adds hits, up to limit.
 func (p *part) match(ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int) ([]document, error) {
-	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyDate, s.since, s.until)
+	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin, s.since, s.until, s.hidden)
 	if err != nil {
 		return nil, err
 	}
