@@ -121,13 +121,15 @@ func (x *roomStep) createHook() string {
 	return made.code
 }
 
-// works says that an account's token is good. A webhook ends with its room and with the erasure of its label.
+// works says that an account's token is good. A webhook ends with its room, with the erasure of its label, and with a maker
+// that is deleted while it is suspended.
 func (sp *spec) works(s *state, acct int32) bool {
 	a := &s.accounts[acct]
 	if a.token == 0 || sp.isBot(acct) {
 		return a.token != 0 && a.life == alive
 	}
-	return !a.erased && !s.room(a.room).deleted
+	maker := &s.accounts[a.maker]
+	return !a.erased && !s.room(a.room).deleted && !(maker.suspended && maker.life == dead)
 }
 
 // revokeHook lets anybody succeed, who may be an administrator. An owner of the room must.
@@ -180,8 +182,8 @@ func (sp *spec) post(s *state, st *step) outcome {
 func (sp *spec) postToHook(s *state, st *step, hook int32) outcome {
 	a := s.accounts[hook]
 	x := &roomStep{sp: sp, s: s, st: st, room: *s.room(a.room), me: member{account: hook}, concerned: nobody}
-	switch maker := s.accounts[a.maker]; {
-	case maker.suspended && maker.life == alive:
+	switch {
+	case s.accounts[a.maker].suspended:
 		return outcome{code: codeSuspended}
 	case !x.room.isLive(s):
 		return outcome{code: codeNoSuchRoom}

@@ -33,6 +33,7 @@ func TestWebhookAnswers(t *testing.T) {
 		{postedP1 + "d1 room edit 13#5 body=x", "! E_NOT_ALLOWED", "= 13#5"},
 		{postedP1 + "d1 delete = @19;" + post, "= 13#6", refused},
 		{postedP1 + "d2 admin suspend ann = @19;" + post, "! E_SUSPENDED", "= 13#6"},
+		{postedP1 + "d2 admin suspend ann = @19; d2 admin delete ann = @20;" + post, refused, "= 13#6"},
 		{postedP1 + "d1 room archive #ops = 13#6 @19;" + post, "! E_NO_SUCH_ROOM", "= 13#7"},
 		{postedP1 + "operator admin delete-room - room=13 to=#ops = @19;" + post, refused, "= 13#6"},
 		{postedP1 + "operator admin erase alerts uid=17 = @19;" + post, refused, "= 13#6"},
