@@ -68,6 +68,14 @@ func (msg *teamMessage) mention(p *teamPerson) {
 	}
 }
 
+func (msg *teamMessage) mentionAddressed() {
+	for other := range msg.in.members {
+		if addresses(msg.text, other) {
+			msg.mention(other)
+		}
+	}
+}
+
 func (tw *teamTwin) send(p *teamPerson, s Send) Code {
 	var root *teamMessage
 	if s.Placement != InConversation {
@@ -91,12 +99,7 @@ func (tw *teamTwin) send(p *teamPerson, s Send) Code {
 		return NoSuchMessage
 	}
 	msg := tw.say(c, p, s)
-	for other := range c.members {
-		if addresses(s.Body, other) {
-			msg.mention(other)
-		}
-	}
-	if root != nil {
+	if msg.mentionAddressed(); root != nil {
 		tw.reply(root, msg)
 	} else if s.ReplyTo != 0 && !c.messages[s.ReplyTo-1].notice && !tw.blind {
 		msg.mention(c.messages[s.ReplyTo-1].author)
@@ -237,7 +240,10 @@ func (tw *teamTwin) root(p *teamPerson, in Where, seq uint64) (*teamMessage, Cod
 func (tw *teamTwin) touch(msg *teamMessage) { msg.changed, tw.changed = tw.at.Index, msg }
 
 // twinEmoji gives each emoji that the twin knows its form without the selector.
-var twinEmoji = map[string]string{"👍": "👍", "👍🏽": "👍🏽", "❤": "❤", "❤\ufe0f": "❤"}
+var twinEmoji = map[string]string{"👍": "👍", "👍🏽": "👍🏽", "❤": "❤", "❤\ufe0f": "❤", twinCustomEmoji: twinCustomEmoji}
+
+// twinCustomEmoji is one that only an import can put on a message first.
+const twinCustomEmoji = ":party:"
 
 func (tw *teamTwin) react(p *teamPerson, c React) Code {
 	msg, code := tw.publicSubject(p, c.In, c.Seq)
@@ -246,7 +252,7 @@ func (tw *teamTwin) react(p *teamPerson, c React) Code {
 	}
 	key := twinEmoji[c.Emoji]
 	switch by := msg.reactors[key]; {
-	case key == "":
+	case key == "", key == twinCustomEmoji && len(by) == 0:
 		return BadEmoji
 	case slices.Contains(by, p) != c.Remove:
 		return OK
@@ -254,7 +260,7 @@ func (tw *teamTwin) react(p *teamPerson, c React) Code {
 		msg.dropReaction(key, p)
 	case len(by) > 0:
 		msg.reactors[key] = append(by, p)
-	case len(msg.emoji) == twinReactions:
+	case len(msg.emoji) >= twinReactions:
 		return TooManyReactions
 	default:
 		msg.emoji, msg.reactors[key] = append(msg.emoji, c.Emoji), []*teamPerson{p}

@@ -170,6 +170,10 @@ func (tw *teamTwin) administer(p *teamPerson, cmd Command) Code {
 		return tw.deleteRoom(p, c)
 	case EraseUser:
 		return tw.eraseUser(p, c)
+	case CreateBot:
+		return tw.createBot(c)
+	case SetBotToken:
+		return tw.setBotToken(p, c)
 	}
 	return tw.setRetention(p, cmd.(SetRetention))
 }
@@ -260,10 +264,10 @@ func (tw *teamTwin) setRetention(p *teamPerson, c SetRetention) Code {
 }
 
 func (c *teamConv) retentionInForce() int64 {
-	switch c.retention {
-	case -1:
+	switch {
+	case c.retention == -1 || c.hidden:
 		return 0
-	case 0:
+	case c.retention == 0:
 		return c.twin.retention
 	}
 	return c.retention

@@ -25,7 +25,8 @@ type team struct {
 	said map[uint64]Said
 	met  map[string]bool
 
-	marksTexts bool // each text has a word of its own
+	marksTexts bool   // each text has a word of its own
+	otherEmoji string // what people try that is no emoji, if not "+1"
 }
 
 var (
@@ -34,7 +35,7 @@ var (
 )
 
 func newTeam(t *testing.T, seed uint64, met map[string]bool) *team {
-	p := &team{newWorld(t, func(s *Settings) { s.SendPerSec = 0 }), t, &teamTwin{}, rand.New(rand.NewPCG(seed, 37)).IntN, map[uint64]Said{}, met, false}
+	p := &team{newWorld(t, func(s *Settings) { s.SendPerSec = 0 }), t, &teamTwin{}, rand.New(rand.NewPCG(seed, 37)).IntN, map[uint64]Said{}, met, false, ""}
 	p.raiseToRooms()
 	p.twin.at = p.at
 	p.twin.open(General)
@@ -146,7 +147,7 @@ func (p *team) command(who *teamPerson) Command {
 	case kind < 12:
 		return Send{To: in.Name, Body: p.text(), ReplyTo: seq, Placement: pick(p, InThread, InThread, InBoth)}
 	case kind < 17:
-		return React{in, seq, pick(p, "👍", "👍", "👍🏽", "❤", "❤\ufe0f", "+1"), p.draw(3) == 0}
+		return React{in, seq, pick(p, "👍", "👍", "👍🏽", "❤", "❤\ufe0f", cmp.Or(p.otherEmoji, "+1")), p.draw(3) == 0}
 	case kind < 19:
 		return Pin{in, seq, p.draw(3) == 0}
 	case kind < 22:

@@ -17,6 +17,8 @@ type teamTwin struct {
 
 	changed *teamMessage // whose activity the last command has changed
 
+	sources map[string]*teamPerson // of imports
+
 	twinErasure
 }
 
@@ -26,6 +28,9 @@ type teamPerson struct {
 	gone     bool
 	erasedAt uint64
 	blocks   map[*teamPerson]bool
+
+	suspended, neverLived bool
+	twinProgram
 }
 
 type teamConv struct {
@@ -41,6 +46,9 @@ type teamConv struct {
 	deleted          bool
 	retention        int64  // its own
 	erased, erasedAt uint64 // the last message that is gone, and the entry that did it
+
+	hidden bool // its import is not finished
+	twinImport
 }
 
 type teamMember struct {
@@ -48,12 +56,17 @@ type teamMember struct {
 	owner        bool
 }
 
-func (p *teamPerson) shown() string { return p.Name + map[bool]string{true: " (deleted)"}[p.gone] }
+func (p *teamPerson) shown() string {
+	if p.isLabel() {
+		return p.Name + " (bot)"
+	}
+	return p.Name + map[bool]string{true: " (deleted)"}[p.gone]
+}
 
 func (c *teamConv) last() uint64 { return uint64(len(c.messages)) }
 
 func (c *teamConv) readableBy(p *teamPerson) bool {
-	return c.members[p] != nil || c.pair == nil && !c.private && !p.Guest && !c.deleted
+	return c.members[p] != nil || c.pair == nil && !c.private && !p.Guest && !c.deleted && !c.hidden
 }
 
 func (c *teamConv) first(p *teamPerson) uint64 {
@@ -76,7 +89,7 @@ func (c *teamConv) managedBy(p *teamPerson) bool {
 			return other == p
 		}
 	}
-	return p.Admin && !c.group
+	return p.Admin && !c.group && !c.hidden
 }
 
 func (tw *teamTwin) living() []*teamPerson {
@@ -226,7 +239,11 @@ func (tw *teamTwin) apply(p *teamPerson, cmd Command) Code {
 		return tw.remove(p, c)
 	case ReportMessage:
 		return tw.report(p, c)
-	case DismissReport, DeleteRoom, EraseUser, SetRetention:
+	case CreateHook:
+		return tw.createHook(p, c)
+	case RevokeHook:
+		return tw.revokeHook(p, c)
+	case DismissReport, DeleteRoom, EraseUser, SetRetention, CreateBot, SetBotToken:
 		return tw.administer(p, c)
 	}
 	panic(fmt.Sprintf("the twin has no rule for %T", cmd))
@@ -247,7 +264,8 @@ func (tw *teamTwin) block(p *teamPerson, name string, on bool) Code {
 }
 
 func (tw *teamTwin) delete(p *teamPerson) {
-	p.gone, p.blocks = true, nil
+	tw.endHooksOf(p)
+	p.gone, p.suspended, p.blocks = true, false, nil
 	for _, other := range tw.people {
 		delete(other.blocks, p)
 	}
