@@ -108,6 +108,7 @@ func (s *storm) startModerator() error {
 		return err
 	}
 	t.moderator, p.random = p, rand.New(rand.NewPCG(s.seed, uint64(len(names)+1)))
+	s.tellSenders()
 	promoted := make(chan struct{})
 	t.writers.Add(1)
 	t.done.Go(func() { p.moderate(promoted) })
@@ -129,6 +130,7 @@ func (p *person) moderate(promoted <-chan struct{}) {
 		!p.do(chat.SetRetention{Room: p.brief().ID, Seconds: briefSec}) || !p.openShortLived("#"+p.text()) {
 		p.failf("the short-lived rooms cannot be made")
 	}
+	p.startSenders()
 	p.work(moderatorWorkload, maxModeratorThinking)
 	p.deleteRoom()
 	p.stopWriting()

@@ -161,11 +161,12 @@ func (s *storm) play(r round) error {
 	if keys, err := realnet.ReadKeys(s.members()[0].dir); err == nil { // else the last ones still name some member
 		s.team.keys.Store(&keys)
 	}
-	uploads := s.team.fileProgress()
+	s.tellSenders()
+	uploads, posts := s.team.fileProgress(), s.team.postProgress()
 	if err := s.awaitProgress("after " + what); err != nil || s.level < chat.Teams || s.files > 0 { // the drill counts its uploads
 		return err
 	}
-	return s.await("progress after "+what, uploads)
+	return s.await("progress after "+what, func() error { return errors.Join(uploads(), posts()) })
 }
 
 // endure lets a fault last.

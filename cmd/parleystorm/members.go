@@ -25,13 +25,13 @@ func (s *storm) members() []*server {
 	return slices.DeleteFunc(slices.Clone(s.servers), func(v *server) bool { return v.leaving })
 }
 
-// newServer reserves a directory and two ports. Servers join one at a time, so their ids count up.
+// newServer reserves a directory and three ports. Servers join one at a time, so their ids count up.
 func (s *storm) newServer() (*server, error) {
-	addresses, release, err := loopback.Reserve(2)
+	addresses, release, err := loopback.Reserve(3)
 	if err != nil {
 		return nil, notRunError{err}
 	}
-	v := &server{id: raft.ID(len(s.servers) + 1), listen: addresses[0], advertised: addresses[1]}
+	v := &server{id: raft.ID(len(s.servers) + 1), listen: addresses[0], advertised: addresses[1], web: addresses[2]}
 	v.dir = filepath.Join(s.dir, v.String())
 	s.servers, s.releases = append(s.servers, v), append(s.releases, release)
 	return v, nil
@@ -94,6 +94,9 @@ func (s *storm) join(member, old *server) error {
 	}
 	if _, err := s.operate(token, "join", "--no-serve", "--data", v.dir, "--listen", v.listen, "--advertise", v.advertised); err != nil {
 		return err
+	}
+	if s.team != nil {
+		s.tellSenders()
 	}
 	return s.start(v)
 }

@@ -33,6 +33,7 @@ type server struct {
 	dir        string
 	listen     string // where it listens
 	advertised string // where its proxy does
+	web        string // where it takes webhooks, without a proxy
 	leaving    bool   // it is being removed, or has been
 	starts     int
 	process    *process // nil: the storm has ended it
@@ -106,16 +107,16 @@ func (s *storm) build() error {
 	return nil
 }
 
-// chooseServeFlags has servers delete files and purge erased texts while the storm still runs. Releases lack these flags.
+// chooseServeFlags has servers delete files and purge erased texts while the storm still runs, and take webhooks. Releases lack all that.
 func (s *storm) chooseServeFlags() {
 	// A few people stand for many, so one may use all of a server's time.
-	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --web off --metrics off")
+	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off")
 	help, _ := s.output(s.command(s.parleyd, "help", "serve")) // a start tells of a bad program
 	if strings.Contains(help, "--file-grace") {
 		s.serveFlags = append(s.serveFlags, "--file-grace", "1s")
 	}
 	if strings.Contains(help, "--purge-after") && s.files == 0 {
-		s.serveFlags = append(s.serveFlags, "--purge-after", "2s")
+		s.serveFlags, s.takesHooks = append(s.serveFlags, "--purge-after", "2s"), true
 	}
 }
 
@@ -126,7 +127,11 @@ func (s *storm) start(v *server) error {
 		return notRunError{err}
 	}
 	defer log.Close() // the process has its own
-	cmd := s.command(s.parleyd, append([]string{"serve", "--data", v.dir}, s.serveFlags...)...)
+	web := "off"
+	if s.takesHooks {
+		web = v.web
+	}
+	cmd := s.command(s.parleyd, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		return notRunError{err}

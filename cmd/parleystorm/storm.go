@@ -32,6 +32,7 @@ type storm struct {
 	foreign    bool  // parleyd was given, and not built
 	level      uint8 // the cluster's feature level
 	serveFlags []string
+	takesHooks bool // the servers open their web port
 
 	net      *network
 	servers  []*server // all that there ever were, by id
@@ -285,6 +286,9 @@ func (s *storm) printFigures() {
 	s.figure("operations", "%s", counts(t.succeeded))
 	s.figure("events", "%s", counts(t.events))
 	s.figure("activities", "%d messages; %d reads of them were as the commands made them", len(t.attached), t.compared.Load())
+	if t.moderator != nil {
+		s.figure("posts", "%d were acknowledged, and each is there once", len(t.posts))
+	}
 	starts := 0
 	for _, v := range s.servers {
 		starts += v.starts

@@ -191,6 +191,28 @@ func TestTooLittle(t *testing.T) {
 	}
 }
 
+// Each acknowledged post must be read once, in its place, and as a program's message. No other message may be a program's.
+func TestCheckPosts(t *testing.T) {
+	first, second := chat.Message{Seq: 4, Body: "p1", Program: true}, chat.Message{Seq: 6, Body: "p2", Program: true}
+	for want, read := range map[string][]chat.Message{
+		"":                            {first, {Seq: 5, Body: "hello"}, second},
+		"1 of them are there":         {first},
+		"stored twice":                {first, second, {Seq: 7, Body: "p1", Program: true}},
+		"an acknowledged post: false": {first, second, {Seq: 7, Body: "revoked", Program: true}},
+		"a program's: false":          {first, {Seq: 6, Body: "p2"}},
+	} {
+		var failure error
+		ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = errors.Join(failure, err) })}
+		ann.posts = map[string]uint64{"p1": 4, "p2": 6}
+		for i := range read {
+			ann.checkPost(&read[i])
+		}
+		if ann.checkAllPostsRead(); (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
+			t.Errorf("got %v, want %q", failure, want)
+		}
+	}
+}
+
 // A message must show what the acknowledged commands made, in the order of the log. A lost or repeated command fails the storm.
 func TestCheckActivity(t *testing.T) {
 	var failure error

@@ -36,11 +36,13 @@ type team struct {
 	stop         context.CancelFunc
 	fail         func(error)
 	keys         atomic.Pointer[realnet.ClusterKeys] // with the addresses of the present members, for new devices
+	webs         atomic.Pointer[[]string]            // where the present members take webhooks
 	record       func(client.Observation)
+	recorder     *recording.Recorder
 	workload     []operation
 	fileWorkload []operation // none below feature level chat.Teams
 	people       []*person
-	moderator    *person // nil: nobody erases in bulk
+	moderator    *person // nil: nobody erases in bulk, or posts
 	done         sync.WaitGroup
 	finishing    atomic.Bool
 	writers      atomic.Int64 // people who may still give commands
@@ -61,6 +63,8 @@ type team struct {
 
 	doomedRoom string          // the moderator's, which it will delete
 	secrets    map[string]bool // the words that no server may have in the end
+
+	posts map[string]uint64 // the numbers of those that were acknowledged, by text
 }
 
 // person is an account with one device. One goroutine acts for it, and another reads its feed. A second person of the
@@ -75,6 +79,8 @@ type person struct {
 	sent      []message           // the newest
 	ownRoom   string              // the room that it has created last, unless that is archived
 	ownRoomID chat.ConversationID // only the moderator keeps it
+	hook      hook                // of a sender
+	postsRead int                 // in the last reading
 
 	acked    atomic.Int64  // commands that were decided
 	event    atomic.Uint64 // the last that its feed has brought
@@ -93,7 +99,7 @@ var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
 func newTeam(ctx context.Context, workload []operation, fail func(error)) *team {
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
 		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{}, events: map[string]int{},
-		secrets: map[string]bool{}}
+		secrets: map[string]bool{}, posts: map[string]uint64{}}
 	t.ctx, t.stop = context.WithCancel(ctx)
 	return t
 }
@@ -105,7 +111,7 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 		return err
 	}
 	t.keys.Store(&keys)
-	t.record = recorder.Observe
+	t.record, t.recorder = recorder.Observe, recorder
 	for i, name := range names {
 		p, err := t.add(name, keys, t.record)
 		if err != nil {
@@ -193,7 +199,7 @@ func (t *team) lacks() error {
 	var missing []string
 	wanted := slices.Concat(t.workload, t.fileWorkload)
 	if t.moderator != nil {
-		wanted = append(wanted, moderatorWorkload...)
+		wanted = slices.Concat(wanted, moderatorWorkload, senderWorkload)
 	}
 	for _, op := range wanted {
 		if t.succeeded[op.name] == 0 {
@@ -267,6 +273,7 @@ func (p *person) live() {
 	p.send(p.name, p.text()) // commands apply in order, so those that were given up are decided before this one
 	p.stopWriting()
 	p.readEverything()
+	p.checkAllPostsRead()
 	p.drain(feed)
 	p.finished.Store(true)
 }
@@ -329,6 +336,7 @@ func (p *person) readEverything() {
 			for i := range t.Messages {
 				p.checkActivity(id, &t.Messages[i])
 				p.checkFiles(id, &t.Messages[i])
+				p.checkPost(&t.Messages[i])
 			}
 			page.After = t.Messages[len(t.Messages)-1].Seq
 		}

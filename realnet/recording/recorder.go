@@ -40,6 +40,7 @@ type Recorder struct {
 	feeds   map[uint64]bool  // attached
 	procs   uint64           // processes so far
 	idle    []uint64         // those that have no operation
+	posts   uint64           // so far
 }
 
 // call is an operation of the history.
@@ -116,6 +117,26 @@ func (r *Recorder) Observe(o client.Observation) {
 		}
 	}
 }
+
+// Post records that somebody begins to post to a webhook, and returns what records the message once it is known to be stored. All
+// attempts under one key are one operation.
+func (r *Recorder) Post(hash chat.InviteHash, key chat.PostKey, body string) (stored func(chat.Message)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.posts++
+	e := transcribe.Post(replica.Post{Hash: hash, Key: key, Body: body})
+	e.E, e.ID, e.P = lin.Inv, firstPost+r.posts, r.process()
+	r.write(e)
+	return func(m chat.Message) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.idle = append(r.idle, e.P)
+		r.write(lin.Event{E: lin.OK, ID: e.ID, Pos: m.Index, Room: uint64(m.Conversation), Seq: m.Seq})
+	}
+}
+
+// firstPost is beyond the ids that clients give their operations.
+const firstPost = 1 << 50
 
 func deviceName(d session.DeviceID) string { return hex.EncodeToString(d[:]) }
 

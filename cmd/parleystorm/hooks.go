@@ -1,0 +1,216 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// Senders post to webhooks of #general, over HTTP and at all servers. Each repeats a post under one Idempotency-Key until a server
+// says "ok". That answer names no message, so the sender then looks for it, and tells the judge where it stands. In the end everybody
+// must find each post there, and nowhere else.
+
+const (
+	senders           = 2
+	maxSenderThinking = 300 * time.Millisecond
+	// firstAttempt is how long a sender waits for the first server. It waits longer for each further one.
+	firstAttempt = 300 * time.Millisecond
+)
+
+// senderWorkload is what a sender does. It is a person with the moderator's device.
+var senderWorkload = []operation{
+	{"post", 8, func(p *person) bool { return p.post(func(text string) { p.deliver(text, http.StatusOK) }) }},
+	{"post-again", 3, func(p *person) bool {
+		return p.post(func(text string) {
+			p.deliver(text, http.StatusOK)
+			p.deliver(text, http.StatusOK)
+		})
+	}},
+	{"post-everywhere", 3, func(p *person) bool {
+		return p.post(func(text string) {
+			var attempts sync.WaitGroup
+			for _, address := range *p.webs.Load() {
+				within := 200 * time.Microsecond << p.random.IntN(10)
+				attempts.Go(func() { p.attempt(address, text, within, http.StatusOK) })
+			}
+			attempts.Wait()
+			p.deliver(text, http.StatusOK)
+		})
+	}},
+	{"revoke-hook", 1, func(p *person) bool {
+		if !p.do(chat.RevokeHook{ID: p.hook.id}) {
+			p.failf("webhook %d cannot be revoked", p.hook.id)
+		}
+		p.deliver("revoked"+p.text(), http.StatusNotFound)
+		return p.createHook()
+	}},
+}
+
+// hook is a sender's webhook.
+type hook struct {
+	id    chat.UID
+	token string
+	hash  chat.InviteHash
+	read  uint64 // the sender's next post comes behind this message
+}
+
+// hookClient uses no proxy. It keeps no connection, so that an attempt which is given up ends as a killed sender's does.
+var hookClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
+// tellSenders gives them the addresses of the present members.
+func (s *storm) tellSenders() {
+	var list []string
+	for _, v := range s.members() {
+		list = append(list, v.web)
+	}
+	s.team.webs.Store(&list)
+}
+
+// startSenders is for the moderator, who may add webhooks to #general.
+func (p *person) startSenders() {
+	for i := range senders {
+		sender := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: (i + 1) * 1e8}
+		p.writers.Add(1)
+		p.done.Go(func() {
+			defer p.writers.Add(-1)
+			if sender.createHook() {
+				sender.work(senderWorkload, maxSenderThinking)
+			}
+		})
+	}
+}
+
+func (p *person) createHook() bool {
+	token, hash := trust.NewToken()
+	r := p.request(client.Request{Command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts", Hash: hash}})
+	if r.Code != "" {
+		p.failf("a webhook is refused with %s", r.Code)
+	}
+	p.hook = hook{r.Result.UID, token, hash, r.Result.Seq}
+	return r.Code == ""
+}
+
+// post has send deliver a new text, which is its own key. The message must then be there.
+func (p *person) post(send func(text string)) bool {
+	text := "post" + p.text()
+	key := sha256.Sum256([]byte(text))
+	answered := p.recorder.Post(p.hook.hash, chat.PostKey(key[:]), text)
+	send(text)
+	m, found := p.findPost(text)
+	if !found {
+		p.failf("the post %s was acknowledged, and is not in %s", text, chat.General)
+		return false
+	}
+	answered(m)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.posts[text] = m.Seq
+	return true
+}
+
+func (p *person) findPost(text string) (chat.Message, bool) {
+	for {
+		t := p.request(client.Request{Query: replica.History{With: chat.General, After: p.hook.read, Limit: 100}}).Thread
+		if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= p.hook.read {
+			return chat.Message{}, false
+		}
+		for _, m := range t.Messages {
+			if p.hook.read = m.Seq; m.Body == text {
+				return m, true
+			}
+		}
+	}
+}
+
+// deliver posts to one server after another, until one decides. It must do so with the given status.
+func (p *person) deliver(text string, want int) {
+	for within := firstAttempt; ; within += firstAttempt / 4 {
+		webs := *p.webs.Load()
+		if p.attempt(webs[p.random.IntN(len(webs))], text, within, want) || !p.sleep(pollEvery) {
+			return
+		}
+	}
+}
+
+// attempt says whether a server has decided a post in time.
+func (p *person) attempt(address, text string, within time.Duration, want int) bool {
+	ctx, cancel := context.WithTimeout(p.ctx, within)
+	defer cancel()
+	status, body, err := postToHook(ctx, "http://"+address+"/hooks/"+p.hook.token, text)
+	if err != nil || status == http.StatusServiceUnavailable {
+		return false
+	}
+	if status != want || status == http.StatusOK && body != "ok" {
+		p.failf("%s answers the post %s with %d %q, and not with %d", address, text, status, body, want)
+	}
+	return true
+}
+
+func postToHook(ctx context.Context, url, text string) (status int, body string, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(fmt.Sprintf(`{"text": %q}`, text)))
+	if err != nil {
+		return 0, "", err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Idempotency-Key", text)
+	resp, err := hookClient.Do(req)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	read, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(read), err
+}
+
+// postProgress returns a check that a post has been acknowledged since now, if there are senders.
+func (t *team) postProgress() func() error {
+	before := t.countPosts()
+	return func() error {
+		if t.moderator != nil && t.countPosts() == before {
+			return errors.New("no post is acknowledged")
+		}
+		return nil
+	}
+}
+
+func (t *team) countPosts() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.posts)
+}
+
+// checkPost demands that a program's message is an acknowledged post in its place, and counts it. Nobody may post any more.
+func (p *person) checkPost(m *chat.Message) {
+	p.mu.Lock()
+	seq, posted := p.posts[m.Body]
+	p.mu.Unlock()
+	switch {
+	case posted && seq != m.Seq:
+		p.failf("the post %s is stored twice: as messages %d and %d", m.Body, seq, m.Seq)
+	case posted != m.Program:
+		p.failf("message %d, %q, is an acknowledged post: %t; it is marked as a program's: %t", m.Seq, m.Body, posted, m.Program)
+	case posted:
+		p.postsRead++
+	}
+}
+
+// checkAllPostsRead follows the last reading.
+func (p *person) checkAllPostsRead() {
+	if acknowledged := p.countPosts(); p.postsRead != acknowledged {
+		p.failf("%d posts were acknowledged, and %d of them are there", acknowledged, p.postsRead)
+	}
+}
