@@ -15,10 +15,16 @@ import (
 	"parley/realnet/realnettest"
 )
 
+// awaitLevel returns when feature level 7 is in force.
+func (c *cluster) awaitLevel() {
+	c.t.Helper()
+	c.says(`(feature level in force).* level=(?:[7-9]|\d\d)`)
+}
+
 // give gives a command as an operator. A new cluster refuses some until it has raised its feature level.
 func (c *cluster) give(cmd chat.Command) {
 	c.t.Helper()
-	c.says(`(feature level in force).* level=(?:[7-9]|\d\d)`)
+	c.awaitLevel()
 	_, err := realnet.Operate(c.t.Context(), c.dir(1), cmd)
 	check(c.t, err)
 }

@@ -295,7 +295,7 @@ func TestRoomSettings(t *testing.T) {
 	bob.sees("#title", long)
 	bob.look("room-long-name")
 	ada.clicks("Free", "Free the name")
-	ada.until("all('.setting').length === 3") // name, history, retention
+	ada.until("all('.setting').length === 4") // name, history, webhooks, retention
 	ada.clicks("Hide history", "Hide")
 	bob.shows()
 

@@ -88,6 +88,9 @@ async function change(m, command, remove, emoji) {
   }
 }
 
+/** isCustom is true of an imported reaction that has only a name, such as :partyparrot:. One can join it, but not give it anew. @param {string} emoji */
+export const isCustom = (emoji) => emoji[0] === ':';
+
 /** asPicture keeps a symbol from being drawn as a letter: some keyboards send a heart so. @param {string} emoji */
 export const asPicture = (emoji) => (/^\P{Emoji_Presentation}$/u.test(emoji) ? `${emoji}\ufe0f` : emoji);
 
@@ -97,7 +100,7 @@ export const recentEmoji = () => [...new Set(`${stored('emoji')} ${USUAL}`.trim(
 /** @param {Target} m @param {string} emoji @param {boolean} remove */
 export async function react(m, emoji, remove) {
   await change(m, { react: { in: { id: m.conversation }, seq: m.seq, emoji, remove } }, remove, emoji);
-  if (!remove) store('emoji', [...new Set([emoji, ...recentEmoji()])].join(' '));
+  if (!remove && !isCustom(emoji)) store('emoji', [...new Set([emoji, ...recentEmoji()])].join(' '));
 }
 
 /** @param {Target} m @param {boolean} remove */

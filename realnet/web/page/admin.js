@@ -3,6 +3,7 @@
 /** @import { Child } from './dom.js' */
 import { accountsSection } from './admin_accounts.js';
 import { clusterSection } from './admin_cluster.js';
+import { hooksSection } from './admin_hooks.js';
 import { invitesSection } from './admin_invites.js';
 import { recordSection } from './admin_record.js';
 import { reportsSection } from './admin_reports.js';
@@ -11,14 +12,13 @@ import { roomsSection } from './admin_rooms.js';
 import { settingsSection } from './admin_settings.js';
 import { $, el, fill, theDialog } from './dom.js';
 import { erasing } from './on_demand.js';
-import { Refusal } from './refusals.js';
+import { Refusal, addRefusals } from './refusals.js';
 import { on, sleep } from './state.js';
 
 export { manageAccount } from './admin_accounts.js';
 export { showDevices } from './admin_devices.js';
 export { deleteRoom } from './admin_erasure.js';
 export { showInvite } from './admin_invites.js';
-export { resetPassword } from './admin_reset.js';
 export { chooseRetention } from './admin_retention.js';
 
 /**
@@ -33,6 +33,7 @@ const SECTIONS = new Map([
   ['accounts', { title: 'Accounts', make: accountsSection }],
   ['invites', { title: 'Invites', make: invitesSection }],
   ['rooms', { title: 'Rooms', make: roomsSection }],
+  ['webhooks', { title: 'Webhooks', make: hooksSection }],
   ['reports', { title: 'Reports', make: reportsSection }],
   ['retention', { title: 'Retention', make: retentionSection }],
   ['record', { title: 'Record', make: recordSection }],
@@ -40,6 +41,14 @@ const SECTIONS = new Map([
   ['cluster', { title: 'Cluster', make: clusterSection }],
 ]);
 const UPDATE_MS = 10000;
+
+addRefusals({
+  E_BAD_RETENTION: 'Messages can be kept for 1 to 36,500 days.',
+  E_NO_PASSWORDS: 'This cluster has no passwords.',
+  E_NO_SUCH_REPORT: 'That report is closed already.',
+  E_NOT_CONFIRMED: 'That is not its name. Nothing was changed.',
+  E_TOO_MANY_INVITES: 'There are too many open invites.',
+});
 
 const links = [...SECTIONS].map(([name, { title }]) => el('a', { href: `#/admin/${name}` }, title));
 const tabs = el('nav.tabs', { ariaLabel: 'Sections' }, links);

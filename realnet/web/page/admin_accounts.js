@@ -7,7 +7,7 @@ import { drawCode, nanoseconds, row, searchList, showLink, tag } from './admin_p
 import { askNow } from './connection.js';
 import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from './dom.js';
 import { checkSame, grant } from './namesake.js';
-import { avatarOf, hasProfiles, nameOf, personOf } from './people.js';
+import { authorOf, avatarOf, directory, hasProfiles, personOf, showFromDirectory } from './people.js';
 import { Refusal, needsUpgrade } from './refusals.js';
 import { runNow } from './sender.js';
 import { newPasswordField } from './signin.js';
@@ -17,9 +17,16 @@ import { count } from './text.js';
 /** @typedef {Received.Account} Account */
 
 const RESET_HOURS = 24;
+const INVITE_DAYS = 30; // chat.MaxClaimLifeNs
 
 /** @param {Account} a */
 const roleOf = (a) => (a.admin ? 'Administrator' : a.guest ? 'Guest' : 'Member');
+
+/** isUnclaimed is true of an imported person who has not chosen a password yet. @param {Account} a */
+const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
+
+/** @param {Account} a */
+const stateOf = (a) => (a.suspended ? tag('Suspended', true) : isUnclaimed(a) ? tag('Unclaimed') : a.bot && !a.hasToken && tag('No token'));
 
 /** @param {Account & {shown: string}} a shown: its display name */
 const describe = (a) => [a.shown && `@${a.name}`, roleOf(a), a.devices ? count(a.devices, 'device') : 'no device', a.online && 'online']
@@ -33,16 +40,18 @@ export function accountsSection() {
       const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
       return { items: accounts.map((a) => ({ ...a, shown: personOf(a.name)?.displayName ?? '' })), next };
     },
-    words: (a) => [`${a.name} ${a.shown}`, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : ''],
+    words: (a) => [`${a.name} ${a.shown}`, roleOf(a), a.suspended ? 'suspended' : '', a.online ? 'online' : '', a.bot ? 'bot' : '', isUnclaimed(a) ? 'unclaimed' : ''],
     summary(all) {
       const [admins, guests, suspended] = [all.filter((a) => a.admin).length, all.filter((a) => a.guest).length, all.filter((a) => a.suspended).length];
-      return [count(all.length, 'account'), admins && count(admins, 'administrator'), guests && count(guests, 'guest'), suspended && `${suspended} suspended`]
-        .filter(Boolean).join(' · ');
+      const [bots, unclaimed] = [all.filter((a) => a.bot).length, all.filter(isUnclaimed).length];
+      return [count(all.length, 'account'), admins && count(admins, 'administrator'), guests && count(guests, 'guest'), bots && count(bots, 'bot'),
+        unclaimed && `${unclaimed} unclaimed`, suspended && `${suspended} suspended`].filter(Boolean).join(' · ');
     },
     render: (a) => row(`account-${a.uid}`, () => showAccount(a.name, a.uid),
-      { before: avatarOf(a.name), title: nameOf(a.name), text: describe(a), after: a.suspended ? tag('Suspended', true) : a.uid === state.me.uid && tag('You') }),
+      { before: avatarOf(a.name), title: authorOf(a.name, a.bot), text: describe(a), after: stateOf(a) || (a.uid === state.me.uid && tag('You')) }),
   });
-  return { content: [content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
+  const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
+  return { content: [hasProfiles() && button('Create a bot', createBot), content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
 }
 
 /** @param {string} name @param {number} uid */
@@ -75,7 +84,10 @@ export async function manageAccount(name, uid) {
   const a = await findAccount(name, uid);
   if (!a) return [el('p.hint', 'This server runs an older version, which shows no roles, states and devices.'), renderActions(name, uid, null)];
   return [
-    el('p.tags', tag(roleOf(a)), ' ', a.suspended ? tag('Suspended', true) : tag('Active')),
+    el('p.tags', a.bot && [tag('Bot'), ' '], tag(roleOf(a)), ' ', stateOf(a) || tag('Active')),
+    isUnclaimed(a) && [el('p.hint', `${name} has no password yet, and chooses one with a personal invite. A new invite replaces the last.`),
+      el('div.buttons', button('Create a personal invite', () => createLink(name, uid, true), '.primary'))],
+    a.bot && uid !== state.me.uid && el('div.buttons', (await directory()).renderTokenActions(a)),
     uid === state.me.uid ? el('p.hint', 'This is you. Only another administrator can change your role, or suspend you.') : renderActions(name, uid, a),
     el('h3', 'Devices'),
     await listDevices(name, uid, () => showAccount(name, uid)),
@@ -106,25 +118,31 @@ function renderActions(name, uid, a) {
       give({ setRole: { name, guest: true } }, 'is a guest')),
     !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
     (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),
-    !state.hello.policy.openAuth && button('Reset password', () => offerReset(name, uid)),
+    !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && button('Reset password', () => offerReset(name, uid)),
     hasErasure() && button('Erase account', () => eraseAccount(name, uid)));
+}
+
+/** createLink makes a reset link, or with isInvite a personal invite. @param {string} name @param {number} uid */
+async function createLink(name, uid, isInvite = false) {
+  const isShown = thisDialog();
+  const { code, hash } = await drawCode();
+  await change(name, uid, { createReset: { name, hash, lifeNs: nanoseconds(isInvite ? INVITE_DAYS * 24 : RESET_HOURS) } }).catch((error) => {
+    const text = (error.code === 'E_SUSPENDED' && 'is suspended. Resume the account first') || (error.code === 'E_BAD_RESET' && isInvite && 'has chosen a password meanwhile');
+    throw text ? new Error(`${name} ${text}.`) : error;
+  });
+  if (!isShown()) return; // the user has gone on, and nobody has the code
+  const link = `${state.url}/reset#${name}.${code}`;
+  const hint = `Pass it on to ${name} in private: whoever has it can take the account. It is not shown again.`;
+  if (isInvite) showLink(`Personal invite for ${name}`, `${link}/welcome`, `${hint} It works once, for ${INVITE_DAYS} days.`);
+  else showLink(`Reset the password of ${name}`, link, hint);
 }
 
 /** @param {string} name @param {number} uid */
 function offerReset(name, uid) {
-  const title = `Reset the password of ${name}`;
-  async function createLink() {
-    const isShown = thisDialog();
-    const { code, hash } = await drawCode();
-    await change(name, uid, { createReset: { name, hash, lifeNs: nanoseconds(RESET_HOURS) } }).catch((error) => {
-      throw error.code === 'E_SUSPENDED' ? new Error(`${name} is suspended. Resume the account first.`) : error;
-    });
-    if (!isShown()) return; // the user has gone on, and nobody has the code
-    showLink(title, `${state.url}/reset#${name}.${code}`, `Pass it on to ${name} in private: whoever has it can take the account. It is not shown again.`);
-  }
   const setPassword = () => formDialog(`New password for ${name}`, newPasswordField('newPassword', 'All their devices are signed out.'), 'Set password',
     (passwords) => change(name, uid, { resetPassword: { name } }, passwords).then(() => toast(`${name} has a new password.`)));
   const text = `You get a link with which ${name} chooses a new password, so nobody else learns it. Their other devices are then signed out. `
     + `The link works once, for ${RESET_HOURS} hours, and replaces an earlier one.`;
-  dialog(title, form(el('p', text), 'Create a reset link', createLink), el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'));
+  dialog(`Reset the password of ${name}`, form(el('p', text), 'Create a reset link', () => createLink(name, uid)),
+    el('p.hint', 'Or ', button('set a password yourself', setPassword, '.link'), '.'));
 }

@@ -61,8 +61,8 @@ export async function eraseAccount(name, uid) {
 
 export function eraseDeleted() {
   const fields = [el('p', 'The messages of a deleted account stay until it is erased. If several have had the name, the last one that is not erased is meant.'),
-    field('Its account name', 'name', { maxLength: 64 })];
-  dialog('Erase a deleted account', form(fields, 'Continue', ({ name }) => eraseAccount(bare(name).replace(/ \(deleted\)$/, '')).catch((error) => {
+    field('Its account name', 'name', { maxLength: 64 }, 'Or the name of a webhook.')];
+  dialog('Erase a deleted account', form(fields, 'Continue', ({ name }) => eraseAccount(bare(name).replace(/ \((deleted|bot)\)$/, '')).catch((error) => {
     throw ['E_NO_SUCH_USER', 'E_BAD_NAME'].includes(error.code) ? Object.assign(new Error('No deleted account of that name is left to erase.'), { field: 'name' }) : error;
   })));
 }

@@ -7,7 +7,7 @@ import { askNow } from './connection.js';
 import { joined } from './conversations.js';
 import { button, confirm, el } from './dom.js';
 import { erasing } from './on_demand.js';
-import { headingOf, nameOf } from './people.js';
+import { authorOf, headingOf, nameOf } from './people.js';
 import { linkToMessage } from './places.js';
 import { aboutMessage, runNow } from './sender.js';
 import { isRoom } from './state.js';
@@ -63,7 +63,7 @@ function renderCase({ m, where, reports }) {
     () => runNow({ dismissReport: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)), '.primary');
   const files = filesOf(m);
   return el('li',
-    el('p', el('b', nameOf(m.name)), ' ', el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited')),
+    el('p', el('b', authorOf(m.name, m.program)), ' ', el('small', place, ` · ${dateAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited')),
     el('div.said', m.body ? textOf(m) && renderText(textOf(m)) : el('p.notice', whyNoText(m)), files.length && renderFiles({ ...m, files }, id)),
     el('ul.reasons', reports.map(({ by, date, reason }) => el('li', 'Reported by ', nameOf(by), reason && [': ', el('bdi', reason)], ' ', el('small', dateAndTime(date))))),
     el('div.buttons', m.body && Object.assign(button('Remove', async () => (await erasing()).remove(m)), { id: `${id}-remove` }),

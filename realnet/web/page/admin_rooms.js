@@ -1,6 +1,7 @@
 // All rooms, also private and archived ones. An administrator manages those that have no owner, and reads none without being a member.
 
 /** @import { Section } from './admin.js' */
+import { deleteRoom } from './admin_erasure.js';
 import { row, searchList, tag } from './admin_parts.js';
 import { clusterRetention } from './admin_retention.js';
 import { askNow } from './connection.js';
@@ -17,7 +18,10 @@ import { count } from './text.js';
 const isOrphan = (r) => !r.archived && r.owners.length === 0;
 
 /** @param {Room} r */
-const describe = (r) => [r.private ? 'Private' : 'Public', count(r.members, 'member'), r.owners.length ? `owned by ${r.owners.join(', ')}` : 'no owner'].join(' · ');
+const describe = (r) => (r.importing ? 'Hidden until its import has finished' : [r.private ? 'Private' : 'Public', count(r.members, 'member'), r.owners.length ? `owned by ${r.owners.join(', ')}` : 'no owner'].join(' · '));
+
+/** @param {Room} r */
+const stateOf = (r) => (r.importing ? 'Importing' : r.archived ? 'Archived' : '');
 
 /** @returns {Section} */
 export function roomsSection() {
@@ -27,10 +31,10 @@ export function roomsSection() {
       const { rooms, more } = (await askNow({ listAllRooms: { after } })).rooms;
       return { items: rooms, next: more ? rooms.at(-1)?.id : 0 };
     },
-    words: (r) => [r.name, r.private ? 'private' : 'public', r.archived ? 'archived' : '', isOrphan(r) ? 'no owner' : '', ...r.owners],
+    words: (r) => [r.name, r.private ? 'private' : 'public', stateOf(r), isOrphan(r) ? 'no owner' : '', ...r.owners],
     summary: (all) => count(all.length, 'room'),
     order: (a, b) => Number(a.archived) - Number(b.archived) || a.name.localeCompare(b.name),
-    render: (r) => row(`room-${r.id}`, () => showRoom(r), { title: headingOf(r), text: describe(r), after: r.archived && tag('Archived') }),
+    render: (r) => row(`room-${r.id}`, () => showRoom(r), { title: headingOf(r), text: describe(r), after: stateOf(r) && tag(stateOf(r)) }),
   });
   const createRoom = () => showFromDirectory('Create a room', (loaded) => loaded.createRoom());
   const cleanRooms = () => showFromDirectory('Clean up', (loaded) => loaded.cleanRooms());
@@ -44,6 +48,10 @@ export function roomsSection() {
 async function renderClosed(id) {
   const [r] = (await askNow({ listAllRooms: { after: id - 1 } })).rooms.rooms;
   if (r?.id !== id) throw new Error('This room was deleted.');
+  if (r.importing) {
+    return [el('p', 'This conversation is being imported, and appears when that has finished. If the import was stopped, an operator can run it again.'),
+      el('p.hint', 'Deleting it drops what has been imported of it.'), el('div.buttons', button('Delete room', () => deleteRoom(r)))];
+  }
   const retentionSec = hasErasure() ? Math.max(r.retentionSec || await clusterRetention(), 0) : 0;
   return [
     el('p', describe(r)),
@@ -58,7 +66,7 @@ function showRoom(r) {
   dialog(titleOf(r), part);
   load(part, async () => {
     const { renderRoom } = await directory();
-    const reply = await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
+    const reply = !r.importing && await askNow({ listMembers: { room: { id: r.id } } }).catch((error) => {
       if (!(error instanceof Refusal && error.code === 'E_NO_SUCH_ROOM')) throw error;
     });
     if (!reply) return renderClosed(r.id);

@@ -6,7 +6,7 @@ import { loader } from './on_demand.js';
 import { labelOf } from './people.js';
 import { beginning, renderPlain } from './text.js';
 
-/** @typedef {{body: string, files?: Received.File[], removedBy?: string, authorErased?: boolean}} Text a message. Servers of version 0.2 send no files */
+/** @typedef {{body: string, author?: number, files?: Received.File[], removedBy?: string, authorErased?: boolean}} Text a message. Servers of version 0.2 send no files */
 /** @typedef {{conversation: number, seq: number, author: number, name: string, date: number, files: Received.File[]}} Shared a message with files. name: of its author */
 
 export const CLIP = 'm16 9-6 6a4 4 0 0 1-6-6l6-6a2.7 2.7 0 0 1 4 4l-6 6a1.4 1.4 0 0 1-2-2l5-5';
@@ -33,9 +33,12 @@ export function textOf(m) {
 /** summaryOf is for places that take only a string. @param {Text} m */
 export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim();
 
-/** whyNoText is what stands in place of a message without a body. @param {Text} m @param {boolean} [several] it stands for those before it too */
-export const whyNoText = ({ removedBy, authorErased }, several) => (several ? 'These messages were ' : 'This message was ')
-  + (authorErased ? 'erased with the author’s account.' : removedBy ? `removed by ${labelOf(removedBy)}.` : 'taken back.');
+/**
+ * whyNoText is what stands in place of a message without a body. An imported one may have no author.
+ * @param {Text} m @param {boolean} [several] it stands for those before it too
+ */
+export const whyNoText = ({ author, removedBy, authorErased }, several) => (several ? 'These messages were ' : 'This message was ')
+  + (authorErased ? 'erased with the author’s account.' : removedBy ? `removed by ${labelOf(removedBy)}.` : author === 0 ? 'deleted.' : 'taken back.');
 
 /**
  * renderBrief shows the beginning of a message in a line. Names of files get no formatting.

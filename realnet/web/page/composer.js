@@ -325,7 +325,7 @@ export class Composer {
 function whyReadOnly(c, root) {
   if (isWritable(c)) return root && root < c.first ? [`You cannot reply in a thread ${root > c.erased ? 'that began before you joined' : 'whose first message was erased'}.`] : [];
   if (c.group) return [c.gone ? 'You are no longer in this group.' : 'One of its people has gone, so this group is closed.'];
-  if (!isRoom(c)) return ['This account was deleted.'];
+  if (!isRoom(c)) return [c.name.endsWith('(bot)') ? 'This program takes no messages.' : 'This account was deleted.'];
   if (c.gone) return [c.deleted ? 'This room was deleted.' : 'You are no longer in this room.'];
   if (c.archived) return ['This room is archived.'];
   return [`You are reading ${titleOf(c)} without being a member.`, ...state.me.guest ? [] : ['Join']];

@@ -24,6 +24,7 @@ export { request } from './servers.js';
  * @property {'listing'} listConversations
  * @property {'devices'} listDevices
  * @property {'erased'} listErased
+ * @property {'hooks'} listHooks
  * @property {'invites'} listInvites
  * @property {'listing'} listMembers
  * @property {'found'} listMessages

@@ -3,7 +3,7 @@
 import { ask, askNow } from './connection.js';
 import { $, button, el, reconcile, toast } from './dom.js';
 import { erasing } from './on_demand.js';
-import { askAbout, avatarOf, hasProfiles, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
+import { askAbout, avatarOf, hasAccount, hasProfiles, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
 import { Refusal } from './refusals.js';
 import { emit, isGroup, isRoom, on, state, stored } from './state.js';
 import { count, day } from './text.js';
@@ -32,7 +32,7 @@ export const NO_CONVERSATION = {
 export const isNewsOf = (c, shown) => (shown.id ? c.id === shown.id : shown.group ? c.name === shown.name : shown.partner > 0 && c.partner === shown.partner);
 
 /** @param {Conversation} c */
-export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived : !c.name.endsWith(' (deleted)'));
+export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived : hasAccount(c.name));
 
 /** @param {number} id @param {number} [seq] */
 export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;

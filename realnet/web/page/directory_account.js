@@ -16,12 +16,12 @@ const passwordField = () => field('Your password', 'password', { type: 'password
 
 export function showAccount() {
   const { openAuth, multiLogin } = state.hello.policy;
-  const { name, admin, guest } = state.me;
+  const { name, admin, guest, bot } = state.me;
   dialog(labelOf(name),
     el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${state.hello.clusterName}, on `, el('bdi', state.me.label),
       '. Signing out deletes your drafts in this browser.'),
     el('div.buttons', hasProfiles() && button('Edit profile', editProfile), button('Notifications', showNotifications),
-      button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && button('Change password', changePassword), button('Blocked people', showBlocked),
+      button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && !bot && button('Change password', changePassword), button('Blocked people', showBlocked),
       !multiLogin && !guest && button('Several devices', offerSeveralDevices)),
     el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));
 }

@@ -3,7 +3,7 @@
 import { askNow } from './connection.js';
 import { photoField } from './directory_photo.js';
 import { button, closeDialog, dialog, el, field, fill, formDialog, showError, thisDialog, toast } from './dom.js';
-import { askAbout, avatarOf, hasProfiles, isOnline, oneLine, onPeople, personOf, runNew } from './people.js';
+import { askAbout, avatarOf, botMark, hasProfiles, isOnline, oneLine, onPeople, personOf, runNew } from './people.js';
 import { goTo } from './places.js';
 import { state } from './state.js';
 
@@ -46,10 +46,10 @@ export function showCard(name, back) {
 /** @param {string} name @param {boolean} isMissing unless the directory has it: a server was asked */
 function renderCard(name, isMissing) {
   const p = personOf(name);
-  const facts = p ? [p.admin ? 'Administrator' : p.guest ? 'Guest' : 'Member', state.online && (isOnline(name) ? 'online' : 'away')].filter(Boolean).join(' · ') : '';
+  const facts = p ? [p.bot && 'A program', p.admin ? 'Administrator' : p.guest ? 'Guest' : !p.bot && 'Member', state.online && (isOnline(name) ? 'online' : 'away')].filter(Boolean).join(' · ') : '';
   return [
     avatarOf(p?.name ?? name, true),
-    el('div', el('h3', el('bdi', p?.displayName || p?.name || name)), p?.title && el('p', el('bdi', p.title)),
+    el('div', el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()), p?.title && el('p', el('bdi', p.title)),
       el('p.hint', p ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`] : isMissing && 'Nobody whom you can see has this name.')),
     p?.status && el('p.status', el('bdi', p.status)),
   ];

@@ -24,6 +24,7 @@ function fitOf(typed, name) {
     `${account} ${shown}`.split(/[\s._-]/).some((word) => word.startsWith(typed)),
     typed.split(/\s+/).every((word) => `${account} ${shown} ${fold(p?.title ?? '')}`.includes(word)),
     typed.length > 3 && role.startsWith(typed),
+    Boolean(p?.bot) && /^bots?$/.test(typed),
   ].indexOf(true);
 }
 

@@ -1,7 +1,8 @@
-// A room's name, its old names, who reads its history, how long it keeps that, and bringing it back from the archive.
+// A room's name, its old names, who reads its history, how long it keeps that, its webhooks, and bringing it back from the archive.
 
 /** @import { Child } from './dom.js' */
 import { keptFor } from './conversations.js';
+import { showHooks } from './directory_programs.js';
 import { button, confirm, el, field, formDialog, thisDialog } from './dom.js';
 import { administration } from './on_demand.js';
 import { hasProfiles, oneLine, runNew, titleOf } from './people.js';
@@ -78,6 +79,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
       changes && Object.assign(button('Free', () => free(name)), { ariaLabel: `Free ${name}` }))),
     c.private && setting('History', c.sharedHistory ? 'Members read all of it, whenever they joined.' : 'Members read only what was said since they joined.',
       changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share))),
+    manages && setting('Webhooks', 'Programs post here, such as alerts or builds.', button('Manage webhooks', () => showHooks(c))),
     renderErasure(c),
   ];
 }

@@ -64,13 +64,13 @@ export const noteRoot = (m) => m && roots.set(keyOf(m.conversation, m.seq), iden
 
 /**
  * nameOf tells under which name a draft is stored. Version 0.2 goes by the conversation's. A draft keeps the name that it was begun under,
- * so it stays with a room that is renamed, and does not pass to the next room of that name.
+ * so it stays with a room that is renamed, and does not pass to the next room of that name. #general is the exception: an import replaces it.
  * @param {Conversation} c @param {number} root
  */
 function nameOf(c, root) {
   if (root) return keyOf(c.id, root);
   const all = origins();
-  const isTaken = Object.values(all).some((o) => o?.name === c.name) || (c.archived && joined().some((o) => o.name === c.name && !o.archived));
+  const isTaken = (c.name !== '#general' && Object.values(all).some((o) => o?.name === c.name)) || (c.archived && joined().some((o) => o.name === c.name && !o.archived));
   return all[keyOf(c.id, 0)]?.name ?? (isTaken ? `${c.name}/${c.id}` : c.name);
 }
 

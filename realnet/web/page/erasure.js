@@ -8,7 +8,7 @@
 
 /** @import { EventPush, IsErased } from './state.js' */
 import { ask } from './connection.js';
-import { NO_CONVERSATION, findConversation, joined, loadConversations } from './conversations.js';
+import { NO_CONVERSATION, findConversation, joined, linkTo, loadConversations } from './conversations.js';
 import { $, fill, theDialog, toast } from './dom.js';
 import './erasure_stored.js';
 import { askAbout, everybody, titleOf } from './people.js';
@@ -72,6 +72,12 @@ export async function tellRemoved({ room, event }) {
   toast(reply && reply.erased.rooms.includes(event.conversation) ? `${title} was deleted.` : `You were removed from ${title}.`);
 }
 
+// An import deletes the empty #general, and puts another in its place. Who has the old one open gets the new one.
+function followGeneral() {
+  const general = state.open?.gone && state.open.name === '#general' && joined().find((c) => c.name === '#general' && !c.archived);
+  if (general) location.replace(linkTo(general.id));
+}
+
 /** heard is for the event erasing. main.js passes it on, as it may come before this file. */
 export function heard() {
   areSummariesStale = true;
@@ -80,6 +86,7 @@ export function heard() {
 
 on('listed', catchUp);
 on('upgraded', catchUp);
+on('changed', followGeneral);
 
 // What a screen reader was told, and what the last dialog has shown, still stands in the document.
 function dropUnseen() {
@@ -92,3 +99,4 @@ on('push', ({ event }) => event.kind === 'EVENT_KIND_EDIT' && dropUnseen());
 theDialog().addEventListener('close', () => theDialog().open || theDialog().querySelector('.quote')?.remove()); // its message may have gone meanwhile
 
 catchUp();
+followGeneral();

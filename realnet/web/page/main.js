@@ -7,9 +7,9 @@ import { loadConversations, renderList } from './conversations.js';
 import { $, closeDialog, el, fill, isolated, showError } from './dom.js';
 import { checkDrafts } from './drafts.js';
 import { listenForKeys } from './keys.js';
-import { administration, erasing, prefetch, showOnDemand, showSearch } from './on_demand.js';
+import { erasing, prefetch, showOnDemand, showSearch } from './on_demand.js';
 import './pending.js';
-import { avatarOf, nameOf, showFromDirectory } from './people.js';
+import { avatarOf, directory, nameOf, showFromDirectory } from './people.js';
 import './persist.js';
 import { goTo } from './places.js';
 import { explain } from './refusals.js';
@@ -43,14 +43,14 @@ async function awaitSession() {
       await sleep(2000);
       continue;
     }
-    const admin = location.pathname === '/reset' && await administration().catch((/** @type {Error} */ error) => banner(error.message));
-    if (admin === undefined) {
+    const reset = location.pathname === '/reset' && await directory().catch((/** @type {Error} */ error) => banner(error.message));
+    if (reset === undefined) {
       await sleep(2000);
       continue;
     }
     banner();
     document.getElementById('loading')?.remove();
-    if (admin) await new Promise(() => admin.resetPassword(session.code ? '' : session.identity.name)); // it ends by loading the page anew
+    if (reset) await new Promise(() => reset.resetPassword(session.code ? '' : session.identity.name)); // it ends by loading the page anew
     if (!session.code) return session;
     await signIn(session.code === 'E_FENCED' || session.why ? whyEnded(session.code, session.why) : signedIn ? 'Parley needs a cookie. Allow cookies for this site.' : '');
     signedIn = true;

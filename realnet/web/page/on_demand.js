@@ -1,4 +1,4 @@
-// Loads parts of the page when they are first used. admin*.js has the administration, the list of devices and the form of a reset link.
+// Loads parts of the page when they are first used. admin*.js has the administration and the list of devices.
 // find*.js has the switcher, the search and the composer's lists. thread*.js has the pane of a thread. upload*.js sends files.
 // notifications*.js shows notifications, and has their settings. erasure*.js drops what was erased, and reports and removes messages.
 // Their files are those of this page's version: files.go names them in #on-demand.

@@ -19,6 +19,7 @@ const PAGE = 1000; // people
 const MAX_PAGES = 10;
 const PER_QUERY = 30; // a server takes 1,024 bytes of names
 const PER_REFRESH = 90;
+const HOOK = / \(bot\)$/; // ends the name of a program that has no account, such as a webhook
 
 /** @type {Map<string, Person & {looks: string[]}>} by key. looks: the skeletons of its names, first that of the shown one */
 const people = new Map();
@@ -58,6 +59,12 @@ export const personOf = (name) => people.get(keyOf(name));
 export const everybody = () => [...people.values()];
 
 /** @param {string} name */
+const isBot = (name) => HOOK.test(name) || personOf(name)?.bot;
+
+/** hasAccount is false for somebody deleted and for a webhook: "ada (deleted)", "alerts (bot)". @param {string} name */
+export const hasAccount = (name) => !name.endsWith(')');
+
+/** @param {string} name */
 export const isOnline = (name) => state.online && Boolean(personOf(name)?.online);
 
 /** onPeople calls a listener when a profile has changed, or who is online. @param {() => unknown} listener */
@@ -69,7 +76,7 @@ export const onPeople = (listener) => listeners.push(listener);
  */
 function partsOf(name) {
   const p = people.get(keyOf(name));
-  if (!p?.displayName || p.displayName === p.name) return [name, ''];
+  if (!p?.displayName || p.displayName === p.name) return [name.replace(HOOK, ''), ''];
   const isAlike = !whole || isDoubtful(p.displayName) || bearers.get(p.looks[0]) !== 1;
   return [p.displayName, isAlike ? `@${p.name}` : ''];
 }
@@ -77,7 +84,7 @@ function partsOf(name) {
 /** labelOf is for places that take only a string: "Zoë Müller", or "Zoë Müller (@zoe2)". @param {string} name */
 export function labelOf(name) {
   const [called, account] = partsOf(name);
-  return (RIGHT_TO_LEFT.test(called) ? isolated(called) : called) + (account && ` (${account})`);
+  return (RIGHT_TO_LEFT.test(called) ? isolated(called) : called) + (account && ` (${account})`) + (isBot(name) ? ' (bot)' : '');
 }
 
 /**
@@ -85,6 +92,12 @@ export function labelOf(name) {
  * @param {string} name
  */
 export const nameOf = (name, inList = false) => bind(el(inList ? 'span.person.listed' : 'span.person'), name);
+
+/** authorOf is nameOf for a message, which says itself whether a program wrote it: the bot may be new or deleted. @param {string} name @param {boolean} [program] */
+export const authorOf = (name, program) => bind(el(program ? 'span.person.program' : 'span.person'), name);
+
+// botMark has a look that no text has. For those who hear it, isDoubtful adds the account's name to a display name that says "bot".
+export const botMark = () => el('small.bot', ' bot');
 
 /** avatarOf has the photo or the display name's first letter, and with presence a dot while the person is online. @param {string} name */
 export function avatarOf(name, presence = false) {
@@ -108,10 +121,11 @@ function draw(node) {
   node.classList.toggle('online', node.matches('.presence') && isOnline(name));
   const note = [account, node.matches('.listed') && personOf(name)?.guest && 'guest'].filter(Boolean).join(' · ');
   const photo = personOf(name)?.photo;
-  const shown = `${called}\n${note}\n${photo}`;
+  const bot = node.matches('.program') || isBot(name);
+  const shown = [called, note, photo, bot].join('\n');
   if (drawn.get(node) === shown) return;
   drawn.set(node, shown);
-  if (!node.matches('.avatar')) return void fill(node, el('bdi', called), note && el('small', { dir: 'ltr' }, ` ${note}`));
+  if (!node.matches('.avatar')) return void fill(node, el('bdi', called), note && el('small', { dir: 'ltr' }, ` ${note}`), bot && botMark());
   fill(node, [...(called.match(/[\p{L}\p{N}]/u)?.[0] ?? name).toUpperCase()][0]);
   if (photo) withViews(node, (views) => drawn.get(node) === shown && views.showPhoto(node, photo));
 }
@@ -201,10 +215,10 @@ let loadDirectory;
 /** @type {typeof import('./directory.js') | undefined} */
 let dialogs;
 
-// directory loads the dialogs about people, rooms and one's own account.
+// directory loads the dialogs about people, programs, rooms and one's own account.
 export async function directory() {
   dialogs = await (loadDirectory ??= loader('directory', () => import('./directory.js')))().catch((error) => {
-    throw state.online ? error : new Refusal('E_OFFLINE');
+    throw state.online || !state.device ? error : new Refusal('E_OFFLINE');
   });
   return dialogs;
 }

@@ -15,10 +15,12 @@ const IMITATING = /[\u01c0-\u01c3\u0250-\u02af\u13a0-\u167f\u1d00-\u1dbf\u2c80-\
 
 /**
  * isDoubtful says that a skeleton cannot tell whom a name resembles: it has no letters, has an @ or a wide gap, or mixes scripts within a word.
+ * So is a name that could be heard as a program's mark.
  * @param {string} name
  */
 export function isDoubtful(name) {
   const plain = name.normalize('NFKD');
   const isMixed = (/** @type {string} */ word) => /\p{sc=Latin}/u.test(word) && /(?!\p{sc=Latin})[\p{L}\p{So}]/u.test(word.replace(/\p{Emoji}/gu, ''));
-  return !skeleton(name) || /@|\s[^\p{L}\p{N}]*\s[^\p{L}\p{N}]*\s/u.test(plain) || IMITATING.test(plain) || plain.split(/\s/).some(isMixed);
+  return !skeleton(name) || /@|\s[^\p{L}\p{N}]*\s[^\p{L}\p{N}]*\s/u.test(plain) || IMITATING.test(plain) || plain.split(/\s/).some(isMixed)
+    || skeleton(name.slice(-16)).endsWith('bot');
 }

@@ -8,7 +8,7 @@ import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { avatar, el, fill, icon } from './dom.js';
-import { avatarOf, hasProfiles, headingOf, labelOf, nameOf, showPerson } from './people.js';
+import { authorOf, avatarOf, hasAccount, hasProfiles, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
@@ -34,7 +34,7 @@ export const isEditable = (m) => isMine(m) && m.body !== '' && !m.notice && Date
  *   inThread: the root, if the timeline shows a thread. several: m stands for a run of erased messages
  */
 export function describeRow(c, m, { previous, quoted, isNew, inThread = 0, several }) {
-  const { conversation, seq, index, author, name, date, body } = m;
+  const { conversation, seq, index, author, name, date, body, program } = m;
   const activity = activityOf(m);
   const root = rootOf(m);
   const newDay = !previous || previous.day !== m.day;
@@ -44,18 +44,18 @@ export function describeRow(c, m, { previous, quoted, isNew, inThread = 0, sever
   const mentionable = !isMine(m) && (isRoom(c) || c.group);
   const thread = linkToThread(conversation, root || seq);
   return {
-    conversation, seq, index, author, name, date, body, newDay, isNew, pinnedBy, refers, thread,
+    conversation, seq, index, author, name, date, body, program, newDay, isNew, pinnedBy, refers, thread,
     notice: m.notice && body !== '',
     absent: !body && whyNoText(m, several),
     files: filesOf(m),
-    fromServers: m.author === 0, // a warning, or its end
-    follows: m.author > 0 && continues && !isNew && !refers && !pinnedBy,
+    fromServers: !author && c.name === '#parley', // a warning, or its end. Elsewhere it is an imported message without an author
+    follows: author > 0 && !program && continues && !isNew && !refers && !pinnedBy,
     edited: m.edited > 0,
     mentionable: mentionable ? state.me.name : '', // the row is marked if its body mentions this name
     broadcasts: hasBroadcasts(),
     answersMe: mentionable && hasBroadcasts() && refers === 'quote' && body !== '' && quoted && isMine(quoted) && !quoted.notice,
     quote: quoted && { href: root ? `${thread}/${seq}` : linkToMessage(quoted), name: quoted.name, body: quoted.body, files: filesOf(quoted),
-      removedBy: quoted.removedBy, authorErased: quoted.authorErased },
+      author: quoted.author, program: quoted.program, removedBy: quoted.removedBy, authorErased: quoted.authorErased },
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
     reactions: body ? activity.reactions.map(describeReaction) : [],
     replies: !inThread && activity.replies > 0 && describeReplies(activity),
@@ -109,9 +109,9 @@ export function renderRow(row, id, act) {
     const isWarning = fromServers && !body.startsWith('Resolved');
     const section = body.startsWith('A message was reported') ? 'reports' : 'cluster';
     const showAuthor = () => showPerson(name);
-    const hasCard = !follows && !fromServers && !name.endsWith(' (deleted)');
+    const hasCard = !follows && row.author > 0 && hasAccount(name);
     const picture = !follows && (fromServers ? avatar('✓!'[Number(isWarning)]) : Object.assign(avatarOf(name), hasCard && { onclick: showAuthor }));
-    const author = el(follows ? 'b.unseen' : 'b', fromServers ? name : nameOf(name));
+    const author = el(follows ? 'b.unseen' : 'b', fromServers ? name : authorOf(name, row.program));
     message.classList.toggle('follows', follows);
     message.classList.toggle('mentioned', Boolean(row.answersMe || (row.mentionable && (mentions(body, row.mentionable) || (row.broadcasts && broadcastIn(body))))));
     if (fromServers) message.classList.add(isWarning ? 'warning' : 'resolved');
@@ -155,13 +155,13 @@ function renderNotice(body) {
 /** @param {Row} row */
 function renderQuote({ quote, refers }) {
   if (!quote) return el('p.quote', refers === 'thread' ? 'Replied in an earlier thread' : 'In reply to an earlier message');
-  const lead = refers === 'thread' ? el('b', 'Replied in a thread:') : [el('span.unseen', 'In reply to '), el('b', nameOf(quote.name))];
+  const lead = refers === 'thread' ? el('b', 'Replied in a thread:') : [el('span.unseen', 'In reply to '), el('b', authorOf(quote.name, quote.program))];
   return el('a.quote', { href: quote.href }, lead, ' ', renderBrief(quote));
 }
 
 /** renderOrigin says who wrote a message of a search or a list, where, and when. @param {Received.Hit} hit @param {Received.Message} m */
 export function renderOrigin({ in: where, author }, m) {
   const place = headingOf({ name: where });
-  return el('small.origin', el('b', nameOf(author)), isRoom({ name: where }) ? [' in ', place] : [' to ', where === author ? 'you' : place],
+  return el('small.origin', el('b', authorOf(author, m.program)), isRoom({ name: where }) ? [' in ', place] : [' to ', where === author ? 'you' : place],
     rootOf(m) && ', in a thread', ' · ', el('time', dateAndTime(m.date)));
 }

@@ -1,7 +1,7 @@
 // What the user can do with a message. A mouse and the keys get a bar of icons. A finger gets a sheet, as a bar would cover the text.
 
 /** @import { Row, TimelineAction } from './row.js' */
-import { emojiKey, pin, react, recentEmoji } from './activity.js';
+import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
 import { renderBrief } from './attachments.js';
 import { button, closeDialog, dialog, el, fill, focusKeeper, icon, showError, theDialog } from './dom.js';
 import { erasing, loader } from './on_demand.js';
@@ -58,10 +58,13 @@ async function pickReaction(row) {
   });
 }
 
+/** @param {string} emoji */
+const renderEmoji = (emoji) => el(isCustom(emoji) ? 'bdi.name' : 'span.emoji', emoji);
+
 /** toggle is a button that gives a reaction, or takes it away. @param {Row} row @param {string} emoji */
 function toggle(row, emoji) {
   const mine = row.reactions.some((r) => r.mine && emojiKey(r.emoji) === emojiKey(emoji));
-  return el('button', { ariaPressed: `${mine}`, onclick: () => react(row, emoji, mine).catch(showError) }, el('span.emoji', emoji));
+  return el('button', { ariaPressed: `${mine}`, onclick: () => react(row, emoji, mine).catch(showError) }, renderEmoji(emoji));
 }
 
 /** @param {Row} row @param {number} n */
@@ -108,7 +111,7 @@ function showSheet(row, act) {
       return node;
     }), iconButton('react', run('react'))),
     row.actions.filter((action) => action !== 'react').map((action) => button([icon(ACTIONS[action].lines), ACTIONS[action].label], run(action), `.quiet.${action}`)),
-    row.reactions.length > 0 && el('ul', { ariaLabel: 'Reactions' }, row.reactions.map(({ emoji, who }) => el('li', el('span.emoji', emoji), el('span', who))))));
+    row.reactions.length > 0 && el('ul', { ariaLabel: 'Reactions' }, row.reactions.map(({ emoji, who }) => el('li', renderEmoji(emoji), el('span', who))))));
 }
 
 // A tap beside a sheet closes it.

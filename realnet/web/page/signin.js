@@ -2,9 +2,10 @@
 
 /** @import { Child, Values } from './dom.js' */
 import { request } from './connection.js';
-import { $, button, checkbox, el, errorLine, field, fill, form, isolated, textFields } from './dom.js';
+import { $, button, checkbox, el, errorLine, field, fill, form, textFields } from './dom.js';
 import { clearNotifications } from './installed.js';
 import { inviteCode } from './invite.js';
+import { directory } from './people.js';
 import { isAccountName, propose, signupNames } from './people_signup.js';
 import { Refusal, explain } from './refusals.js';
 import { state } from './state.js';
@@ -30,11 +31,6 @@ export function newPasswordField(name, more = '', label = 'New password') {
   const hint = el('span', rule());
   if (state.online) refreshPolicy().then(() => fill(hint, rule()));
   return field(label, name, { type: 'password', autocomplete: 'new-password' }, hint);
-}
-
-export function whomToAsk() {
-  const { policy: { contact }, clusterName } = state.hello;
-  return contact ? `For a reset link, contact: ${isolated(contact)}` : `Ask an administrator of ${clusterName} for a reset link.`;
 }
 
 /** @param {string} text */
@@ -103,17 +99,9 @@ export function signIn(why = '', unsent = []) {
   function showLogin() {
     const fields = [field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }), passwordField(false)];
     showCard('Sign in', why || `Welcome back to ${clusterName}.`, form(fields, 'Sign in', logIn),
-      !policy.openAuth && el('p.hint', button('Forgot your password?', showForgotten, '.link')),
+      !policy.openAuth && el('p.hint', button('Forgot your password?', async () => (await directory()).showForgotten(showLogin), '.link')),
       unsent.length > 0 && [el('p.hint', 'When you are back, you can send these again or discard them:'), unsent.map((line) => el('blockquote', line.text))],
       !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')));
-  }
-
-  function showForgotten() {
-    const whom = el('p', { role: 'status' }, whomToAsk());
-    refreshPolicy().then(() => fill(whom, whomToAsk()));
-    showCard('Forgot your password?', 'An administrator can give you a link with which you choose a new one. Nobody else learns it.', whom,
-      el('p.hint', 'The only administrator? Run ', el('code', 'parleyd user passwd NAME --data DIR'), ' on a server.'),
-      el('p.hint', button('Back', showLogin, '.link')));
   }
 
   /** @param {Values} values @param {Received.Result} other */
