@@ -140,8 +140,8 @@ var rooms = []room{
 		tests: "core/raft"},
 	{name: "realnet/web", ours: "realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest"},
-	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet realnet/realnettest"},
-	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/realnettest realnet/sqlite core/session"},
+	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
+	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
