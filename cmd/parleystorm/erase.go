@@ -134,6 +134,7 @@ func (p *person) moderate(promoted <-chan struct{}) {
 	p.work(moderatorWorkload, maxModeratorThinking)
 	p.deleteRoom()
 	p.stopWriting()
+	p.checkPosts(p.generalAfter(0))
 	for room := p.brief(); room.Erased < room.Last && p.sleep(100*time.Millisecond); room = p.brief() {
 	}
 	p.finished.Store(true)

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -21,8 +23,8 @@ import (
 )
 
 // Senders post to webhooks of #general, over HTTP and at all servers. Each repeats a post under one Idempotency-Key until a server
-// says "ok". That answer names no message, so the sender then looks for it, and tells the judge where it stands. In the end everybody
-// must find each post there, and nowhere else.
+// says "ok". That answer names no message, so the sender then looks for it, and tells the judge where it stands. In the end the
+// moderator must find each post there, and nowhere else.
 
 const (
 	senders           = 2
@@ -123,14 +125,26 @@ func (p *person) post(send func(text string)) bool {
 }
 
 func (p *person) findPost(text string) (chat.Message, bool) {
-	for {
-		t := p.request(client.Request{Query: replica.History{With: chat.General, After: p.hook.read, Limit: 100}}).Thread
-		if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= p.hook.read {
-			return chat.Message{}, false
+	for m := range p.generalAfter(p.hook.read) {
+		if p.hook.read = m.Seq; m.Body == text {
+			return m, true
 		}
-		for _, m := range t.Messages {
-			if p.hook.read = m.Seq; m.Body == text {
-				return m, true
+	}
+	return chat.Message{}, false
+}
+
+// generalAfter reads #general from behind a message to its end.
+func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
+	return func(yield func(chat.Message) bool) {
+		for ; ; p.pages.Add(1) {
+			t := p.request(client.Request{Query: replica.History{With: chat.General, After: seq, Limit: 100}}).Thread
+			if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= seq {
+				return // the judge decides whether that is right
+			}
+			for _, m := range t.Messages {
+				if seq = m.Seq; !yield(m) {
+					return
+				}
 			}
 		}
 	}
@@ -193,24 +207,24 @@ func (t *team) countPosts() int {
 	return len(t.posts)
 }
 
-// checkPost demands that a program's message is an acknowledged post in its place, and counts it. Nobody may post any more.
-func (p *person) checkPost(m *chat.Message) {
+// checkPosts demands that the messages of #general have each acknowledged post in its place, and no other message of a program. Nobody
+// may post any more.
+func (p *person) checkPosts(messages iter.Seq[chat.Message]) {
 	p.mu.Lock()
-	seq, posted := p.posts[m.Body]
+	posts := maps.Clone(p.posts)
 	p.mu.Unlock()
-	switch {
-	case posted && seq != m.Seq:
-		p.failf("the post %s is stored twice: as messages %d and %d", m.Body, seq, m.Seq)
-	case posted != m.Program:
-		p.failf("message %d, %q, is an acknowledged post: %t; it is marked as a program's: %t", m.Seq, m.Body, posted, m.Program)
-	case posted:
-		p.postsRead++
+	found := 0
+	for m := range messages {
+		switch seq, posted := posts[m.Body]; {
+		case posted && seq != m.Seq:
+			p.failf("the post %s is stored twice: as messages %d and %d", m.Body, seq, m.Seq)
+		case posted != m.Program:
+			p.failf("message %d, %q, is an acknowledged post: %t; it is marked as a program's: %t", m.Seq, m.Body, posted, m.Program)
+		case posted:
+			found++
+		}
 	}
-}
-
-// checkAllPostsRead follows the last reading.
-func (p *person) checkAllPostsRead() {
-	if acknowledged := p.countPosts(); p.postsRead != acknowledged {
-		p.failf("%d posts were acknowledged, and %d of them are there", acknowledged, p.postsRead)
+	if found != len(posts) {
+		p.failf("%d posts were acknowledged, and %d of them are there", len(posts), found)
 	}
 }

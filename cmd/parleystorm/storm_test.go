@@ -204,10 +204,7 @@ func TestCheckPosts(t *testing.T) {
 		var failure error
 		ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = errors.Join(failure, err) })}
 		ann.posts = map[string]uint64{"p1": 4, "p2": 6}
-		for i := range read {
-			ann.checkPost(&read[i])
-		}
-		if ann.checkAllPostsRead(); (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
+		if ann.checkPosts(slices.Values(read)); (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
 			t.Errorf("got %v, want %q", failure, want)
 		}
 	}

@@ -80,7 +80,6 @@ type person struct {
 	ownRoom   string              // the room that it has created last, unless that is archived
 	ownRoomID chat.ConversationID // only the moderator keeps it
 	hook      hook                // of a sender
-	postsRead int                 // in the last reading
 
 	acked    atomic.Int64  // commands that were decided
 	event    atomic.Uint64 // the last that its feed has brought
@@ -273,7 +272,6 @@ func (p *person) live() {
 	p.send(p.name, p.text()) // commands apply in order, so those that were given up are decided before this one
 	p.stopWriting()
 	p.readEverything()
-	p.checkAllPostsRead()
 	p.drain(feed)
 	p.finished.Store(true)
 }
@@ -336,7 +334,6 @@ func (p *person) readEverything() {
 			for i := range t.Messages {
 				p.checkActivity(id, &t.Messages[i])
 				p.checkFiles(id, &t.Messages[i])
-				p.checkPost(&t.Messages[i])
 			}
 			page.After = t.Messages[len(t.Messages)-1].Seq
 		}
