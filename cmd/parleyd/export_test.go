@@ -186,7 +186,7 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// Below feature level 7, without a majority, and on a stopped server, an export says why it cannot be made, and leaves nothing.
+// Below feature level 7 and on a stopped server, an export says why it cannot be made, and leaves nothing.
 func TestExportRefusals(t *testing.T) {
 	onlyWithExports(t)
 	t.Parallel()
