@@ -28,6 +28,7 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	conn.guest.keepPace(ctx, 1)
 	r := s.postUntilDecided(ctx, replica.Call{Origin: networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))), Query: q})
 	switch {
+	case r.Class == session.Applied && q.CheckOnly:
 	case r.Class == session.Applied && r.Replayed:
 		s.posts.repeated.Add(1)
 	case r.Class == session.Applied:

@@ -51,7 +51,6 @@ type ExportedAccount struct {
 	Title       string
 	Admin       bool
 	Suspended   bool
-	Program     bool // also if it is deleted
 }
 
 // ExportedConversation is a room, a group or a direct conversation.
@@ -61,7 +60,6 @@ type ExportedConversation struct {
 	Topic       string
 	Group       bool
 	Private     bool // also groups and direct conversations are
-	Shared      bool // all members may read all of it
 	Archived    bool
 	Members     []UID // of a group, also those that are deleted. A conversation with oneself has one
 	Owners      []UID
@@ -72,12 +70,12 @@ type ExportedConversation struct {
 func (s *State) Exportable() (e Exportable) {
 	for _, a := range s.accounts {
 		p := a.profile()
-		e.Accounts = append(e.Accounts, ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended, a.program})
+		e.Accounts = append(e.Accounts, ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended})
 	}
 	for _, c := range s.conversations {
 		pair := c.uids()
 		e.Conversations = append(e.Conversations, ExportedConversation{
-			ID: c.id, Private: true, Shared: true, Members: slices.Compact(pair[:]), First: c.erasedPart().through + 1, Last: c.last,
+			ID: c.id, Private: true, Members: slices.Compact(pair[:]), First: c.erasedPart().through + 1, Last: c.last,
 		})
 	}
 	for _, r := range s.rooms.all {
@@ -92,7 +90,7 @@ func (s *State) Exportable() (e Exportable) {
 func (s *State) exportedRoom(r *room) ExportedConversation {
 	t := &r.thread
 	c := ExportedConversation{
-		ID: t.id, Name: r.name, Topic: r.topic, Group: r.isGroup(), Private: r.private, Shared: !r.private || r.shared || r.isGroup(),
+		ID: t.id, Name: r.name, Topic: r.topic, Group: r.isGroup(), Private: r.private,
 		Archived: r.archived, Members: r.memberUIDs(), First: t.erasedPart().through + 1, Last: t.last,
 	}
 	for _, m := range r.members {

@@ -101,13 +101,15 @@ func (s *State) LastCalled(name string) (UID, bool) {
 	return 0, false
 }
 
-// authorsCalled gives the bearers of a name, and before them the accounts of that name that never lived. So nobody can put a hook in the
-// place of a person.
+// authorsCalled gives the bearers of a name, and before them the accounts of that name that never lived, labels first. So nobody
+// can put a hook in the place of a person.
 func (s *State) authorsCalled(name string) (list []*account) {
 	key := fold(name)
-	for _, a := range s.accounts {
-		if a.neverLived() && a.key == key {
-			list = append(list, a)
+	for _, labels := range [...]bool{true, false} {
+		for _, a := range s.accounts {
+			if a.neverLived() && a.key == key && a.program == labels {
+				list = append(list, a)
+			}
 		}
 	}
 	return append(list, s.bearers(name)...)

@@ -63,7 +63,7 @@ func (m *Machine) roleChanged(now time.Duration, role raft.Role, out *Output) {
 // new start by it.
 func (m *Machine) deposed() {
 	m.courier.deposed()
-	m.operatorEntries = nil
+	m.operatorEntries, m.relays.proposed = nil, nil
 	m.files.reports.deposed()
 	m.stopNotifying()
 	m.heard.items = nil

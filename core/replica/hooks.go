@@ -37,6 +37,8 @@ type Post struct {
 	Key  chat.PostKey
 	To   string
 	Body string
+
+	CheckOnly bool // nothing is sent: the answer only says whether the token is known
 }
 
 func (Post) fromShell()                           {}
@@ -48,7 +50,7 @@ const maxPostedTo = 1 << 10
 
 func (q Post) answer(m *Machine, a asking) {
 	known, stored := m.chat.Posted(q.Hash, q.Key)
-	if !a.call.Stale && (known.Code != chat.OK || stored != 0) {
+	if !a.call.Stale && (known.Code != chat.OK || stored != 0 || q.CheckOnly) {
 		m.reply(a.call, m.postReply(known, stored, true), a.out)
 		return
 	}

@@ -63,6 +63,33 @@ func TestPostIsRelayedOnce(t *testing.T) {
 	}
 }
 
+// A leader that has lost a batch with its term takes it again when it leads once more.
+func TestImportBatchAfterALostTerm(t *testing.T) {
+	c, leader := relaying(t)
+	id := c.shellAsks(leader, replica.Operate{Command: chat.BeginImport{Source: "C1", Name: "#ops"}}).Result.Conversation
+	var batch replica.ImportMessages
+	for seq := range uint64(100) {
+		batch.List = append(batch.List, chat.ImportMessage{Conversation: id, Seq: seq + 1, Body: "hi"})
+	}
+	cutOff := func(at int) {
+		c.loses = func(m *replica.PeerMessage) bool { return int(m.From) == at+1 || int(m.To) == at+1 }
+	}
+	cutOff(leader)
+	c.step(leader, replica.Peer{Message: &replica.PeerMessage{Relay: &replica.Relay{Messages: batch.List}}})
+	for now, rounds := leader, 0; rounds == 0 || now != leader; rounds++ {
+		if rounds == 40 {
+			t.Fatal("the first leader is never elected again")
+		}
+		cutOff(now)
+		c.pass(3 * time.Second)
+		c.loses = nil
+		c.pass(time.Second)
+		now = c.lead()
+	}
+	want(t, "imported with the lost term", c.machines[leader].Chat().HasImported(id, 1), false)
+	want(t, "code", c.shellAsks(leader, batch).Code, "")
+}
+
 // A program's posts have the rate of an account. Repeats cost nothing.
 func TestRateOfPosts(t *testing.T) {
 	a := start(t, func(s *chat.Settings) { s.SendPerSec, s.SendBurst = 1, 2 })

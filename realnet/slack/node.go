@@ -37,13 +37,16 @@ func decode(data []byte) (value any) {
 	return value
 }
 
+// maxListed bounds a list, because each of its values may become a map. Slack allows a hundred blocks, and shows far fewer pieces of text.
+const maxListed = 10_000
+
 // nodes reads a list. A single value stands for a list of one.
 func nodes(value any) (list []node) {
 	values, ok := value.([]any)
 	if !ok && value != nil {
 		values = []any{value}
 	}
-	for _, v := range values {
+	for _, v := range values[:min(len(values), maxListed)] {
 		list = append(list, nodeOf(v))
 	}
 	return list

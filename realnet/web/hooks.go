@@ -112,6 +112,19 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), postWithin)
 	defer cancel()
+	send := func(q replica.Post) hookAnswer {
+		q.Hash = trust.TokenHash(token)
+		reply, err := h.gateway.Post(ctx, connOf(r), h.clientAddr(r), q)
+		if err != nil {
+			return undecided(reply)
+		}
+		return answerOf(reply, q.To)
+	}
+	if len(body) > largePayload { // a stranger must not take the turn of those who have a token
+		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
+			return checked
+		}
+	}
 	to, text, err := h.convert(ctx, r.Header.Get("Content-Type"), body)
 	switch {
 	case errors.Is(err, errInvalidPayload):
@@ -121,13 +134,7 @@ func (h *handler) post(r *http.Request, body []byte) hookAnswer {
 	case text == "":
 		return noText
 	}
-	reply, err := h.gateway.Post(ctx, connOf(r), h.clientAddr(r), replica.Post{
-		Hash: trust.TokenHash(token), Key: postKey(r.Header, text), To: to, Body: text,
-	})
-	if err != nil {
-		return undecided(reply)
-	}
-	return answerOf(reply, to)
+	return send(replica.Post{Key: postKey(r.Header, text), To: to, Body: text})
 }
 
 func (h *handler) convert(ctx context.Context, contentType string, body []byte) (to, text string, err error) {

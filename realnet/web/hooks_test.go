@@ -146,6 +146,7 @@ func TestHookAnswers(t *testing.T) {
 	contains(t, v.with("Host", "chat.test").want(http.StatusForbidden, "POST", room.path, hello), "use https")
 	v.with("Idempotency-Key", "1").with("Origin", "https://other.test").posts(room.path, hello, "200 ok")
 	v.with("Idempotency-Key", "2").posts(room.path, `{"text": "`+strings.Repeat("ä", largePayload)+`"}`, "200 ok")
+	v.posts(hooksPath+"unknown", strings.Repeat("no JSON", largePayload), "404 no_service") // it is not even read
 	room.has("#ops", "hello", chat.CutText(strings.Repeat("ä", largePayload), chat.DefaultSettings().MaxBody))
 
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
