@@ -80,6 +80,9 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
+	if progress.From(ctx) == nil && !f.dryRun {
+		options.Progress = f.logProgress()
+	}
 	archive, err := slackarchive.Open(path)
 	if err != nil {
 		return refuseExport(ctx, path, err)
@@ -127,6 +130,17 @@ func (f *importFlags) options() (o slackimport.Options, err error) {
 		return o, &exitError{exitUsage, fmt.Errorf("read the matches in %s: %w", f.match, err), importHint(err)}
 	}
 	return o, nil
+}
+
+// logProgress is for a log or a pipe, which has no line that could show progress.
+func (f *importFlags) logProgress() func(done, total int) {
+	last := time.Now()
+	return func(done, total int) {
+		if time.Since(last) >= 10*time.Second {
+			last = time.Now()
+			fmt.Fprintf(f.io.err, "parleyd: importing messages: %d of %d\n", done, total)
+		}
+	}
 }
 
 // connect finds out at once whether the cluster can take an import. A dry run needs no cluster, and then plans for a new one.

@@ -24,6 +24,8 @@ type Cluster interface {
 type Options struct {
 	Matches  []Match
 	Download http.RoundTripper // fetches files from Slack; nil: none are fetched
+	// Progress, unless it is nil, is told after each batch how many of the messages are converted.
+	Progress func(done, total int)
 }
 
 // callTime is how long a call may wait for elections.
@@ -35,7 +37,7 @@ func (x *Export) DryRun(ctx context.Context, site chat.ImportSite, o Options) (*
 	if err != nil {
 		return nil, err
 	}
-	if err := p.importMessages(ctx, nil, o.Download); err != nil {
+	if err := p.importMessages(ctx, nil, o); err != nil {
 		return nil, err
 	}
 	p.findUnclaimed(site)
@@ -62,7 +64,7 @@ func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, er
 	if err := p.eachUnfinished(ctx, to, "preparing conversations", p.begin); err != nil {
 		return nil, err
 	}
-	if err := p.importMessages(ctx, to, o.Download); err != nil {
+	if err := p.importMessages(ctx, to, o); err != nil {
 		return nil, err
 	}
 	if err := p.eachUnfinished(ctx, to, "showing conversations", p.finish); err != nil {

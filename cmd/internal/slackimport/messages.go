@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -37,17 +36,21 @@ type builder struct {
 }
 
 // importMessages sends nothing if to is nil.
-func (p *plan) importMessages(ctx context.Context, to Cluster, transport http.RoundTripper) error {
+func (p *plan) importMessages(ctx context.Context, to Cluster, o Options) error {
 	order, line, what := p.byDate(), progress.From(ctx), "importing messages"
 	if to == nil {
 		what = "converting messages"
 	}
 	defer line.Start(what, int64(len(order)), progress.Items)()
 	tasks, ctx := errgroup.WithContext(ctx)
-	batches, store := make(chan batch, 4), &fileStore{to: to, transport: transport, maxFile: p.site.MaxFile}
+	batches, store := make(chan batch, 4), &fileStore{to: to, transport: o.Download, maxFile: p.site.MaxFile}
 	tasks.Go(func() error {
 		defer close(batches)
-		b := builder{plan: p, downloads: transport != nil, pins: listedPins(p.conversations), send: func(full batch) error {
+		done := 0
+		b := builder{plan: p, downloads: o.Download != nil, pins: listedPins(p.conversations), send: func(full batch) error {
+			if o.Progress != nil {
+				o.Progress(done, len(order))
+			}
 			select {
 			case batches <- full:
 			case <-ctx.Done():
@@ -56,6 +59,7 @@ func (p *plan) importMessages(ctx context.Context, to Cluster, transport http.Ro
 		}}
 		err := p.reread(order, windowBytes, func(t *target, e *entry, m *slackarchive.Message) error {
 			line.Add(1)
+			done++
 			return cmp.Or(b.add(t, e, m), ctx.Err())
 		})
 		if err != nil {

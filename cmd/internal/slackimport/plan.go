@@ -304,8 +304,8 @@ func (p *plan) planNames() {
 	for _, t := range p.targets {
 		if t.wanted = t.wantedName(); t.earlier.Done && chat.IsRoom(t.earlier.Name) {
 			t.name = t.earlier.Name
-			generalIsFree = generalIsFree && chat.Key(t.name) != chat.General
 			if !t.sharesName() {
+				generalIsFree = generalIsFree && chat.Key(t.name) != chat.General
 				p.roomNames.take(t.name) // the cluster does not list it if it is archived
 			}
 		}

@@ -1,0 +1,30 @@
+package slackimport
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// BenchmarkBothPasses reads and converts 10,000 records as Slack's editor writes them.
+func BenchmarkBothPasses(b *testing.B) {
+	const text = "a message for <@U1> about *this* and that"
+	records := make([]string, 10_000)
+	for i := range records {
+		records[i] = fmt.Sprintf(`{"client_msg_id": "%032d", "type": "message", "user": "U1", "ts": "%d.000100", "text": %q, "team": "T1",
+			"user_profile": {"avatar_hash": "6ddef8ec0cab", "image_72": "https://example.com/72.png", "real_name": "Ada", "team": "T1", "name": "ada"},
+			"blocks": [{"type": "rich_text", "block_id": "wz4", "elements": [{"type": "rich_text_section", "elements": [{"type": "text", "text": %[3]q}]}]}]}`,
+			i, 1600000000+i, text)
+	}
+	x, site := channel("ops"), newCluster(b).s.ImportSite()
+	x["ops/1970-01-01.json"] = "[" + strings.Join(records, ",") + "]"
+	for b.Loop() {
+		read, err := x.read()
+		if err == nil {
+			_, err = read.DryRun(b.Context(), site, Options{})
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+}
