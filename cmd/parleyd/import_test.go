@@ -54,6 +54,7 @@ func TestImportSlackThroughAServer(t *testing.T) {
 		len(got.Invites) != 1 || got.Invites[0].Email != "ada@example.com" || !strings.Contains(got.Invites[0].Link, "ada.") {
 		t.Errorf("the report is %s", &out)
 	}
+	o.sees("user list", exitOK, "unclaimed")
 	o.sees("room list", exitOK, "#ops")
 	o.sees("import slack "+export, exitOK, "2 were there already")
 	o.sees("import slack "+export, exitOK, "ada ada@example.com ")

@@ -111,9 +111,9 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 		return json.NewEncoder(f.io.out).Encode(map[string]any{"v": 1, "accounts": accounts})
 	}
 	t := tabwriter.NewWriter(f.io.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED")
+	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n", a.Name, overview.Role(a), overview.State(a), a.Devices, a.Queued, overview.Remark(a))
 	}
 	return t.Flush()
 }
