@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 
@@ -103,7 +104,9 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 	err := fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-			return err
+			return notReadable(name, err)
+		case !utf8.ValidString(name):
+			return fault("rename it, or import the zip itself", "the name %q is not UTF-8", name)
 		case entry.IsDir() && isLitter(name):
 			return fs.SkipDir
 		case entry.IsDir() || isLitter(name):
@@ -112,15 +115,24 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 			return notRegular(name)
 		}
 		info, err := entry.Info()
-		if err == nil {
-			files = append(files, &File{Name: name, Size: info.Size(), folder: folder})
+		if err != nil {
+			return notReadable(name, err)
 		}
-		return err
+		files = append(files, &File{Name: name, Size: info.Size(), folder: folder})
+		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
 	return arrange(files)
+}
+
+// notReadable quotes the name, which may have characters that a terminal would obey. A PathError has it as it is.
+func notReadable(name string, err error) error {
+	if inPath, ok := errors.AsType[*fs.PathError](err); ok {
+		err = inPath.Err
+	}
+	return fault("see that it is there, and that this user may read it", "read %q: %v", name, err)
 }
 
 func notRegular(name string) error {
@@ -239,7 +251,7 @@ func (f *File) unreadable(err error) error {
 	case errors.Is(err, zip.ErrFormat):
 		return fault(exportAgain, "%q is damaged in the zip, or expands beyond the size that it declares", f.Name)
 	case f.zipped == nil || errors.As(err, new(*fs.PathError)):
-		return fault("", "read %q: %v", f.Name, err)
+		return notReadable(f.Name, err)
 	}
 	return fault(exportAgain, "%q is damaged in the zip: %v", f.Name, err)
 }

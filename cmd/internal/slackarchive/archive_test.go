@@ -163,6 +163,17 @@ func TestLinkInAFolderIsRefused(t *testing.T) {
 	}
 }
 
+// No name of a file reaches the terminal as it is.
+func TestErrorsQuoteNames(t *testing.T) {
+	_, badName := FromFolder(fstest.MapFS{"\xff\x1b[2J/a": {}})
+	_, gone := (&File{Name: "\x1b[2J/a", folder: fstest.MapFS{}}).Open()
+	for _, err := range []error{badName, gone} {
+		if fault, _ := errors.AsType[*Error](err); fault == nil || fault.Hint == "" || !strings.Contains(fault.Text, `\x1b[2J`) || strings.Contains(fault.Text, "\x1b") {
+			t.Errorf("%q", err)
+		}
+	}
+}
+
 // A field of an unexpected type is left out, and the rest is read.
 func TestOddTypesAreLeftOut(t *testing.T) {
 	m, err := Decode[Message]([]byte(`{"ts":1600000000.000001,"user":{"id":1},"files":[null,7,{"size":"12"}],"reactions":{},"edited":null,"file":[],"text":"hi"}`))

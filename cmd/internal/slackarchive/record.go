@@ -20,6 +20,8 @@ type User struct {
 	Deleted         Flag   `json:"deleted"`
 	Bot             Flag   `json:"is_bot"`
 	Admin           Flag   `json:"is_admin"`
+	Owner           Flag   `json:"is_owner"`
+	PrimaryOwner    Flag   `json:"is_primary_owner"`
 	Restricted      Flag   `json:"is_restricted"`
 	UltraRestricted Flag   `json:"is_ultra_restricted"`
 	Stranger        Flag   `json:"is_stranger"` // of another workspace, in a shared channel
@@ -42,6 +44,7 @@ type Conversation struct {
 	ID       String       `json:"id"`
 	Name     String       `json:"name"`
 	Creator  String       `json:"creator"`
+	User     String       `json:"user"` // the other one of a direct conversation, as Slack's API has it
 	Members  List[String] `json:"members"`
 	Archived Flag         `json:"is_archived"`
 	// Other programs than Slack put all kinds into channels.json.

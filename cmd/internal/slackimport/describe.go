@@ -64,6 +64,9 @@ func (p *plan) describeName(t *target) {
 	case !strings.EqualFold(t.name[1:], t.from.wantedName()):
 		p.report.adapt("room", "%s becomes %s: the name is not allowed here", title, t.name)
 	}
+	if t.from.record.Members == nil && len(t.members) > 0 {
+		p.report.adapt("members", "%s has no list of members, so it gets those who wrote there and have not left: %s", t.from.title(), t.memberNames(", "))
+	}
 	if topic, whole := p.topicOf(t); topic != whole {
 		p.report.adapt("topic", "the topic of %s is cut to %d bytes. In full: %q", t.name, chat.MaxTopic, whole)
 	}

@@ -183,6 +183,45 @@ func TestLaterExportLosesNothing(t *testing.T) {
 	}
 }
 
+// A missing root that is older than its export does not make an earlier export count as imported.
+func TestMissingRootDoesNotWidenTheSpan(t *testing.T) {
+	c, x := newCluster(t), channel("ops")
+	x["ops/1970-01-01.json"] = `[{"ts":"8.0","user":"U1","text":"late","thread_ts":"1.0"}]`
+	c.imports(x, Options{})
+	if r := c.imports(channel("ops", 1, 2), Options{}); r.Already != 0 {
+		t.Errorf("%d were there already", r.Already)
+	}
+	wantAll(t, c.shown(), `"late"`, `"m1"`, `"m2"`)
+}
+
+// The export's workspace is that of its owner, however many others its shared channels have.
+func TestOutsidersBecomeGuests(t *testing.T) {
+	c, x := newCluster(t), channel("ops")
+	x["users.json"] = `[{"id":"U2","team_id":"T2","name":"bob"},{"id":"U3","team_id":"T2","name":"cy"},{"id":"U1","team_id":"T1","name":"ada","is_owner":true}]`
+	c.imports(x, Options{})
+	wantAll(t, c.shown(), "bob: guest\ncy: guest\nada: member\n")
+}
+
+// Without a list of members, nobody who has left gets in, and the report says who does.
+func TestGuessedMembers(t *testing.T) {
+	c := newCluster(t)
+	r := c.imports(export{
+		"users.json": awkward["users.json"], "groups.json": `[{"id":"G1","name":"board"}]`, "dms.json": `[{"id":"D1","user":"U2"},{"id":"D2","user":"U3"}]`,
+		"board/1970-01-01.json": `[{"ts":"1.0","user":"U2","text":"a"},{"ts":"2.0","user":"U2","subtype":"group_leave"},{"ts":"3.0","user":"U1","text":"b"}]`,
+		"D1/1970-01-01.json":    `[{"ts":"1.0","user":"U1","text":"a"}]`, "D2/1970-01-01.json": `[{"ts":"1.0","user":"U3","text":"a"}]`,
+	}, Options{})
+	wantAll(t, c.shown(), "#board [ada], private", "direct [ada bob]", "#dm-jose-garcia [jose-garcia], private")
+	wantAll(t, r.shown(), `"board" has no list of members, so it gets those who wrote there and have not left: ada`+"\n", "names only one of its two people")
+}
+
+// Of two channels with one name, the public one keeps it.
+func TestPublicChannelChoosesFirst(t *testing.T) {
+	c, x := newCluster(t), channel("ops")
+	x["groups.json"] = `[{"id":"G1","name":"Ops","members":["U1"]}]`
+	c.imports(x, Options{})
+	wantAll(t, c.shown(), "#ops [ada]\n", "#Ops-slack [ada], private")
+}
+
 // Other messages under the same ids are refused, whether the earlier import was finished or not.
 func TestOtherExportIsNoticed(t *testing.T) {
 	for _, c := range []struct {
@@ -252,12 +291,14 @@ func TestExportOfParley(t *testing.T) {
 			{"id":"C2","name":"ops-2","is_archived":true,"members":[],"parley":{"name":"#ops"}}]`,
 		"ops/1970-01-01.json": `[{"ts":"1.000000","user":"U0","text":"did it","parley":{"notice":true}},
 			{"ts":"2.000000","user":"U1","subtype":"tombstone","parley":{"deleted":true}},
-			{"ts":"3.000000","user":"U1","text":"x","parley":{"text":" <x> ","date":7,"quote":"2.000000"}}]`,
+			{"ts":"3.000000","user":"U1","text":"x","parley":{"text":" <x> ","date":7,"quote":"2.000000"}},
+			{"ts":"4.000000","user":"U1","text":"why?","thread_ts":"1.000000"}]`,
 	}, Options{})
 	wantAll(t, c.shown(), "Ada: guest, suspended\n", `#ops [Ada], topic a <b>
-  1 system at 1000: "did it", notice
+  1 system at 1000: "did it", notice, replies: 1
   2 Ada at 2000: ""
   3 Ada at 7: " <x> ", to 2
+  4 Ada at 4000: "why?", to 1
 #ops [], archived
 `)
 	if len(r.Adaptations) > 0 || len(r.Accounts) != 1 || r.Accounts[0].Unclaimed {

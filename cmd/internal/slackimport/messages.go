@@ -150,7 +150,7 @@ func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 func (b *builder) convert(t *target, e *entry, m *slackarchive.Message) (chat.ImportMessage, []part) {
 	extra := &m.Parley.Is
 	msg := chat.ImportMessage{
-		Conversation: t.id, Mark: markOf(t.entries[0].ts, e.ts), Date: e.ts / 1e6, Root: t.seqAt(e.thread), OpensThread: e.is(opensThread),
+		Conversation: t.id, Mark: markOf(t.first, e.ts), Date: e.ts / 1e6, Root: t.seqAt(e.thread), OpensThread: e.is(opensThread),
 	}
 	if date := extra.Date.Number(); date > 0 && date/1000 < 1<<33 {
 		msg.Date = date

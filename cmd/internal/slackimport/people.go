@@ -44,7 +44,7 @@ type people struct {
 
 func readPeople(list *slackarchive.File) (*people, error) {
 	p := &people{byID: map[string]int32{}, byBotID: map[string]int32{}, apps: map[string]string{}}
-	teams := map[string]int{}
+	votes := map[string]int64{}
 	err := decodeAll(list, func(u *slackarchive.User) {
 		id := string(cmp.Or(u.ID, u.Name))
 		if _, known := p.byID[id]; known || id == "" {
@@ -55,7 +55,7 @@ func readPeople(list *slackarchive.File) (*people, error) {
 			return
 		}
 		if team := string(u.Team); team != "" && !u.Stranger {
-			if teams[team]++; teams[team] > teams[p.team] {
+			if votes[team] += vote(u); votes[team] > votes[p.team] {
 				p.team = team
 			}
 		}
@@ -69,6 +69,17 @@ func readPeople(list *slackarchive.File) (*people, error) {
 		}
 	}
 	return p, err
+}
+
+// vote is a user's weight in finding the export's own workspace. Those of shared channels may outnumber its people, but do not run it.
+func vote(u *slackarchive.User) int64 {
+	switch {
+	case bool(u.PrimaryOwner):
+		return 1 << 42
+	case bool(u.Owner || u.Admin):
+		return 1 << 24
+	}
+	return 1
 }
 
 const slackbot = "USLACKBOT"

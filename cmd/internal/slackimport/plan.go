@@ -32,6 +32,7 @@ type target struct {
 	from    *conversation
 	source  string
 	entries []entry
+	first   int64                     // the ts of its first record. A missing root may be much older than the export
 	earlier chat.ImportedConversation // zero if it is new
 	later   bool                      // it has what an earlier target of the conversation lacks
 
@@ -164,6 +165,9 @@ func (p *plan) addTargets(c *conversation, earlier map[string]chat.ImportedConve
 			from, _ = slices.BinarySearchFunc(rest, first, compareTS)
 			to, _ = slices.BinarySearchFunc(rest, last+1, compareTS)
 		}
+		if from < to {
+			t.first = rest[from].ts
+		}
 		t.entries, rest = linkThreads(rest[from:to:to]), slices.Concat(rest[:from], rest[to:])
 		if !t.continues(first, last, to-from) {
 			return t.differs()
@@ -176,7 +180,7 @@ func (p *plan) addTargets(c *conversation, earlier map[string]chat.ImportedConve
 // continues says whether the messages fit what an earlier run has imported, from first to last.
 func (t *target) continues(first, last int64, records int) bool {
 	_, hasLast := slices.BinarySearchFunc(t.entries, last, compareTS)
-	hasFirst := len(t.entries) > 0 && t.entries[0].ts == first
+	hasFirst := t.first == first
 	if t.earlier.Done { // Slack may have lost old messages since, or people have deleted some
 		return records == 0 || (hasFirst || hasLast) && uint64(records) <= t.earlier.Messages
 	}
@@ -242,7 +246,7 @@ func (p *plan) planKinds() {
 
 const haveOne = "these people have one already"
 
-// membersOf leaves out programs without an account, which can be members of nothing. Without a list, the authors are the members.
+// membersOf leaves out programs without an account, which can be members of nothing. Without a list, the members are the authors who have not left since.
 func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 	seen := map[chat.UID]bool{}
 	add := func(who *person) {
@@ -257,9 +261,15 @@ func (p *plan) membersOf(t *target) (members []*person, hasLabel bool) {
 	for _, id := range t.from.record.Members {
 		add(p.people.find(id))
 	}
-	for i := 0; t.from.record.Members == nil && i < len(t.entries); i++ {
-		if author := t.entries[i].author; author != nobody {
-			add(p.people.all[author])
+	if t.from.record.Members != nil {
+		return members, hasLabel
+	}
+	if t.from.kind == direct {
+		add(p.people.find(t.from.record.User))
+	}
+	for _, e := range t.entries {
+		if e.author != nobody && e.ts > t.from.leftAt[p.people.all[e.author].id] {
+			add(p.people.all[e.author])
 		}
 	}
 	return members, hasLabel
@@ -275,6 +285,8 @@ func (p *plan) misfit(t *target, hasLabel bool) string {
 	switch n := len(t.members); {
 	case t.kind == direct && hasLabel:
 		return "it is with a program that has no account"
+	case t.kind == direct && n == 1 && t.from.record.Members == nil:
+		return "the export names only one of its two people"
 	case t.kind == direct && (n == 0 || n > 2):
 		return fmt.Sprintf("it has %d members", n)
 	case t.kind == direct && slices.ContainsFunc(t.entries, outside):
@@ -310,7 +322,8 @@ func (p *plan) planNames() {
 			}
 		}
 	}
-	for _, t := range p.targets {
+	publicFirst := slices.SortedStableFunc(slices.Values(p.targets), func(a, b *target) int { return cmp.Compare(b.from.kind, a.from.kind) })
+	for _, t := range publicFirst {
 		switch {
 		case t.name != "" || !t.wantsOwnName():
 		case chat.Key(t.wanted) == chat.General && t.kind == public && generalIsFree && !t.archived:
@@ -319,7 +332,7 @@ func (p *plan) planNames() {
 			t.name = t.wanted
 		}
 	}
-	for _, t := range p.targets {
+	for _, t := range publicFirst {
 		if t.kind > group && t.name == "" {
 			t.name = p.roomNames.takeLike(t.wanted)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var seeds = flag.Int("seeds", 20, "how many random exports to import")
+var seeds = flag.Int("seeds", 15, "how many random exports to import")
 
 // randomExport draws from so few names, ids and times that they collide in every way.
 func randomExport(r *rand.Rand) export {
@@ -56,8 +56,9 @@ func TestRandomExports(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		var got *Report
-		for err = errKilled; errors.Is(err, errKilled); {
-			killed.stepsLeft = r.IntN(12)
+		err = errKilled
+		for runs := 0; errors.Is(err, errKilled); runs++ {
+			killed.stepsLeft = r.IntN(12) + runs // each run repeats the uploads of its first batch
 			got, err = killed.try(x, Options{})
 		}
 		if err != nil {

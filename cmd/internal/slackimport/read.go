@@ -34,7 +34,8 @@ type conversation struct {
 	id      string
 	kind    kind
 	days    []*slackarchive.File
-	entries []entry // by ts, which is unique
+	entries []entry          // by ts, which is unique
+	leftAt  map[string]int64 // when each person has last left it; only if it has no list of members
 }
 
 type kind uint8
@@ -102,6 +103,9 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 	defer progress.From(ctx).Start("checking the export", total, progress.Bytes)()
 	checked := map[*slackarchive.File]bool{}
 	for _, c := range x.conversations {
+		if c.record.Members == nil {
+			c.leftAt = map[string]int64{}
+		}
 		for _, day := range c.days {
 			if err := x.readDay(ctx, c, day, checked); err != nil {
 				return nil, err
@@ -109,7 +113,7 @@ func Read(ctx context.Context, archive *slackarchive.Archive) (*Export, error) {
 		}
 		x.sort(c)
 		if c.kind <= group && len(c.entries) > 0 { // these need their members, even those whom users.json lacks
-			for _, id := range c.record.Members {
+			for _, id := range append(slices.Clip(c.record.Members), c.record.User) {
 				x.people.meet(id, nil)
 			}
 		}
@@ -191,7 +195,9 @@ func (x *Export) readDay(ctx context.Context, c *conversation, day *slackarchive
 			return day.Refuse(at, err)
 		}
 		if reason := skipReason(m); reason != "" {
-			x.report.skip(reason)
+			if x.report.skip(reason); reason == left && c.leftAt != nil {
+				c.leftAt[string(m.User)] = max(c.leftAt[string(m.User)], m.TS.Time())
+			}
 			return ctx.Err()
 		}
 		if !utf8.Valid(raw) {
@@ -300,8 +306,6 @@ func linkThreads(entries []entry) []entry {
 			missing = append(missing, entry{ts: e.thread, author: nobody, flags: isMissing})
 		} else if entries[root].thread != 0 {
 			e.thread = entries[root].thread
-		} else if entries[root].is(isNotice) {
-			e.thread = 0
 		}
 	}
 	if len(missing) > 0 {
