@@ -248,8 +248,11 @@ func loggedOut(why replica.Why, by string) error {
 	if why == replica.Fenced || why == replica.TakenOver {
 		return fmt.Errorf("%w: it has logged in elsewhere; stop that one, and start this one with its token", ErrLoggedOut)
 	}
-	return fmt.Errorf("%w (%s): its token may be revoked or replaced; start it with a valid one, from parley bot token NAME",
-		ErrLoggedOut, client.WhyText(why, by))
+	cause := "its token may be revoked or replaced"
+	if by != "" || why == replica.AccountDeleted {
+		cause = client.WhyText(why, by)
+	}
+	return fmt.Errorf("%w: %s; start it with a valid token, from parley bot token NAME", ErrLoggedOut, cause)
 }
 
 // logNews says why a bot is silent, until stop is closed.

@@ -33,7 +33,7 @@ const Help = `  0  done
  67  no such user, room or file; or the file is lost
  69  definitely not applied, safe to run again: no server, no leader, busy, full
  70  a bug: a check of our own failed, such as a gap in the feed
- 73  the name is taken; download: the file that --output names exists
+ 73  the name is taken; download, export: the file to write exists
  74  a file could not be written here, or arrived damaged
  75  not known yet: parley outbox retry settles it; running send again would be a second message,
      unless it has an --id

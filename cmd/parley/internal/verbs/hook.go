@@ -275,6 +275,6 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 	case 1:
 		return named[0], nil
 	}
-	return chat.Hook{}, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("that fits %d webhooks of %s: nothing was revoked", len(named), room.Name),
+	return chat.Hook{}, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was revoked: give the id of one", len(named), room.Name),
 		Hint: d.Fill("parley hook list {conv} shows their ids, and parley hook revoke {conv} ID ends one")}
 }
