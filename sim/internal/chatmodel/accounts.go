@@ -38,7 +38,9 @@ type Account struct {
 	directs []*Conversation // by id
 	rooms   []*Membership   // present ones, by the room's id
 
-	daySince, dayBytes int64 // of the daily limit; no bytes: no day has begun
+	day, dayOfHooks writingDay
+	program         *Program   // nil: it is a person's
+	unclaimed       past[bool] // it was imported, and has no password
 }
 
 // Lives says that the account is not deleted.
@@ -49,6 +51,9 @@ func (a *Account) Admin() bool { return a.admin.now() }
 
 // shownName is what others read at a position.
 func (a *Account) shownName(pos uint64) string {
+	if a.IsProgram() && a.neverLived() {
+		return a.Name + " (bot)"
+	}
 	if a.until != 0 && a.until <= pos {
 		return a.Name + " (deleted)"
 	}
@@ -75,7 +80,7 @@ func (m *Model) Named(name string, pos uint64) *Account {
 // bearers lists the accounts that have or had a name.
 func (m *Model) bearers(name string) []*Account {
 	key := lower(name)
-	return filter(m.accounts, func(a *Account) bool { return a.key == key })
+	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.neverLived() })
 }
 
 func lower(name string) string {
@@ -116,11 +121,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	case m.Named(c.Name, Now) != nil:
 		return refusal(chat.NameTaken)
 	}
-	a := &Account{UID: chat.UID(m.at.Index), Name: c.Name, key: lower(c.Name), span: span{since: m.at.Index}, password: m.at.Index, epoch: 1}
-	for _, earlier := range m.bearers(c.Name) {
-		a.recreated = earlier.deletedOn
-	}
-	m.accounts = append(m.accounts, a)
+	a := m.addAccount(c.Name)
 	m.openDevice(a, e.Device, c.Label)
 	if invited {
 		m.observer.Met(coverage.InviteUsed)
@@ -134,12 +135,24 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	return chat.Result{UID: a.UID, Recreated: a.recreated}
 }
 
+func (m *Model) addAccount(name string) *Account {
+	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{since: m.at.Index}, password: m.at.Index, epoch: 1}
+	for _, earlier := range m.bearers(name) {
+		a.recreated = earlier.deletedOn
+	}
+	m.accounts = append(m.accounts, a)
+	return a
+}
+
 // passwordChanged says that the leader has checked a password that the account does not have any more.
 func (m *Model) passwordChanged(e *Entry, a *Account) bool {
 	return m.settings.passwords && e.Evidence.Version != a.password
 }
 
 func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
+	if d.Account.IsProgram() {
+		return refusal(chat.IsBot)
+	}
 	if m.passwordChanged(e, d.Account) {
 		return refusal(chat.Retry)
 	}
@@ -152,6 +165,7 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 
 func (m *Model) newPassword(a *Account) {
 	a.password = m.at.Index
+	a.unclaimed.set(m.at.Index, false)
 	m.endResets(a, true)
 	if m.at.Level >= chat.Teams {
 		m.endInvitesOf(a)
@@ -210,6 +224,8 @@ func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.setRole(a, false, false)
 	m.closeDevices(a, nil, chat.AccountDeleted)
+	m.setToken(a.program, chat.InviteHash{})
+	m.endHooks(func(p *Program) bool { return p.maker == a && a.Suspended })
 	a.until, a.deletedOn = m.at.Index, m.at.Date
 	for _, v := range a.directs {
 		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {

@@ -182,12 +182,15 @@ func (m *Model) keep(s *subject, private bool) {
 
 func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 	s, code := m.publicSubject(e, by, c.In, c.Seq)
-	if code = cmp.Or(code, when(!slices.Contains(Emoji(), c.Emoji), chat.BadEmoji)); code != chat.OK {
+	if code != chat.OK {
 		return refusal(code)
 	}
 	own := reaction{plainEmoji(c.Emoji), by}
 	used := slices.ContainsFunc(s.reactions, func(r reaction) bool { return r.emoji == own.emoji })
+	m.metIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
 	switch {
+	case !used && !slices.Contains(Emoji(), c.Emoji):
+		return refusal(chat.BadEmoji)
 	case c.Remove:
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })
 		s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })

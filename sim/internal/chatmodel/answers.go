@@ -23,13 +23,14 @@ type answer struct {
 	listing  *replica.Listing
 	identity *identity
 	people   *replica.People
+	hooks    *replica.HookList
 }
 
 type identity struct {
 	uid                   chat.UID
 	name, label           string
 	epoch, cursor, queued uint64
-	admin, guest          bool
+	admin, guest, bot     bool
 }
 
 // expected gives the answer to a query of a device that may read. It says false for a query that is checked in another way.
@@ -38,7 +39,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	switch q := query.(type) {
 	case replica.Whoami:
 		login, cursor := d.login.at(pos), m.cursorOf(d, pos)
-		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos), a.guest.at(pos)}}, true
+		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor, a.admin.at(pos), a.guest.at(pos), a.IsProgram()}}, true
 	case replica.List:
 		prefix, after := lower(q.Prefix), lower(q.After)
 		names := m.names(func(o *Account) bool {
@@ -64,6 +65,8 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		})
 		slices.SortFunc(list, func(x, y *Conversation) int { return strings.Compare(x.key.at(pos), y.key.at(pos)) })
 		return m.listing(a, list, q.Limit, pos), true
+	case replica.ListHooks:
+		return m.listHooks(a, q, pos), true
 	case replica.ListMembers:
 		return m.listMembers(a, q, pos), true
 	}
@@ -294,10 +297,11 @@ func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 
 // searchScope is where the index is to look for a search.
 func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywhere bool, spans []chat.Span, code chat.Code) {
-	if author := m.Account(m.searchFilter(q, pos).Author); q.From != "" && (author == nil || !m.sees(a, author, pos)) {
+	if q.From != "" && m.authorsMeant(a, q.From, pos) == nil {
 		return false, nil, replica.BadSearch
 	}
-	list := filter(m.rooms, func(v *Conversation) bool { return v.Private && v.readableBy(a, pos) })
+	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }), // the index may know them as rooms
+		filter(m.rooms, func(v *Conversation) bool { return v.Private && v.readableBy(a, pos) })...)
 	if a.guest.at(pos) { // it is in all that it may read
 		readable := func(v *Conversation) bool { return v.readableBy(a, pos) }
 		list = append(filter(a.directs, readable), filter(m.rooms, readable)...)
@@ -319,19 +323,8 @@ func (m *Model) searchScope(a *Account, q replica.Search, pos uint64) (everywher
 	return q.In == "" && !a.guest.at(pos), spans, chat.OK
 }
 
-// searchFilter has the last account that had got the author's name by a position.
-func (m *Model) searchFilter(q replica.Search, pos uint64) replica.Filter {
-	f := replica.Filter{Since: q.Since, Until: q.Until}
-	for _, a := range m.bearers(q.From) {
-		if a.since <= pos {
-			f.Author = a.UID
-		}
-	}
-	return f
-}
-
 // hits gives those messages of an index's answer that an account may see at a moment. The index knows the log up to indexed.
-func (m *Model) hits(a *Account, q replica.Search, f replica.Filter, entries []uint64, indexed uint64, at moment) (hits []replica.Hit) {
+func (m *Model) hits(a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at moment) (hits []replica.Hit) {
 	pos := at.pos
 	for _, index := range entries {
 		said := m.MessageOf(index)
@@ -343,7 +336,7 @@ func (m *Model) hits(a *Account, q replica.Search, f replica.Filter, entries []u
 		case !v.readableBy(a, pos) && v.readableBy(nil, pos):
 			m.observer.Met(coverage.GuestSearched)
 		case !v.readableBy(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
-		case f.Author != 0 && msg.Author != f.Author, f.Since != 0 && msg.Date < f.Since, f.Until != 0 && msg.Date >= f.Until:
+		case q.From != "" && !slices.Contains(authors, msg.Author), q.Since != 0 && msg.Date < q.Since, q.Until != 0 && msg.Date >= q.Until:
 		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):
 		default:
 			hits = append(hits, m.hit(a, v, msg, at))

@@ -36,6 +36,8 @@ type Conversation struct {
 	erased    past[uint64] // its messages up to this number
 	swept     uint64       // the rows of those up to this one are deleted
 	deleted   uint64       // by this entry
+
+	origin
 }
 
 // Membership is one account's part in a conversation, from a join to its end.
@@ -155,7 +157,7 @@ func (v *Conversation) pair() [2]chat.UID {
 
 // readableBy is the rule of who may see a conversation at all.
 func (v *Conversation) readableBy(a *Account, pos uint64) bool {
-	return v.exists(pos) && !v.Deleted(pos) && (!v.IsDirect() && !v.Private && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
+	return v.exists(pos) && !v.Deleted(pos) && !v.Importing(pos) && (!v.IsDirect() && !v.Private && (a == nil || !a.guest.at(pos)) || v.Member(a, pos) != nil)
 }
 
 // FirstFor is the first number that an account may read at a position. A private room shows nothing from before the last join,
@@ -179,7 +181,7 @@ func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
 
 // direct finds the conversation of two accounts, or gives nil.
 func direct(a, b *Account, pos uint64) *Conversation {
-	return first(a.directs, func(v *Conversation) bool { return v.exists(pos) && v.Partner(a) == b })
+	return first(a.directs, func(v *Conversation) bool { return v.exists(pos) && !v.Importing(pos) && v.Partner(a) == b })
 }
 
 // Find looks up a conversation for a reader. What it may not read is refused like what is not there.
@@ -207,6 +209,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 		if v.readableBy(nil, pos) {
 			m.observer.Met(coverage.RoomHidden)
 		}
+		m.metIf(v.exists(pos) && v.Importing(pos), coverage.ImportHidden)
 		return nil, chat.NoSuchRoom
 	}
 	return v, chat.OK
@@ -243,7 +246,7 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 		msg.Chain = v.Messages[v.Last()-1].Chain
 	}
 	msg.Index, msg.Time, msg.Date = m.at.Index, m.at.Time, m.at.Date
-	msg.Conversation, msg.Seq, msg.Author = v.ID, v.Last()+1, by.UID
+	msg.Conversation, msg.Seq, msg.Author, msg.Program = v.ID, v.Last()+1, by.UID, by.IsProgram()
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
 	m.want.message = &Message{Message: msg, hidden: v.hiddenUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
@@ -349,6 +352,7 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	v, by, unsend := m.Conversation(msg.Conversation), m.want.actor, edit.Body == ""
 	edit.Index = m.at.Index
+	m.metIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits, v.edited = append(msg.Edits, edit), cmp.Or(v.edited, m.at.Index)
 	if unsend && m.at.Level >= chat.Teams {
 		s := m.subjectOf(e, msg)

@@ -72,6 +72,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 		m.observer.Met(coverage.LoginSuspended)
 		return refusal(chat.Suspended)
 	}
+	m.metIf(a.IsProgram(), coverage.BotLoggedIn)
 	full := d == nil && len(a.Devices) >= m.settings.maxDevices
 	if full {
 		m.observer.Met(coverage.DeviceLimitMet)

@@ -33,6 +33,9 @@ func (m *Model) IsErased(msg *Message, pos uint64) bool {
 
 // Retention is the one in force in a conversation at a position. 0: none.
 func (m *Model) Retention(v *Conversation, pos uint64) time.Duration {
+	if v.Importing(pos) {
+		return 0
+	}
 	return time.Duration(max(cmp.Or(v.retention.at(pos), m.retention.at(pos)), 0)) * time.Second
 }
 
@@ -46,7 +49,7 @@ func (m *Model) retentionTarget(c chat.SetRetention, pos uint64) (*Conversation,
 		return nil, chat.OK
 	}
 	v := m.room(chat.Where{ID: c.Room}, pos)
-	return v, when(v == nil || v.IsGroup(), chat.NoSuchRoom)
+	return v, when(!v.isRoom(pos), chat.NoSuchRoom)
 }
 
 func (m *Model) setRetention(c chat.SetRetention) chat.Result {
@@ -112,7 +115,7 @@ func (m *Model) forgetErased(by *Account) {
 
 // refuseDeletion is for a room that may be nil, or deleted already.
 func refuseDeletion(v *Conversation, pos uint64) chat.Code {
-	if v == nil || v.IsDirect() || v.IsGroup() {
+	if !v.isRoom(pos) {
 		return chat.NoSuchRoom
 	}
 	return when(v.key.at(pos) == general && v.Active(pos), chat.NotAllowed)
@@ -129,14 +132,21 @@ func (m *Model) deleteRoom(c chat.DeleteRoom) chat.Result {
 		return chat.Result{Conversation: v.ID}
 	}
 	m.observer.Met(coverage.RoomDeleted)
+	m.metIf(v.Importing(Now), coverage.ImportAbandoned)
 	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.Erased(Now)}
+	m.want.action = fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
+	m.removeRoom(v)
+	return r
+}
+
+func (m *Model) removeRoom(v *Conversation) {
 	m.archive(v)
 	for _, member := range v.Members {
 		m.dismiss(member, true)
 	}
-	v.deleted, m.want.action = m.at.Index, fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
+	v.deleted = m.at.Index
+	m.endHooks(func(p *Program) bool { return p.Room == v })
 	m.eraseThrough(v, v.Last())
-	return r
 }
 
 func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
@@ -160,6 +170,7 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 func (m *Model) eraseAccount(a *Account) {
 	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
 	a.erased = m.at.Index
+	m.setToken(a.program, chat.InviteHash{})
 	for _, v := range m.conversations {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return msg.Author == a.UID }) {
 			msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, authorErased: true})
@@ -204,7 +215,7 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 		case m.Account(msg.Author).Erased(Now):
 			m.observer.Met(coverage.TextBlanked)
 			m.sweepText(msg)
-		case len(msg.Edits) == 0:
+		case len(msg.Edits) == 0 && msg.Edited == 0: // an imported edit has a row of its own, too
 			m.broken(ofErasure, "a sweep takes the text of a message that stands", "entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
 		default:
 			m.observer.Met(coverage.OlderEditBlanked)

@@ -70,7 +70,7 @@ func (m *Model) preview(by *Account, q replica.PreviewErasure, began uint64, now
 	_, code = m.retentionTarget(chat.SetRetention{Cluster: room == nil, Room: p.Room, Seconds: q.Seconds}, began)
 	keep := cmp.Or(q.Seconds, when(room != nil, m.retention.at(began)))
 	for _, v := range when(code == chat.OK && keep > 0, m.conversations) {
-		if v == room || room == nil && v.retention.at(began) == 0 {
+		if (v == room || room == nil && v.retention.at(began) == 0) && !v.Importing(began) {
 			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool { return msg.Time <= now-keep*int64(time.Second) })
 			m.countErasure(&p, v, uint64(old), pos)
 		}
@@ -92,14 +92,14 @@ func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint
 }
 
 func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64) (p chat.Preview, code chat.Code) {
-	list := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos && !(q.Deleted && (a.has(pos) || a.Erased(pos))) })
+	list := filter(m.authorsCalled(q.Name), func(a *Account) bool { return a.since <= pos && !(q.Deleted && (a.has(pos) || a.Erased(pos))) })
 	if len(list) == 0 || list[len(list)-1].Erased(pos) {
 		return p, chat.NoSuchUser
 	}
 	a := list[len(list)-1]
 	p = chat.Preview{UID: a.UID, Name: a.Name, Deleted: !a.has(pos)}
 	for _, f := range m.files {
-		if f.Owner == a && f.has(pos) && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
+		if f.ownerAt(pos) == a && f.has(pos) && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
 			p.Files.Files, p.Files.Bytes = p.Files.Files+1, p.Files.Bytes+f.file.Size
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // File is a file from its reservation on.
 type File struct {
-	Owner   *Account
+	Owner   *Account // nil: an operator, until an imported message gives it to its author
 	Message *Message // that names it; nil: none does
 
 	span
@@ -56,6 +56,10 @@ func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed
 
 // Waits says that the file has a row that nothing names.
 func (f *File) Waits(pos uint64) bool { return f.State(pos) != 0 && (f.named == 0 || pos < f.named) }
+
+func (f *File) ownerAt(pos uint64) *Account {
+	return when(f.upload.Owner != 0 || !f.Waits(pos), f.Owner)
+}
 
 // Files lists all that ever were, by id.
 func (m *Model) Files() []*File { return m.files }
@@ -101,21 +105,21 @@ func (m *Model) uploaded(u chat.Upload, pos uint64) *File {
 	return first(m.files, func(f *File) bool { return f.upload == u && f.Waits(pos) })
 }
 
-// refuseFile is the refusal of one more file. Workloads set limits in bytes, and any other is beyond their files.
+// refuseFile is the refusal of one more file, or without an account that of an operator. Workloads set limits in bytes, and any other is beyond their files.
 func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
 	var own, all, waiting int64
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
 		all += f.file.Size
-		own += when(f.Owner == a, f.file.Size)
-		waiting += when[int64](f.Owner == a && f.Waits(pos), 1)
+		own += when(f.ownerAt(pos) == a, f.file.Size)
+		waiting += when[int64](a != nil && f.ownerAt(pos) == a && f.Waits(pos), 1)
 	}
 	exceeds := func(limit string, used int64, code chat.Code) chat.Result {
 		text := m.settings.texts[limit].at(pos)
 		most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
 		return when(err == nil && used+size > most, chat.Result{Code: code, Label: limit + "=" + text})
 	}
-	r := cmp.Or(refusal(cmp.Or(when(a == nil || !a.has(pos), chat.NoSuchUser), when(size == 0, chat.Empty))),
-		exceeds("max-file", 0, chat.TooLarge), exceeds("file-quota", own, chat.Quota), exceeds("file-quota-cluster", all, chat.Quota),
+	r := cmp.Or(refusal(cmp.Or(when(a != nil && !a.has(pos), chat.NoSuchUser), when(size == 0, chat.Empty))),
+		exceeds("max-file", 0, chat.TooLarge), when(a != nil, exceeds("file-quota", own, chat.Quota)), exceeds("file-quota-cluster", all, chat.Quota),
 		when(waiting >= 100, chat.Result{Code: chat.Quota, Label: "waiting-files=100"}))
 	if r.Code == chat.Quota {
 		m.observer.Met(coverage.FileOverQuota)
@@ -315,7 +319,7 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
 	case f.Waits(pos):
-		return f.Owner == a
+		return f.ownerAt(pos) == a
 	case f.Message == nil:
 		return m.sees(a, f.Owner, pos)
 	case m.IsErased(f.Message, pos):
@@ -365,22 +369,23 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 	m, d, pos := s.model, s.model.devices[chat.DeviceID(c.Device)], uint64(r.Pos.Index)
 	got, want := fileAnswer{r.Result, *cmp.Or(r.File, &chat.File{})}, fileAnswer{}
 	got.result.Code, got.result.UID = chat.Code(r.Code), 0
+	uploader := cmp.Or(d, &Device{}).Account
 	switch q := c.Query.(type) {
 	case replica.MayUpload:
-		if !d.MayRead(pos) {
+		if !q.ByOperator && !d.MayRead(pos) {
 			return false
 		}
 		isAttempt := func(f *File) bool {
-			return f.Owner == d.Account && f.upload.Key == q.Key && f.file.Size == q.Size && f.Waits(pos)
+			return f.ownerAt(pos) == uploader && f.upload.Key == q.Key && f.file.Size == q.Size && f.Waits(pos)
 		}
 		if first(m.files, isAttempt) == nil {
-			want.result = m.refuseFile(d.Account, q.Size, pos)
+			want.result = m.refuseFile(uploader, q.Size, pos)
 		}
 	case replica.Upload:
-		if !d.MayRead(pos) && (d == nil || r.Code == string(chat.Fenced)) {
+		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == string(chat.Fenced)) {
 			return false
 		}
-		u := chat.Upload{Owner: d.Account.UID, Key: q.Key, Size: q.Size, Sum: q.Sum, Name: q.Name[strings.LastIndex(q.Name, "/")+1:]}
+		u := chat.Upload{Owner: uploader.uid(), Key: q.Key, Size: q.Size, Sum: q.Sum, Name: q.Name[strings.LastIndex(q.Name, "/")+1:]}
 		if f := m.uploaded(u, pos); f.State(pos) == chat.FileStored {
 			want.file = f.At(pos)
 		} else if want.result = m.refusalOf(u, pos); want.result.Code == chat.OK {

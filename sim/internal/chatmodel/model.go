@@ -1,5 +1,5 @@
 // Package chatmodel is the simulator's own idea of the chat, written from docs/chat.md, room-rules.md, conversation-rules.md,
-// notification-rules.md, erasure-rules.md and limits.md. From core it takes only types, and the checksum function.
+// notification-rules.md, erasure-rules.md, import-rules.md and limits.md. From core it takes only types, and the checksum function.
 //
 // A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It
 // forgets nothing, so it can also say what an account may see at any position, and a Server holds each answer and event to that.
@@ -42,6 +42,9 @@ type Model struct {
 	retention     past[int64]       // the cluster's, in seconds
 	reports       []*report         // closed ones too
 	actions       []chat.Action
+	programs      []*Program // by uid
+	tokens        []chat.InviteHash
+	ties          []*tie
 
 	entries []*entry // by index, from 1; nil: it has no command
 
@@ -63,6 +66,8 @@ const (
 	ofFeed     = "feed"
 	ofAnswers  = "answers"
 	ofErasure  = "erasure"
+	ofImports  = "imports"
+	ofPrograms = "programs"
 )
 
 // New makes the model of a cluster that is founded with these settings.
@@ -119,14 +124,16 @@ type outcome struct {
 	closed  []chat.DeviceID
 	lapsed  []chat.DeviceID
 	files   []chat.FileRow
-	action  string // how its line in the record begins, if it is about erasure
+	action  string // how its line in the record begins, if it is about erasure, a program or an import
+	checker string // under which a wrong outcome fails, if not the usual one
+	unheard bool   // nobody is told of its message
 }
 
 // Apply takes the next entry that runs, and what core has made of it.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
 	m.at, *w = e.Stamp, outcome{&entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level},
-		w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], ""}
+		w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	if e.Numbered {
 		m.commandLevel = e.Level
@@ -174,7 +181,7 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 func forAdministrators(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.CreateInvite, chat.RevokeInvite, chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.Set, chat.CleanRooms, chat.CreateReset,
-		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention:
+		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken:
 		return true
 	}
 	return false
@@ -288,9 +295,21 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Resume:
 		return m.manage(by, c.Name, func(a *Account) { a.Suspended = false })
 	case chat.ResetPassword:
-		return m.manage(by, c.Name, m.resetPassword)
+		return m.setPassword(by, c.Name)
 	case chat.SetPassword:
-		return m.manage(by, c.Name, m.resetPassword)
+		return m.setPassword(by, c.Name)
+	case chat.CreateHook:
+		return m.createHook(by, c)
+	case chat.RevokeHook:
+		return m.revokeHook(by, c)
+	case chat.CreateBot:
+		return m.createBot(c)
+	case chat.SetBotToken:
+		return m.setBotToken(by, c)
+	case chat.Post:
+		return m.storePost(e, c, got.Result)
+	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport:
+		return m.importCommand(e, c, got)
 	case chat.EndDevices:
 		return m.endDevices(by, d, c)
 	case chat.CreateReset:
@@ -343,10 +362,10 @@ func (m *Model) raise(level uint8) {
 func (m *Model) compare(got *chat.Outcome) {
 	w := &m.want
 	differs := func(checker string, rule, is, want string) {
-		m.broken(checker, rule, "entry", m.entryText(m.at.Index), "got", is, "expected", want)
+		m.broken(cmp.Or(w.checker, checker), rule, "entry", m.entryText(m.at.Index), "got", is, "expected", want)
 	}
 	var message chat.Message
-	if w.message != nil {
+	if w.message != nil && !w.unheard {
 		message = w.message.Message
 	}
 	said := *cmp.Or(got.Message, &chat.Message{})
@@ -375,7 +394,7 @@ func (m *Model) compareEvents(got []chat.Event) {
 		ofOthers := func(other chat.Event) bool { return other.Account != e.Account }
 		is, want := slices.DeleteFunc(slices.Clone(got), ofOthers), slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
 		if !slices.Equal(is, want) {
-			m.broken(ofFeed, "an entry gives a feed other events than it should", "entry", m.entryText(m.at.Index),
+			m.broken(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should", "entry", m.entryText(m.at.Index),
 				"feed", m.feedText(e.Account), "got", m.eventsText(is), "expected", m.eventsText(want))
 			return
 		}

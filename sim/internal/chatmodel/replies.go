@@ -193,18 +193,20 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)), (r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
 		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil), (r.Thread == nil) != (want.thread == nil),
 		(r.Erased != nil) != (granted && asks[replica.ListErased](c)), (r.Reports != nil) != (granted && asks[replica.ListReports](c)),
-		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil,
+		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil, (r.Hooks == nil) != (want.hooks == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Identity == nil) != (want.identity == nil):
 		return &difference{"another kind of answer", "the one that belongs to the query"}
 	case r.Page != nil:
 		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
 	case r.Identity != nil:
 		i := r.Identity
-		return differ(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest}, *want.identity, fields)
+		return differ(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest, i.Bot}, *want.identity, fields)
 	case r.Listing != nil:
 		return cmp.Or(listsDiffer(r.Listing.Conversations, want.listing.Conversations, m.summaryText),
 			listsDiffer(r.Listing.Members, want.listing.Members, fields), differ(r.Listing.More, want.listing.More, moreText),
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string { return "the old name " + *name }))
+	case r.Hooks != nil:
+		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.People != nil:
 		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields), differ(r.People.More, want.people.More, moreText))
 	case r.Thread != nil:
@@ -360,15 +362,21 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	entries = slices.DeleteFunc(slices.Clone(entries), func(entry uint64) bool {
 		return slices.Contains(x.lost, entry) && !slices.ContainsFunc(r.Found.Hits, func(h replica.Hit) bool { return h.Message.Index == entry })
 	})
+	authors := m.authorsMeant(d.Account, q.From, pos)
+	var hidden []chat.ConversationID
+	for _, v := range filter(m.rooms, func(v *Conversation) bool { return everywhere && v.exists(pos) && v.Importing(pos) && !v.Private }) {
+		hidden = append(hidden, v.ID)
+	}
 	if len(r.Found.Hits) > 0 {
 		m.observer.Met(coverage.SearchHit)
 	}
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText), differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
-		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, m.searchFilter(q, pos), fields),
+		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields), differ(x.Filter, replica.Filter{Author: cmp.Or(authors...), Since: q.Since, Until: q.Until}, fields),
+		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
 		s.atSomeMoment(pos, func(at moment) *difference {
 			if !d.MayRead(at.pos) {
 				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}
 			}
-			return listsDifferBy(sameHit, r.Found.Hits, m.hits(d.Account, q, x.Filter, entries, uint64(x.Indexed), at), m.hitText)
+			return listsDifferBy(sameHit, r.Found.Hits, m.hits(d.Account, q, authors, entries, uint64(x.Indexed), at), m.hitText)
 		}))
 }

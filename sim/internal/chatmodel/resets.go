@@ -26,7 +26,9 @@ func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
 	case r.Code != chat.OK:
 	case !m.settings.passwords:
 		return refusal(chat.NoPasswords)
-	case c.Hash == chat.InviteHash{}, c.LifeNs < 1, c.LifeNs > 7*day:
+	case a.IsProgram():
+		return refusal(chat.IsBot)
+	case c.Hash == chat.InviteHash{}, c.LifeNs < 1, c.LifeNs > 30*day, c.LifeNs > 7*day && !m.Unclaimed(a, Now):
 		return refusal(chat.BadReset)
 	case a.Suspended:
 		return refusal(chat.Suspended)
@@ -47,6 +49,7 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 		return refusal(chat.DeviceInUse)
 	}
 	m.observer.Met(coverage.ResetLinkUsed)
+	m.metIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
 	m.newPassword(a)
 	for _, other := range a.Devices {
 		m.endDevice(other, "a password reset")
@@ -169,7 +172,7 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 	for i, name := range m.names(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
 		a := m.Named(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos), Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,
-			Guest: a.guest.at(pos), Online: a.online.at(pos)})
+			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos), Unclaimed: m.Unclaimed(a, pos)})
 		if i < len(got) {
 			want[i].Suspended = got[i].Suspended
 		}
@@ -184,19 +187,20 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview,
 		Members           int
 		Private, Archived bool
 		RetentionSec      int64
+		Importing         bool
 	}
 	var is, want []line
 	for _, r := range got {
-		is = append(is, line{r.ID, r.Name, strings.Join(r.Owners, " "), r.Members, r.Private, r.Archived, r.RetentionSec})
+		is = append(is, line{r.ID, r.Name, strings.Join(r.Owners, " "), r.Members, r.Private, r.Archived, r.RetentionSec, r.Importing})
 	}
-	for _, v := range filter(m.rooms, func(v *Conversation) bool { return v.ID > q.After && v.exists(pos) && !v.IsGroup() && !v.Deleted(pos) }) {
+	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.ID > q.After && v.isRoom(pos) && !v.Deleted(pos) }) {
 		members := filter(m.accounts, func(a *Account) bool { return v.Member(a, pos) != nil })
 		var owners []string
 		for _, a := range filter(members, func(a *Account) bool { return v.Member(a, pos).owner.at(pos) }) {
 			owners = append(owners, a.Name)
 		}
-		want = append(want, line{v.ID, v.name.at(pos), strings.Join(owners[:min(len(owners), 5)], " "), len(members), v.Private, !v.Active(pos),
-			v.retention.at(pos)})
+		want = append(want, line{v.ID, v.name.at(pos), strings.Join(owners[:min(len(owners), 5)], " "), len(members), v.Private || v.IsDirect(), !v.Active(pos),
+			v.retention.at(pos), v.Importing(pos)})
 	}
 	return listsDiffer(is, want, fields)
 }

@@ -34,7 +34,7 @@ func (v *Conversation) Active(pos uint64) bool {
 // manages a group.
 func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	owners := filter(v.memberships, func(member *Membership) bool { return member.has(pos) && member.owner.at(pos) })
-	return len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
+	return len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos) || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
 // KnowsMakers says that servers know who made each room and membership, now and from now on. Below level Teams they do not.
@@ -49,7 +49,7 @@ func (member *Membership) inviter() *Account {
 func (m *Model) room(w chat.Where, pos uint64) *Conversation {
 	if w.ID != 0 {
 		v := m.Conversation(w.ID)
-		return when(v.exists(pos) && !v.IsDirect() && !v.Deleted(pos), v)
+		return when(v.exists(pos) && v.name.at(pos) != "" && !v.Deleted(pos), v)
 	}
 	key := lower(w.Name)
 	if v := first(m.rooms, func(v *Conversation) bool { return v.oldName(key, pos) != nil }); v != nil {
@@ -332,7 +332,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 // createdBy says that one of the accounts is known to have created a room. If the creator left below level Teams, that is known
 // only of a room that has nothing but the creator's notices of its creation and its end.
 func (v *Conversation) createdBy(accounts []*Account) bool {
-	if v.Creator != nil || v.ofCluster() {
+	if v.Creator != nil || v.ofCluster() || v.Source != "" {
 		return slices.Contains(accounts, v.Creator)
 	}
 	founder, end := v.memberships[0].Account, v.Messages[v.Last()-1]

@@ -147,12 +147,21 @@ func (m *Model) withinDay(d *Device, cmd chat.Command, run func() chat.Result) c
 	if d == nil || m.at.Level < chat.Teams || m.settings.sendRate == 0 {
 		return run()
 	}
-	a, cost := d.Account, m.dailyCost(d.Account, cmd)
-	if cost == 0 {
+	return m.spend(&d.Account.day, m.dailyCost(d.Account, cmd), cmd, run)
+}
+
+// writingDay is what counts against a daily limit. Without bytes no day has begun.
+type writingDay struct{ since, bytes int64 }
+
+// perMessage is what a text costs beside its bytes.
+const perMessage = 128
+
+func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func() chat.Result) chat.Result {
+	if cost == 0 || m.settings.sendRate == 0 {
 		return run()
 	}
-	since, bytes := a.daySince, a.dayBytes+cost
-	if a.dayBytes == 0 || m.at.Time-since >= day {
+	since, bytes := spent.since, spent.bytes+cost
+	if spent.bytes == 0 || m.at.Time-since >= day {
 		since, bytes = m.at.Time, cost
 	}
 	if m.settings.reached("daily-bytes", int(bytes-1)) {
@@ -161,7 +170,7 @@ func (m *Model) withinDay(d *Device, cmd chat.Command, run func() chat.Result) c
 	}
 	r := run()
 	if r.Code == chat.OK {
-		a.daySince, a.dayBytes = since, bytes+10*int64(len(m.want.events)+m.reachedMembers(cmd, r))
+		*spent = writingDay{since, bytes + 10*int64(len(m.want.events)+m.reachedMembers(cmd, r))}
 	}
 	return r
 }
@@ -174,6 +183,8 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 		text = c.Body
 	case chat.Edit:
 		text = c.Body
+	case chat.Post:
+		text = c.Body
 	}
 	reaches := slices.ContainsFunc(mentioned(prose(text)), func(name string) bool { return name == "here" || name == "channel" || name == "everyone" })
 	if v := m.Conversation(r.Conversation); reaches && !v.IsDirect() {
@@ -183,7 +194,6 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 }
 
 func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
-	const perMessage = 128
 	text := ""
 	switch c := cmd.(type) {
 	case chat.Send:
@@ -192,6 +202,8 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = c.Body
 	case chat.Subscribe:
 		text = c.Endpoint + c.PublicKey + c.Auth + c.ServerKey + c.Page
+	case chat.CreateHook:
+		text = hookNotice + c.Name
 	case chat.ReportMessage:
 		text = c.Reason
 	case chat.React:
@@ -252,7 +264,7 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 	case "cluster-rooms":
 		return count(m.rooms, func(v *Conversation) bool { return v.Active(Now) })
 	case "daily-bytes":
-		return int(by.dayBytes)
+		return int(by.day.bytes)
 	case "max-blocked":
 		return count(m.accounts, func(a *Account) bool { return by.Blocks(a, Now) })
 	case "max-members":

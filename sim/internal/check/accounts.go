@@ -33,7 +33,7 @@ func accountsChecker() Checker {
 
 // Password is one that an account has had.
 type Password struct {
-	Text  string
+	Text  string // empty: none opens the account
 	since raft.Index
 }
 
@@ -68,7 +68,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 	}
 	k.Looked(ofAccounts)
 	if list := l.passwords[d.UID]; len(list) > 0 {
-		if right := list[len(list)-1]; !slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {
+		if right := list[len(list)-1]; right.Text == "" || !slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {
 			k.fail(ofAccounts, "entry %d, %s of device %s, succeeds without the password that entry %d has set", at, describe.Command(req.Command), describe.Device(d.ID), right.since)
 		}
 	}
@@ -82,7 +82,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 func (k *Checks) wrongPassword(s *view.Server, c *OpenCall) {
 	k.Looked(ofAccounts)
 	if list := k.Ledger.PasswordsFor(&c.Call); len(list) > 0 {
-		if right := list[len(list)-1]; right.Text == c.password && right.since <= c.committed {
+		if right := list[len(list)-1]; right.Text == c.password && right.Text != "" && right.since <= c.committed {
 			k.fail(ofAccounts, "n%d refuses the password that entry %d has set, and no entry has changed since", s.ID, right.since)
 		}
 	}

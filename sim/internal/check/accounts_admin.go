@@ -18,9 +18,11 @@ import (
 // operatedRecord is a command of an operator that has run.
 type operatedRecord struct {
 	at      raft.Index
-	command chat.Command
+	command uint64 // its fingerprint
 	code    chat.Code
 }
+
+func fingerprint(cmd chat.Command) uint64 { return chat.Fingerprint(chat.EncodeCommand(cmd)) }
 
 // operatorEntry looks at an entry of the leader's that has just been applied.
 func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
@@ -30,7 +32,7 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 	case result.Code == chat.Retry:
 		k.mark(coverage.OperatorCopyLate)
 	default:
-		l.operated = append(l.operated, operatedRecord{e.Index, c.Command, result.Code})
+		l.operated = append(l.operated, operatedRecord{e.Index, fingerprint(c.Command), result.Code})
 		k.operatorGave(c.Command, 0)
 		if result.Code == chat.OK {
 			k.managed(e, c)
@@ -41,12 +43,12 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 // operatorGave counts more calls with a command, or fewer, and demands that it has not run more often.
 func (k *Checks) operatorGave(cmd chat.Command, more int) {
 	k.Looked(ofAccounts)
-	id := commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(cmd))}
+	id := commandID{fingerprint: fingerprint(cmd)}
 	a, ran := k.attempts[id], 0
 	a.standing[0] += more
 	k.attempts[id] = a
 	for _, o := range k.Ledger.operated {
-		ran += int(bit(o.command == cmd))
+		ran += int(bit(o.command == id.fingerprint))
 	}
 	if ran > a.standing[0] {
 		k.fail(ofAccounts, "an operator's command has run %d times, and %d calls may have caused that: %s", ran, a.standing[0], describe.Command(cmd))
@@ -64,7 +66,7 @@ func (k *Checks) operatorAnswered(s *view.Server, c *OpenCall, r *replica.Reply)
 		k.operatorGave(q.Command, -1)
 	case r.Class == session.Unknown:
 		k.found.Mark(coverage.OperatorInDoubt, s.Name)
-	case r.Pos.Index <= c.committed || !slices.Contains(k.Ledger.operated, operatedRecord{r.Pos.Index, q.Command, r.Result.Code}):
+	case r.Pos.Index <= c.committed || !slices.Contains(k.Ledger.operated, operatedRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
 		k.fail(ofAccounts, "n%d answers an operator with entry %d, which has not decided that call: %s", s.ID, r.Pos.Index, describe.Command(q.Command))
 	default:
 		k.markOn(s.Status.Raft.Role.Kind != raft.Leader, coverage.OperatedOnFollower, s.Name)

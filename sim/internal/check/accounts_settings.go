@@ -16,7 +16,7 @@ const OperatorSalt = "0$"
 // managed follows a command of an operator that has succeeded, and tells the judge.
 func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	l, uid := &k.Ledger, k.Ledger.outcome.Result.UID
-	seq := c.Seq
+	seq, result := c.Seq, chat.Result{}
 	call := lin.Event{Op: lin.OpAdmin, Dev: lin.Operator, Dseq: seq}
 	switch c := c.Command.(type) {
 	case chat.Set:
@@ -34,6 +34,12 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.DeleteRoom, chat.EraseUser, chat.SetRetention:
 		call = describe.Call(c)
 		call.Dev, call.Dseq = lin.Operator, seq
+	case chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport, chat.FinishImport:
+		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) { // it has made no account
+			return
+		}
+		call, result = describe.Call(c), l.outcome.Result
+		call.Dev, call.Dseq = lin.Operator, seq
 	case chat.DeleteUser:
 		if uid == 0 {
 			return
@@ -42,16 +48,13 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	default:
 		return
 	}
-	k.operated = append(k.operated, OperatorCommand{call, e.Index})
+	k.operated = append(k.operated, OperatorCommand{call, e.Index, result})
 }
 
 // settingChanged demands that a Set shows in the settings, and that those set before stay.
 func (k *Checks) settingChanged(a Applied) {
-	l, cmd := &k.Ledger, a.Command
-	if by, ok := cmd.(chat.ByOperator); ok {
-		cmd = by.Command
-	}
-	c, ok := cmd.(chat.Set)
+	l := &k.Ledger
+	c, ok := unwrapped(a.Command).(chat.Set)
 	if !ok || a.Outcome.Result.Code != chat.OK {
 		return
 	}
@@ -65,10 +68,11 @@ func (k *Checks) settingChanged(a Applied) {
 	}
 }
 
-// OperatorCommand is a command of an operator that has taken effect, in the words of the history.
+// OperatorCommand is a command of an operator or a post that has taken effect, in the words of the history.
 type OperatorCommand struct {
-	Call lin.Event
-	At   raft.Index
+	Call   lin.Event
+	At     raft.Index
+	Result chat.Result // where the judge needs it
 }
 
 // TakeOperatorCommands returns those since the last call. No client waits for them, so only the log can tell the judge.

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
@@ -52,7 +53,8 @@ type Checks struct {
 	files       filesCheck
 	notify      *notifyCheck // nil: the world has no notifications
 	erasure     erasureCheck
-	rewinding   bool // entries are committed anew after a restore or a rollback, and the disks are not those of that time
+	workspaces  []*chatmodel.Workspace // that importers have been given. They outlast a restore
+	rewinding   bool                   // entries are committed anew after a restore or a rollback, and the disks are not those of that time
 	contact     [plan.MaxMachines + 1]contact
 	hung        [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
 	timed       time.Duration                       // when the checker "latency" looked last
@@ -75,7 +77,7 @@ func New(w view.World, found Findings) *Checks {
 // reset forgets all but the counts.
 func (k *Checks) reset() {
 	p := k.w.Plan()
-	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names,
+	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())}, Owners: map[session.DeviceID]chat.UID{},
 		Ledger: newLedger(k), attempts: map[commandID]attempts{},
 		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},

@@ -102,6 +102,10 @@ func textOf(cmd chat.Command) string {
 		return c.Body
 	case chat.Edit:
 		return c.Body
+	case chat.Post:
+		return c.Body
+	case chat.ImportMessage:
+		return c.Body
 	}
 	return ""
 }
@@ -160,7 +164,9 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	}
 	for i, entries := range [][]raft.Entry{d.Log, d.Freed.Entries} {
 		for _, e := range entries {
-			if req, err := replica.DecodeRequest(e.Data); e.Kind == raft.Command && err == nil && erased[textOf(req.Command)] {
+			req, err := replica.DecodeRequest(e.Data)
+			lateCopy := !req.Numbered && (int(e.Index) > len(k.Log) || k.Log[e.Index-1].Term != e.Term) // of a post or an import, and not counted as given
+			if e.Kind == raft.Command && err == nil && erased[textOf(req.Command)] && !lateCopy {
 				return fmt.Sprintf("%s\nit is entry %d: %s", [...]string{"its log", "a freed entry"}[i], e.Index, describe.Entry(e))
 			}
 		}
@@ -252,6 +258,8 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 	id, seq := chat.ConversationID(column("conversation")), column("seq")
 	switch msg := m.MessageOf(column("message")); {
 	case r.Table.Name == "unsent", r.Table.Name == "erasure": // the first goes after a day, and the second says how far a walk is
+		return false
+	case r.Table.Name == "post": // a repeat must find its key, or it would bring the text back
 		return false
 	case r.Table.Name == "edit_log" && k.LevelAt(raft.Index(column("index"))) < chat.Teams: // nothing leads there, and no more of them come
 		return false

@@ -63,6 +63,9 @@ func (k *Checks) written(s *view.Server, r row.Row) {
 	if id&1 == 1 || body == "" || body == chat.ReplacedBody || r.Values[3].Int == 0 { // a notice, taken back, edited, or the servers' own
 		return
 	}
+	if msg := k.Ledger.Model.MessageOf(uint64(id >> 16)); msg != nil && k.Ledger.Model.Relayed(msg) { // see the checkers "imports" and "programs"
+		return
+	}
 	if first, ok := k.once.messages[body]; ok && first != id {
 		k.fail(ofExactlyOnce, "n%d has %q as message %x; it is message %x already", s.ID, body, id, first)
 	}

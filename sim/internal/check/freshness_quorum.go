@@ -140,7 +140,8 @@ func (k *Checks) readAnswered(a Answer) {
 		}
 	}
 	k.quorumBehind(s, "a read", c.came)
-	if r.Pos.Index < c.committed {
+	_, post := c.Query.(replica.Post)
+	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored { // that has the position of its message
 		k.fail(ofFreshness, "n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s", s.ID, r.Pos.Index, c.committed, c)
 	}
 }

@@ -39,6 +39,9 @@ const (
 	// testCallWaits is how long a test notification waits for its push service.
 	testCallWaits = 3 * time.Second
 
+	// importWaits is how long a batch of an import waits for a sweep, or behind other batches, before it is told to ask again.
+	importWaits = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+
 	// latencyEvery is how often the checker looks. Whatever may be over sooner leaves a time behind: view.World.LinkClear,
 	// view.Server.Troubled.
 	latencyEvery = 10 * time.Millisecond
@@ -55,6 +58,8 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 		limit += fileCallWaits
 	case replica.TryNotify:
 		limit += testCallWaits
+	case replica.ImportMessages:
+		limit += importWaits
 	}
 	if c.Query != nil {
 		limit += time.Duration(2*w.Clients()) * 4 * timing.LongestRead
@@ -75,9 +80,10 @@ func (k *Checks) punctual() {
 		crowded := w.AnswersUntaken(s, last)
 		for _, c := range k.Calls[s.ID] {
 			// A change is passed on once, and its operator repeats it.
-			// While replicas differ the leader drops what a follower passes on for an operator, and the follower may not know why.
+			// While replicas differ the leader drops what a follower passes on for an operator or a program, and the follower may not know why.
 			_, operator := c.Query.(replica.Operate)
-			dropped := operator && healthy[s.ID] && s != lead && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
+			_, post := c.Query.(replica.Post)
+			dropped := (operator || post) && healthy[s.ID] && s != lead && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
 			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].places.earlier
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || dropped || unreached || crowded && c.Query != nil {
 				c.since = w.Now()

@@ -42,6 +42,8 @@ var checkers = [...]func() Checker{
 	filesChecker,
 	notificationsChecker,
 	erasureChecker,
+	importsChecker,
+	programsChecker,
 }
 
 // Evaluations counts how often each checker has looked: one that never looks is blind.

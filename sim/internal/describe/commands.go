@@ -43,6 +43,10 @@ func Command(c chat.Command) string {
 		return fileCommand(c)
 	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe, chat.Unsubscribe, chat.Notified:
 		return notifyCommand(c)
+	case chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.Post:
+		return programCommand(c)
+	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport:
+		return importCommand(c)
 	case chat.SetProfile:
 		return fmt.Sprintf("set parts %03b of the profile to %+q", c.Parts, []string{c.Status, c.Title, c.DisplayName})
 	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
@@ -197,6 +201,39 @@ func erasureCommand(cmd chat.Command) string {
 	return ""
 }
 
+// programCommand says what a command about a webhook or a bot asks for.
+func programCommand(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.CreateHook:
+		return fmt.Sprintf("make the webhook %q of %s, with token %x", c.Name, where(c.Room), c.Hash[:2])
+	case chat.RevokeHook:
+		return fmt.Sprint("revoke webhook ", c.ID)
+	case chat.CreateBot:
+		return fmt.Sprintf("make the bot %q, with token %x", c.Name, c.Hash[:2])
+	case chat.SetBotToken:
+		return fmt.Sprintf("give the bot %q %s", c.Name, either(c.Hash == chat.InviteHash{}, "no token", fmt.Sprintf("token %x", c.Hash[:2])))
+	case chat.Post:
+		return fmt.Sprintf("post %q to %q, with token %x and key %x", c.Body, c.To, c.Hash[:2], c.Key[:2])
+	}
+	return ""
+}
+
+// importCommand says what a command of an import asks for.
+func importCommand(cmd chat.Command) string {
+	switch c := cmd.(type) {
+	case chat.ImportAccount:
+		roles := [...]string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot", chat.AsDeleted: "deleted account", chat.AsLabel: "label"}
+		return fmt.Sprintf("import %q as the %s %q", c.Source, either(c.Existing == 0, roles[c.Role], "existing account"), c.Name)
+	case chat.BeginImport:
+		return fmt.Sprintf("begin to import %q as %q", c.Source, c.Name)
+	case chat.ImportMessage:
+		return fmt.Sprintf("import %q as message %d of conversation %d", c.Body, c.Seq, c.Conversation)
+	case chat.FinishImport:
+		return fmt.Sprintf("finish the import of conversation %d as %s", c.Conversation, either(c.Name == "", "a group or a direct one", fmt.Sprintf("%q", c.Name)))
+	}
+	return "record an import"
+}
+
 func either(first bool, a, b string) string {
 	if first {
 		return a
@@ -262,6 +299,12 @@ func Query(q replica.Query) string {
 		return "list the reports"
 	case replica.ListActions:
 		return "list the record of actions"
+	case replica.ListHooks:
+		return "list the webhooks of " + either(q.Room == chat.Where{}, "all rooms", where(q.Room))
+	case replica.Post:
+		return Command(chat.Post{Hash: q.Hash, Key: q.Key, To: q.To, Body: q.Body})
+	case replica.ImportMessages:
+		return "an operator: import " + Count(len(q.List), "message")
 	case replica.Whoami:
 		return "know who it is"
 	case replica.Barrier:

@@ -54,6 +54,8 @@ func Features() []world.Feature {
 		world.NotificationFaults(),
 		erasureFeature(),
 		world.ErasureFaults(),
+		importsFeature(),
+		programsFeature(),
 	}
 }
 

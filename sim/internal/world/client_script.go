@@ -184,6 +184,9 @@ func (c *Client) meet(conv [2]chat.UID) {
 
 // enter signs up or logs in.
 func (c *Client) enter() {
+	if c.awaitsCredential() {
+		return
+	}
 	if !c.relogin {
 		c.newDevice()
 	}

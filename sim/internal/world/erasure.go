@@ -53,8 +53,7 @@ func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 		return
 	}
 	if r.UpTo(2) == 0 {
-		kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.AddServer, plan.DaysPass}
-		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0 })
+		dropMostFaults(p, r)
 	}
 	var c plan.Catalog
 	for _, f := range erasureFaultTypes() {
@@ -73,6 +72,12 @@ func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 	for i := range p.Faults {
 		p.Faults[i].ID = uint64(i + 1)
 	}
+}
+
+// dropMostFaults keeps a quarter of the faults, and those that bring an epilogue or other members.
+func dropMostFaults(p *plan.Plan, r *plan.Roll) {
+	kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer, plan.AddServer, plan.DaysPass}
+	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0 })
 }
 
 // purges carries out the purge that a step asks for. It takes as long as some reads, beside everything else.

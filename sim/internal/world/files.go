@@ -111,7 +111,7 @@ func (s *Server) scanFiles() {
 	if !s.w.files.on {
 		return
 	}
-	s.transfers = transfers{map[uint64]string{}, map[replica.Conn]func(*replica.Reply){}}
+	s.transfers.temps = map[uint64]string{}
 	r := s.w.fileRoll()
 	if s.Joined != nil && s.Life == 1 && !s.w.operators.timed { // it has much to fetch
 		s.fetchesFrom = s.w.now + r.Between(0, 3*time.Second)
@@ -128,7 +128,7 @@ func (s *Server) listFiles() {
 	s.take(found)
 }
 
-// fileJobs begins the jobs of a step, and gives uploads and downloads their answers.
+// fileJobs begins the jobs of a step.
 func (s *Server) fileJobs(out *replica.Output) {
 	if !s.w.files.on {
 		return
@@ -140,6 +140,10 @@ func (s *Server) fileJobs(out *replica.Output) {
 		}
 		s.onDisk(job.r, "file-job", job.begin)
 	}
+}
+
+// answerTransfers gives them the replies of a step.
+func (s *Server) answerTransfers(out *replica.Output) {
 	for i := range out.Replies {
 		if then := s.transfers.waiting[out.Replies[i].Conn]; then != nil {
 			r := out.Replies[i]

@@ -30,7 +30,7 @@ type Upload struct {
 	Width             uint32
 }
 
-// transfer is an upload or a download.
+// transfer is an upload or a download. An importer and the senders of posts also make their calls with one.
 type transfer struct {
 	c        *Client
 	r        *plan.Roll
@@ -38,6 +38,7 @@ type transfer struct {
 	begin    func()       // at the present server
 	end      func(*chat.File)
 	persists bool
+	refusal  chat.Result // that has ended it; zero: none has
 
 	tries int
 	s     *Server
@@ -48,6 +49,9 @@ type transfer struct {
 func (s *Server) askAboutFiles(call replica.Call, then func(*replica.Reply)) replica.Conn {
 	s.w.calls++
 	call.Conn, call.ID, call.Date = replica.Conn(filesConn+s.w.calls), s.w.calls, s.date()
+	if s.transfers.waiting == nil {
+		s.transfers.waiting = map[replica.Conn]func(*replica.Reply){}
+	}
 	s.transfers.waiting[call.Conn] = then
 	s.take(replica.Calls{List: []replica.Call{call}})
 	return call.Conn
@@ -86,7 +90,7 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 
 func (t *transfer) upload(q replica.Upload, bytes string) {
 	s, life, try := t.s, t.s.Life, t.tries
-	t.ask(replica.MayUpload{Key: q.Key, Size: q.Size}, func(*replica.Reply) {
+	t.ask(replica.MayUpload{Key: q.Key, Size: q.Size, ByOperator: q.ByOperator}, func(*replica.Reply) {
 		t.c.Later(s.w.fileDelay(t.r), "upload", func() {
 			if !s.Up || s.Life != life {
 				t.move()
@@ -183,6 +187,7 @@ func (t *transfer) ask(q replica.Query, applied func(*replica.Reply)) {
 		case r.Class == session.Applied:
 			applied(r)
 		case r.Class == session.Rejected, r.Code == string(session.NoSession), r.Code == string(replica.OlderServer):
+			t.refusal = r.Result
 			t.finish(nil)
 		case r.Code == string(replica.Busy) && r.AfterMs == 0 && t.r.UpTo(3) > 0:
 			c.Later(10*time.Millisecond, "transfer", func() {

@@ -271,7 +271,7 @@ func (r *recorder) operated(list []check.OperatorCommand) {
 	for _, c := range list {
 		if !r.closed {
 			r.procs++
-			r.answer(r.begin(r.procs, c.Call), &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: c.At}})
+			r.answer(r.begin(r.procs, c.Call), &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: c.At}, Result: c.Result})
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
@@ -237,6 +238,8 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 		c.Files = &r
 	case msg.Reserve != nil:
 		c.Reserve = new(*msg.Reserve)
+	case msg.Relay != nil:
+		c.Relay = copyRelay(msg.Relay)
 	case msg.Missing != nil:
 		q := *msg.Missing
 		c.Missing = &q
@@ -246,6 +249,19 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 		c.Entries = &e
 	}
 	return &c
+}
+
+// copyRelay goes through the bytes of the commands, which is the simplest way to share none of their lists.
+func copyRelay(r *replica.Relay) *replica.Relay {
+	c := &replica.Relay{}
+	if r.Post != nil {
+		c.Post = new(*r.Post)
+	}
+	for _, msg := range r.Messages {
+		cmd, _ := chat.DecodeCommand(chat.EncodeCommand(msg))
+		c.Messages = append(c.Messages, cmd.(chat.ImportMessage))
+	}
+	return c
 }
 
 func copyEntries(list []raft.Entry) []raft.Entry {
@@ -276,6 +292,8 @@ func sayingOf(m *replica.PeerMessage) plan.Saying {
 		s.Kind, s.Index = "files", m.Files.Applied
 	case m.Reserve != nil:
 		s.Kind = "reserve"
+	case m.Relay != nil:
+		s.Kind = "relay"
 	case m.Chunk != nil:
 		s.Kind, s.Term, s.Index = "chunk", m.Chunk.Mark.Term, m.Chunk.Mark.Index
 	case m.ChunkAck != nil:

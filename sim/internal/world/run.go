@@ -103,6 +103,7 @@ func (w *World) recover() {
 		w.fail("levels", "a minute after all run the new version: %s", w.outdated())
 		return
 	}
+	w.settleImports()
 	if !w.runUntil(60*time.Second, func() bool { return w.behind() == "" }) {
 		w.fail("liveness", "a minute after the last command: %s", w.behind())
 		return

@@ -56,7 +56,7 @@ type Server struct {
 	conns     []*stream
 	passwords map[call]passwords
 	spools    map[uint64]*replica.Held // snapshots that it made in this life
-	transfers transfers                // of files, in this life
+	transfers transfers                // of files, imports and posts, in this life
 	staged    int                      // the life in which it staged one last
 
 	fetchesFrom time.Duration // no file comes from a peer before
@@ -111,6 +111,7 @@ func (s *Server) start() {
 	w.Checks.Born(&s.Server)
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
 	w.returned(s)
+	s.transfers = transfers{}
 	s.scanFiles()
 	s.recallLevels()
 	w.greet(s)
@@ -362,6 +363,7 @@ func (s *Server) perform() {
 	}
 	s.secrets(out)
 	s.fileJobs(out)
+	s.answerTransfers(out)
 	s.notifications(out)
 	s.toClients(out)
 }
@@ -391,6 +393,9 @@ func (s *Server) secrets(out *replica.Output) {
 }
 
 func verify(hash, password string) bool {
+	if token, ok := chat.TokenOf(hash); ok {
+		return password == check.TokenText(token)
+	}
 	for i := range hash {
 		if hash[i] == '$' {
 			return hash[i+1:] == password

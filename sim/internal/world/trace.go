@@ -101,6 +101,15 @@ func (t *trace) message(p *replica.PeerMessage) {
 	if r := p.Reserve; r != nil {
 		t.add(r.Key)
 	}
+	if r := p.Relay; r != nil {
+		if r.Post != nil {
+			t.add(binary.BigEndian.Uint64(r.Post.Key[:8]), r.Post.Since)
+			t.text(r.Post.Body)
+		}
+		for i := range r.Messages {
+			t.add(uint64(r.Messages[i].Conversation), r.Messages[i].Seq)
+		}
+	}
 	if r := p.Refill; r != nil {
 		t.add(uint64(r.At), bit(r.Done))
 	}

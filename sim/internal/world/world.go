@@ -7,6 +7,7 @@
 //	files*.go                     folders of files, the bucket, uploads and downloads, and what goes wrong with them
 //	notifications*.go             push services, what goes wrong with them, and the deadlines of notifications
 //	erasure.go                    purges, what goes wrong with them, and the deadline of erasure
+//	imports.go, posts.go          an importer that is killed and begins again, and the senders of webhooks and bots
 //	clocks.go, dice.go            time and random values
 //	faults*.go                    what each fault does; damage_atlas.go keeps damage within what is survived
 //	operators*.go                 changes of members; versions.go has rolling upgrades
@@ -55,6 +56,8 @@ type World struct {
 	operators operators
 	files     worldFiles
 	push      pushServices
+	importers []*importer
+	posts     []replica.Post // that have keys, for senders to repeat
 
 	history recorder
 	Checks  *check.Checks

@@ -1,0 +1,382 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// Imports, by docs/import-rules.md. The model has the refusals that an importer can meet while people chat, and not those of a command
+// whose fields do not fit together.
+
+// CustomEmoji is the one that workspaces have. People can give it only where somebody has.
+const CustomEmoji = ":party:"
+
+// tie says from which entry on a source stands for an account.
+type tie struct {
+	source  string
+	since   uint64
+	account *Account
+}
+
+// origin is what a conversation has that an import has begun.
+type origin struct {
+	Source   string // empty: it was not imported
+	partners [2]chat.UID
+	marks    []string // of the imported messages
+	finished uint64   // by this entry
+}
+
+// Importing says that the conversation is hidden at a position, because its import is not finished.
+func (v *Conversation) Importing(pos uint64) bool {
+	return v.Source != "" && !v.Deleted(pos) && (v.finished == 0 || pos < v.finished)
+}
+
+// isRoom says that the conversation is no group and no direct one at a position. All are rooms while they are imported. It may be nil.
+func (v *Conversation) isRoom(pos uint64) bool { return v != nil && isRoomName(v.name.at(pos)) }
+
+// HasImported says that a message has been imported by a position. The conversation may be nil.
+func (v *Conversation) HasImported(seq, pos uint64) bool {
+	return v != nil && 1 <= seq && seq <= v.imported(pos)
+}
+
+func (v *Conversation) imported(pos uint64) uint64 { return min(uint64(len(v.marks)), v.lastAt(pos)) }
+
+// Unclaimed says that the account is an imported person's, and lacks the password that it needs at a position.
+func (m *Model) Unclaimed(a *Account, pos uint64) bool {
+	return m.settings.passwords && a.unclaimed.at(pos)
+}
+
+// HasCredential says that somebody can log in to the account.
+func (m *Model) HasCredential(a *Account) bool {
+	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsProgram() || a.program.hasToken(Now))
+}
+
+// importedAs finds the account that a source stands for, or gives nil.
+func (m *Model) importedAs(source string) *Account {
+	return cmp.Or(first(m.ties, func(t *tie) bool { return t.source == source }), &tie{}).account
+}
+
+// Imported finds the last conversation that was begun for a source, or gives nil.
+func (m *Model) Imported(source string) *Conversation {
+	for _, v := range slices.Backward(m.conversations) {
+		if v.Source == source {
+			return v
+		}
+	}
+	return nil
+}
+
+func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) chat.Result {
+	m.want.checker = ofImports
+	switch c := cmd.(type) {
+	case chat.ImportAccount:
+		return m.importAccount(c)
+	case chat.BeginImport:
+		return m.beginImport(c)
+	case chat.ImportMessage:
+		return chat.Result{Code: m.importMessage(e, c, got), Conversation: c.Conversation, Seq: c.Seq}
+	case chat.FinishImport:
+		r := m.finishImport(c)
+		m.metIf(r.Code == chat.NameTaken, coverage.ImportNameTaken)
+		r.Conversation = c.Conversation
+		return r
+	}
+	m.want.action = "began an import"
+	return chat.Result{}
+}
+
+func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
+	if known := m.importedAs(c.Source); known != nil {
+		return chat.Result{UID: known.UID}
+	}
+	a := m.Named(c.Name, Now)
+	switch {
+	case c.Existing != 0 && a.uid() != c.Existing:
+		return refusal(chat.NoSuchUser)
+	case c.Existing != 0:
+		m.observer.Met(coverage.AccountTied)
+		m.want.action = "gave " + a.Name + " the history of"
+	case c.Role == chat.AsDeleted:
+		a = m.addAuthor(c.Name)
+	case c.Role == chat.AsLabel:
+		a = m.markProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
+	case a != nil:
+		return refusal(chat.NameTaken)
+	default:
+		a = m.addImported(c)
+	}
+	m.ties = append(m.ties, &tie{c.Source, m.at.Index, a})
+	return chat.Result{UID: a.UID}
+}
+
+func (m *Model) addImported(c chat.ImportAccount) *Account {
+	m.observer.Met(coverage.AccountImported)
+	a := m.addAccount(c.Name)
+	a.profile.set(m.at.Index, profile{displayName: c.DisplayName, title: c.Title})
+	a.guest.set(m.at.Index, c.Role == chat.AsGuest)
+	if c.Role == chat.AsBot {
+		m.markProgram(a, chat.InviteHash{})
+	} else {
+		a.unclaimed.set(m.at.Index, true)
+		m.joinGeneral(a)
+	}
+	return a
+}
+
+func (m *Model) beginImport(c chat.BeginImport) chat.Result {
+	v := m.Imported(c.Source)
+	if v == nil || v.Deleted(Now) {
+		v = m.openRoom(c.Name, c.Private || c.Pair[0] != 0)
+		v.Source, v.partners = c.Source, c.Pair
+		m.archive(v)
+	}
+	return chat.Result{Conversation: v.ID}
+}
+
+// importMessage takes core's word that a sweep is under way. The importer has a deadline, so that is no excuse for ever.
+func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome) chat.Code {
+	v, author := m.Conversation(c.Conversation), cmp.Or(m.Account(c.Author), &Account{})
+	if author.Erased(Now) {
+		c.Body, c.Edited, c.Reactions, c.PinnedBy, c.Files = "", false, nil, 0, ""
+	}
+	ids := c.Files.List()
+	switch {
+	case v == nil || v.Source == "" || v.Deleted(Now):
+		return chat.NoSuchRoom
+	case v.HasImported(c.Seq, Now):
+		m.observer.Met(coverage.ImportRepeated)
+		return chat.OK
+	case !v.Importing(Now):
+		return chat.NotAllowed
+	case c.Seq != v.Last()+1, got.Result.Code == chat.Retry:
+		return chat.Retry
+	case len(c.Body) > m.settings.maxBody:
+		return chat.TooLarge
+	case slices.ContainsFunc(ids, func(id chat.FileID) bool { return !m.File(id).MayName(nil) }):
+		return chat.NoSuchFile
+	}
+	m.observer.Met(coverage.MessageImported)
+	m.at.Date, v.marks = c.Date, append(v.marks, c.Mark)
+	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: max(c.Root, c.Quote), Placement: c.Placement})
+	msg := m.want.message
+	m.want.unheard, m.want.changed = true, nil
+	m.compareImported(msg, got)
+	if author.Erased(Now) {
+		m.observer.Met(coverage.ImportedOfErased)
+		msg.Edits = append(msg.Edits, Edit{Index: author.erased, authorErased: true})
+	} else if c.Edited || c.Body == "" {
+		msg.Edited, v.edited = m.at.Index, cmp.Or(v.edited, m.at.Index)
+	}
+	for _, id := range ids {
+		m.observer.Met(coverage.FileImported)
+		f := m.File(id)
+		f.Owner, f.Message, f.named, msg.files = m.Account(c.Author), msg, m.at.Index, append(msg.files, f)
+		m.touchFile(f)
+	}
+	m.importActivities(e, v, c, got)
+	return chat.OK
+}
+
+// compareImported looks at the row of the message, because the outcome tells nobody of it.
+func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
+	var stored chat.Message
+	if rows := written(got, "message"); len(rows) == 1 {
+		stored, _ = chat.MessageOf(rows[0])
+		stored.Program = msg.Program // rows do not have it
+	}
+	if stored != msg.Message {
+		m.broken(ofImports, "an entry imports another message than it should", "entry", m.entryText(m.at.Index),
+			"got", m.messageText(&stored), "expected", m.messageText(&msg.Message))
+	}
+}
+
+// importActivities gives the last message its reactions and its pin, and counts it for its thread. Those who wrote there and live follow
+// the thread from its last reply on.
+func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
+	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
+	for _, r := range c.Reactions {
+		for _, uid := range r.By {
+			if by := m.Account(uid); !by.Erased(Now) {
+				own.emoji = append(own.emoji, when(len(own.reactors(r.Emoji)) == 0, []string{r.Emoji})...)
+				own.reactions = append(own.reactions, reaction{plainEmoji(r.Emoji), by})
+			}
+		}
+	}
+	subjects := []*subject{own}
+	if c.Root != 0 {
+		root := &subject{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
+		root.replies = append(slices.Clip(root.replies), own.msg)
+		for _, msg := range when(c.EndsThread, append([]*Message{root.msg}, root.replies...)) {
+			if a := m.Account(msg.Author); a != nil && a.Lives() {
+				root.follow(a, c.Seq)
+			}
+		}
+		subjects = append(subjects, root)
+	}
+	rows, _, _ := chat.ActivitiesOf(written(got, "activity", "activity_key"))
+	for _, s := range subjects {
+		m.keep(s, false)
+		m.compareImportedActivity(e, s.msg, rows)
+	}
+	m.want.subject = nil
+}
+
+// compareImportedActivity compares what each account will see.
+func (m *Model) compareImportedActivity(e *Entry, msg *Message, rows []chat.StoredActivity) {
+	i := slices.IndexFunc(rows, func(a chat.StoredActivity) bool { return a.Message == msg.Index })
+	if i >= 0 {
+		msg.stored = []string{rows[i].Bytes}
+	}
+	for _, a := range m.accounts {
+		var is *chat.Activity
+		if i >= 0 {
+			is = e.Show(a.UID, &rows[i])
+		}
+		if want := m.shownActivity(a, msg, Now); !sameActivity(is, want) {
+			m.wrongActivity(ofImports, m.accountText(a.UID), activityText(is), activityText(want))
+			return
+		}
+	}
+}
+
+func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
+	v := m.Conversation(c.Conversation)
+	var people []*Account
+	for _, uid := range c.Members {
+		people = append(people, m.Account(uid))
+	}
+	switch {
+	case v == nil || v.Source == "" || v.Deleted(Now):
+		return refusal(chat.NoSuchRoom)
+	case !v.Importing(Now):
+		return r
+	case c.Name != "":
+		r = m.finishRoom(v, people, c)
+	case v.Last() == 0:
+		return refusal(chat.Empty)
+	case v.partners[0] != 0:
+		r = m.finishDirect(v)
+	default:
+		r = m.finishGroup(v, people, c.Archived)
+	}
+	if r.Code == chat.OK {
+		v.finished = m.at.Index
+		for _, member := range v.Members {
+			m.countChanged(member.Account, v.ID)
+		}
+	}
+	return r
+}
+
+func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImport) chat.Result {
+	old := m.room(chat.Where{Name: c.Name}, Now)
+	replaces := old != nil && old.IsGeneral() && old.Last() == 0 && !v.Private && !c.Archived
+	members := filter(m.accounts, func(a *Account) bool {
+		return a.Lives() && (slices.Contains(people, a) || replaces && old.Member(a, Now) != nil)
+	})
+	archived := c.Archived || v.Private && len(members) == 0
+	if r := cmp.Or(refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.limitImported(members)); r.Code != chat.OK {
+		return r
+	}
+	if replaces {
+		m.observer.Met(coverage.GeneralReplaced)
+		v.retention.set(m.at.Index, old.retention.now())
+		for _, member := range old.Members {
+			m.endMembership(member)
+		}
+		m.removeRoom(old)
+	}
+	m.observer.Met(coverage.RoomImported)
+	v.topic.set(m.at.Index, c.Topic)
+	m.showImported(v, c.Name, archived, members)
+	for _, member := range v.Members {
+		member.owner.set(m.at.Index, slices.Contains(c.Owners, member.Account.UID))
+	}
+	return chat.Result{}
+}
+
+func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) chat.Result {
+	slices.SortFunc(people, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
+	var names []string
+	for _, a := range slices.CompactFunc(slices.Clone(people), func(x, y *Account) bool { return x.key == y.key }) {
+		names = append(names, a.Name)
+	}
+	name, members := strings.Join(names, ","), filter(people, (*Account).Lives)
+	archived = archived || len(members) < len(people)
+	switch {
+	case len(names) < len(people), len(people) < 3, len(people) > 9, !v.Private:
+		return refusal(chat.BadGroup)
+	case !archived && m.room(chat.Where{Name: name}, Now) != nil:
+		return refusal(chat.NameTaken)
+	}
+	r := m.limitImported(members)
+	if r.Code == chat.OK {
+		m.observer.Met(coverage.GroupImported)
+		v.retention.set(m.at.Index, 0)
+		m.showImported(v, name, archived, members)
+	}
+	return r
+}
+
+// limitImported has only the limits of the cluster: an imported room counts against no account.
+func (m *Model) limitImported(members []*Account) chat.Result {
+	s := &m.settings
+	return cmp.Or(when(s.reached("max-members", len(members)-1), s.refusalBy("max-members", chat.RoomFull)),
+		when(s.reached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)), s.refusalBy("cluster-rooms", chat.TooManyRooms)),
+		when(s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1), s.refusalBy("cluster-memberships", chat.TooManyRooms)))
+}
+
+func (m *Model) showImported(v *Conversation, name string, archived bool, members []*Account) {
+	m.setName(v, name)
+	v.archived.set(m.at.Index, archived)
+	v.shared.set(m.at.Index, v.Private)
+	for _, a := range members {
+		m.admit(v, a)
+	}
+}
+
+func (m *Model) finishDirect(v *Conversation) chat.Result {
+	a, b := m.Account(v.partners[0]), m.Account(v.partners[1])
+	if direct(a, b, Now) != nil {
+		return refusal(chat.NameTaken)
+	}
+	m.observer.Met(coverage.DirectImported)
+	v.Private, m.rooms = false, filter(m.rooms, func(other *Conversation) bool { return other != v })
+	v.retention.set(m.at.Index, 0)
+	m.showImported(v, "", false, slices.Compact([]*Account{a, b}))
+	for _, member := range v.Members {
+		member.delivered = v.Last()
+		slices.SortFunc(member.Account.directs, func(x, y *Conversation) int { return cmp.Compare(x.ID, y.ID) })
+	}
+	return chat.Result{}
+}
+
+// SiteDifference says in what a server tells an importer something else of earlier runs than the log has made by a position, or nothing.
+func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
+	var is, want []string
+	for _, a := range site.Accounts {
+		is = append(is, fmt.Sprintf("%q is account %d", a.Source, a.UID))
+	}
+	for _, t := range filter(m.ties, func(t *tie) bool { return t.since <= pos }) {
+		want = append(want, fmt.Sprintf("%q is account %d", t.source, t.account.UID))
+	}
+	for _, c := range site.Conversations {
+		is = append(is, fields(&c))
+	}
+	for _, v := range filter(m.conversations, func(v *Conversation) bool { return v.Source != "" && v.exists(pos) && !v.Deleted(pos) }) {
+		c := chat.ImportedConversation{Source: v.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos), Messages: v.imported(pos)}
+		if c.Messages > 0 {
+			c.Mark = v.marks[c.Messages-1]
+		}
+		want = append(want, fields(&c))
+	}
+	if diff := listsDiffer(is, want, fields); diff != nil {
+		return fmt.Sprintf("  got:      %s\n  expected: %s", diff.got, diff.want)
+	}
+	return ""
+}

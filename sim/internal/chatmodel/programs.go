@@ -1,0 +1,281 @@
+package chatmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+)
+
+// Webhooks, bots and their posts, by docs/webhooks.md and docs/bots.md. No world has the thousand posts after which a key is forgotten.
+
+// Program is a webhook, a bot or an imported integration.
+type Program struct {
+	Account *Account      // under which it writes. Only that of a bot lives
+	Room    *Conversation // of a webhook
+
+	maker    *Account
+	date     int64
+	token    past[chat.InviteHash] // zero: it has none
+	lastDate past[int64]
+	posts    map[chat.PostKey]*Message // looked up only
+}
+
+const hookNotice = "added the webhook "
+
+// Tokens lists the hashes of all that were ever in force, the newest last.
+func (m *Model) Tokens() []chat.InviteHash { return m.tokens }
+
+// Holder finds the program that has a token at a position, or gives nil.
+func (m *Model) Holder(hash chat.InviteHash, pos uint64) *Program {
+	return first(m.programs, func(p *Program) bool { return hash != chat.InviteHash{} && p.token.at(pos) == hash })
+}
+
+func (p *Program) hasToken(pos uint64) bool { return p != nil && p.token.at(pos) != chat.InviteHash{} }
+
+// Hooks lists the webhooks that work at a position.
+func (m *Model) Hooks(pos uint64) []*Program {
+	return filter(m.programs, func(p *Program) bool { return p.Room != nil && p.hasToken(pos) })
+}
+
+// Posted finds the message that the program has stored under a key, or gives nil.
+func (p *Program) Posted(key chat.PostKey) *Message { return p.posts[key] }
+
+// IsProgram says that the account is a bot, or only stands over the messages of a program.
+func (a *Account) IsProgram() bool { return a.program != nil }
+
+func (a *Account) neverLived() bool { return a.since == a.until }
+
+// addAuthor makes an account that never lives.
+func (m *Model) addAuthor(name string) *Account {
+	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{m.at.Index, m.at.Index}}
+	m.accounts = append(m.accounts, a)
+	return a
+}
+
+// authorsCalled lists the accounts of a name that never lived, and then its bearers.
+func (m *Model) authorsCalled(name string) []*Account {
+	return append(filter(m.accounts, func(a *Account) bool { return a.neverLived() && a.key == lower(name) }), m.bearers(name)...)
+}
+
+// authorsMeant lists those whom a reader's search for a name means at a position: the last who has got it, and unless that is a living
+// person, all others of that name that never lived. A guest sees the webhooks of its rooms.
+func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []chat.UID) {
+	all := filter(m.authorsCalled(name), func(a *Account) bool { return a.since <= pos })
+	if len(all) == 0 {
+		return nil
+	}
+	last, others := all[len(all)-1], filter(all[:len(all)-1], (*Account).neverLived)
+	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsProgram(), others)) {
+		if m.sees(reader, a, pos) || a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil {
+			uids = append(uids, a.UID)
+		}
+	}
+	return uids
+}
+
+func (m *Model) markProgram(a *Account, hash chat.InviteHash) *Program {
+	a.program = &Program{Account: a, posts: map[chat.PostKey]*Message{}}
+	m.programs = append(m.programs, a.program)
+	m.setToken(a.program, hash)
+	return a.program
+}
+
+// setToken takes a program that may be nil.
+func (m *Model) setToken(p *Program, hash chat.InviteHash) {
+	if p == nil {
+		return
+	}
+	if p.token.set(m.at.Index, hash); p.hasToken(Now) {
+		m.tokens = append(m.tokens, hash)
+	}
+}
+
+func (m *Model) isFreeToken(hash chat.InviteHash) bool {
+	return hash != chat.InviteHash{} && m.Holder(hash, Now) == nil
+}
+
+func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
+	member := v.Member(a, pos)
+	return member != nil && member.owner.at(pos)
+}
+
+// createHook leaves out the thousand webhooks of one maker: no world has so many.
+func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
+	const mostInRoom = 20
+	v := m.room(c.Room, Now)
+	switch {
+	case !v.readableBy(by, Now) || v.archived.now():
+		return refusal(chat.NoSuchRoom)
+	case !v.ManagedBy(by, Now) && v.Member(by, Now) == nil:
+		return refusal(chat.NotMember)
+	case !v.ManagedBy(by, Now) || by.Guest():
+		return refusal(chat.NotAllowed)
+	case !isName(c.Name):
+		return refusal(chat.BadName)
+	case !m.isFreeToken(c.Hash):
+		return refusal(chat.BadToken)
+	case count(m.Hooks(Now), func(p *Program) bool { return p.Room == v }) >= mostInRoom:
+		return chat.Result{Code: chat.TooManyHooks, Label: fmt.Sprint("room-hooks=", mostInRoom)}
+	}
+	m.observer.Met(coverage.HookCreated)
+	p := m.markProgram(m.addAuthor(c.Name), c.Hash)
+	p.Room, p.maker, p.date = v, by, m.at.Date
+	m.want.action = when(!v.ownedBy(by, Now), "made the webhook "+c.Name)
+	r := m.notice(v, by, hookNotice+c.Name)
+	r.UID = p.Account.UID
+	return r
+}
+
+func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
+	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
+	if p == nil || !by.Admin() && !p.Room.ownedBy(by, Now) {
+		return refusal(chat.NoSuchHook)
+	}
+	m.observer.Met(coverage.HookRevoked)
+	m.setToken(p, chat.InviteHash{})
+	m.want.action = when(!p.Room.ownedBy(by, Now), "revoked the webhook "+p.Account.Name)
+	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
+}
+
+func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
+	v, admin := m.room(q.Room, pos), a.admin.at(pos)
+	switch all := q.Room == (chat.Where{}); {
+	case all && !admin:
+		return answer{code: chat.NotAdmin}
+	case all:
+	case !v.isRoom(pos) || !admin && !v.readableBy(a, pos):
+		return answer{code: chat.NoSuchRoom}
+	case !admin && !v.ownedBy(a, pos):
+		return answer{code: chat.NotAllowed}
+	}
+	list := &replica.HookList{}
+	for _, p := range filter(m.Hooks(pos), func(p *Program) bool { return v == nil || p.Room == v }) {
+		m.observer.Met(coverage.HookListed)
+		list.Hooks = append(list.Hooks, chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
+			Maker: p.maker.shownName(pos), Date: p.date, LastDate: p.lastDate.at(pos)})
+	}
+	return answer{hooks: list}
+}
+
+func (m *Model) createBot(c chat.CreateBot) chat.Result {
+	switch bearer, holder := m.Named(c.Name, Now), m.Holder(c.Hash, Now); {
+	case !isName(c.Name):
+		return refusal(chat.BadName)
+	case holder != nil && holder.Account == bearer:
+		return chat.Result{UID: bearer.UID}
+	case bearer != nil:
+		return refusal(chat.NameTaken)
+	case !m.isFreeToken(c.Hash):
+		return refusal(chat.BadToken)
+	}
+	a := m.addAccount(c.Name)
+	m.markProgram(a, c.Hash)
+	m.want.action = "made the bot " + a.Name
+	return chat.Result{UID: a.UID, Recreated: a.recreated}
+}
+
+func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
+	r := m.manage(by, c.Name, func(*Account) {})
+	switch a := m.Account(r.UID); {
+	case r.Code != chat.OK:
+	case !a.IsProgram():
+		return refusal(chat.NotBot)
+	case a.program.token.now() == c.Hash:
+	case m.Holder(c.Hash, Now) != nil:
+		return refusal(chat.BadToken)
+	default:
+		m.observer.Met(coverage.BotTokenReplaced)
+		m.setToken(a.program, c.Hash)
+		m.resetPassword(a)
+		m.want.action = cmp.Or(when(a.program.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name
+	}
+	return r
+}
+
+// setPassword is that of an administrator or an operator. A bot has a token instead.
+func (m *Model) setPassword(by *Account, name string) chat.Result {
+	if a := m.Named(name, Now); a != nil && a != by && a.IsProgram() {
+		return refusal(chat.IsBot)
+	}
+	return m.manage(by, name, m.resetPassword)
+}
+
+// storePost stores only the first post with a key. The maker of a webhook answers for it, also with a daily limit for all of them.
+func (m *Model) storePost(e *Entry, c chat.Post, got chat.Result) chat.Result {
+	m.want.checker, m.at.Date = ofPrograms, c.Date
+	p := m.Holder(c.Hash, Now)
+	if p == nil {
+		m.observer.Met(coverage.PostRefusedInLog)
+		return refusal(chat.NoSuchHook)
+	}
+	if msg := p.Posted(c.Key); msg != nil {
+		m.observer.Met(coverage.PostRepeated)
+		m.metIf(m.entry(msg.Index).term != e.Term, coverage.PostRepeatedLaterTerm)
+		return m.PostResult(msg)
+	}
+	answerable, spent := p.Account, &p.Account.day
+	if p.Room != nil {
+		answerable, spent = p.maker, &p.maker.dayOfHooks
+	}
+	r := refusal(chat.Suspended)
+	if !answerable.Suspended {
+		r = m.spend(spent, int64(len(c.Body))+perMessage, c, func() chat.Result { return m.sendPost(e, p, c) })
+	}
+	if m.metIf(r.Code != chat.OK, coverage.PostRefusedInLog); r.Code != chat.OK {
+		r.UID = when(got.UID != 0, p.Account.UID) // a refusal need not name the program
+		return r
+	}
+	m.observer.Met(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))
+	p.posts[c.Key] = m.want.message
+	p.lastDate.set(m.at.Index, c.Date)
+	return m.PostResult(m.want.message)
+}
+
+// PostResult is that of a post that is stored, and of all its repeats.
+func (m *Model) PostResult(msg *Message) chat.Result {
+	r := chat.Result{UID: msg.Author, Conversation: msg.Conversation, Seq: msg.Seq}
+	if v := m.Conversation(msg.Conversation); v.IsDirect() {
+		r.Members = v.pair()
+	}
+	return r
+}
+
+func (m *Model) sendPost(e *Entry, p *Program, c chat.Post) chat.Result {
+	if p.Room == nil {
+		return m.send(e, p.Account, chat.Send{To: c.To, Body: c.Body})
+	}
+	if p.Room.archived.now() {
+		return chat.Result{Code: chat.NoSuchRoom, Label: "archived"}
+	}
+	if code := m.refuseBody(c.Body); code != chat.OK {
+		return refusal(code)
+	}
+	r := m.post(p.Room, p.Account, chat.Message{Body: c.Body})
+	m.countMentions(p.Room, p.Account, m.want.message, nil)
+	return r
+}
+
+// Decided gives the command of an entry and its result. The command is nil if the entry has none that ran.
+func (m *Model) Decided(index uint64) (chat.Command, chat.Result) {
+	e := cmp.Or(m.entry(index), &entry{})
+	return e.command, e.result
+}
+
+// Relayed says that the message came without a device: in a post or an import.
+func (m *Model) Relayed(msg *Message) bool {
+	switch m.entry(msg.Index).command.(type) {
+	case chat.Post, chat.ImportMessage:
+		return true
+	}
+	return false
+}
+
+func (m *Model) endHooks(ends func(*Program) bool) {
+	for _, p := range filter(m.Hooks(Now), ends) {
+		m.setToken(p, chat.InviteHash{})
+	}
+}

@@ -1,0 +1,109 @@
+package check
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	lin "parley/linearizability"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/view"
+)
+
+// The checker "imports": a conversation appears equal to its export, however often its importer was killed. A server tells an importer
+// the truth about earlier runs, and about each batch. Package chatmodel hides what is not finished, and gives an import no events, unread
+// counts or notifications.
+
+const ofImports = "imports"
+
+func importsChecker() Checker {
+	return Checker{
+		Name:   ofImports,
+		Demand: "an imported conversation appears equal to its export, whole and once, and nobody sees or hears of it before",
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Applied: k.importApplied, Answered: k.batchAnswered}
+		},
+	}
+}
+
+// ImportBegins notes the export with which imported conversations are compared.
+func (k *Checks) ImportBegins(ws *chatmodel.Workspace) { k.workspaces = append(k.workspaces, ws) }
+
+func (k *Checks) importApplied(a Applied) {
+	if a.Outcome.Result.Code != chat.OK || k.found.Failed() {
+		return
+	}
+	m, index := k.Ledger.Model, uint64(a.Entry.Index)
+	switch c := unwrapped(a.Command).(type) {
+	case chat.ImportAccount:
+		if uid := a.Outcome.Result.UID; uint64(uid) == index {
+			k.Ledger.passwords[uid] = []Password{{"", a.Entry.Index}}
+		}
+	case chat.ImportMessage:
+		if m.MessageOf(index) != nil {
+			call := describe.Call(c)
+			call.Dev, call.Dseq = lin.Operator, importedFrom+index
+			k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+		}
+	case chat.FinishImport:
+		if v := m.Conversation(c.Conversation); v.Importing(index - 1) {
+			k.equalsExport(v)
+		}
+	}
+}
+
+// importedFrom is where the numbers of imported messages begin in a history. No operator's command has one so high.
+const importedFrom = 1 << 32
+
+// unwrapped gives the command of an operator, or else the command itself.
+func unwrapped(cmd chat.Command) chat.Command {
+	if by, ok := cmd.(chat.ByOperator); ok {
+		return by.Command
+	}
+	return cmd
+}
+
+func (k *Checks) equalsExport(v *chatmodel.Conversation) {
+	for _, ws := range k.workspaces {
+		for _, ch := range ws.Channels {
+			if ch.Begin.Source != v.Source {
+				continue
+			}
+			k.Looked(ofImports)
+			if diff := k.Ledger.Model.Difference(ws, ch, v); diff != "" {
+				k.fail(ofImports, "an imported conversation differs from its export\nit is conversation %d, and %s", v.ID, diff)
+			}
+		}
+	}
+}
+
+// SiteRead demands that a server tells an importer what the entries that it has applied have imported.
+func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
+	k.Looked(ofImports)
+	if diff := k.Ledger.Model.SiteDifference(site, uint64(s.Status.Applied)); diff != "" {
+		k.fail(ofImports, "n%d tells an importer something else of earlier runs than the log has\nit has applied %d entries\n%s", s.ID, s.Status.Applied, diff)
+	}
+}
+
+// batchAnswered demands that all of a batch is imported, or all before the message that an entry has refused.
+func (k *Checks) batchAnswered(a Answer) {
+	q, ok := a.Call.Query.(replica.ImportMessages)
+	if !ok || !conclusive(a.Reply.Class) {
+		return
+	}
+	k.Looked(ofImports)
+	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
+	i := slices.IndexFunc(q.List, func(msg chat.ImportMessage) bool {
+		refused := r.Class == session.Rejected && msg.Conversation == r.Result.Conversation && msg.Seq == r.Result.Seq
+		return refused || !m.Conversation(msg.Conversation).HasImported(msg.Seq, pos)
+	})
+	switch _, decided := m.Decided(pos); {
+	case r.Class == session.Applied && i >= 0:
+		k.fail(ofImports, "n%d acknowledges a batch of which a message is not imported\nat entry %d it lacks: %s", a.Server.ID, pos, describe.Command(q.List[i]))
+	case r.Class == session.Applied:
+	case i < 0 || r.Result != decided || decided.Conversation != q.List[i].Conversation || decided.Seq != q.List[i].Seq:
+		k.fail(ofImports, "n%d refuses a batch whose next message its entry has not refused\nit says %s at entry %d", a.Server.ID, r.Code, pos)
+	}
+}

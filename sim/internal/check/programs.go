@@ -1,0 +1,111 @@
+package check
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/linearizability/transcribe"
+	"parley/sim/internal/describe"
+	"parley/sim/plan"
+)
+
+// The checker "programs": a post that a server acknowledges is stored, and one that it refuses has been refused by the log or has no token.
+// Package chatmodel stores only the first post with a key, none with a token that is revoked, and marks each as a program's.
+
+const ofPrograms = "programs"
+
+const (
+	postReplayed plan.Mark = "repeated post answered as the first"
+	postRevoked  plan.Mark = "post with a revoked token refused"
+	postCut      plan.Mark = "long post cut"
+)
+
+func programsChecker() Checker {
+	return Checker{
+		Name:   ofPrograms,
+		Demand: "a post that is acknowledged is stored exactly once, as its program's, and none is stored after its token is revoked",
+		Marks:  []plan.Mark{postReplayed, postRevoked, postCut},
+		Begin: func(k *Checks) Hooks {
+			return Hooks{Applied: k.programApplied, Answered: k.postAnswered}
+		},
+	}
+}
+
+// TokenText is what a bot of a world types for the token with a hash. It is empty for none.
+func TokenText(hash chat.InviteHash) string {
+	if hash == (chat.InviteHash{}) {
+		return ""
+	}
+	return fmt.Sprintf("%x", hash[:])
+}
+
+// programApplied makes a bot's token its password, and tells the judge of a post that is stored.
+func (k *Checks) programApplied(a Applied) {
+	l, result := &k.Ledger, a.Outcome.Result
+	if result.Code != chat.OK || k.found.Failed() {
+		return
+	}
+	switch c := unwrapped(a.Command).(type) {
+	case chat.CreateBot:
+		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
+	case chat.SetBotToken:
+		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
+	case chat.Post:
+		if l.Model.MessageOf(uint64(a.Entry.Index)) == nil {
+			return
+		}
+		if l.Model.Holder(c.Hash, uint64(a.Entry.Index)).Room != nil {
+			c.To = ""
+		}
+		k.operated = append(k.operated, OperatorCommand{transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}), a.Entry.Index, result})
+	}
+}
+
+func (k *Checks) postAnswered(a Answer) {
+	q, ok := a.Call.Query.(replica.Post)
+	if !ok || !conclusive(a.Reply.Class) {
+		return
+	}
+	k.Looked(ofPrograms)
+	if rule := k.wrongPostAnswer(q, a); rule != "" {
+		k.fail(ofPrograms, "n%d %s\nit answers %s with %s", a.Server.ID, rule, describe.Query(q), describe.Reply(a.Reply))
+	}
+}
+
+// wrongPostAnswer names the rule that an answer breaks, or nothing.
+func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
+	m, r, pos := k.Ledger.Model, a.Reply, uint64(a.Reply.Pos.Index)
+	p := m.Holder(q.Hash, pos)
+	switch {
+	case p == nil && r.Result.Code == chat.NoSuchHook:
+		k.found.Mark(postRevoked, a.Server.Name)
+		return ""
+	case p == nil, m.Holder(q.Hash, uint64(a.Call.committed)) == nil:
+		return "takes a token that is revoked"
+	case r.Class == session.Rejected:
+		cmd, decided := m.Decided(pos)
+		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || decided != r.Result {
+			return "refuses a post that its entry has not refused"
+		}
+		return ""
+	}
+	msg := p.Posted(q.Key)
+	if msg == nil {
+		return "acknowledges a post that is not stored"
+	}
+	kept, cut := strings.CutSuffix(msg.Body, "…")
+	switch {
+	case r.Result != m.PostResult(msg), msg.Index != pos:
+		return "acknowledges a post with the place of another message"
+	case msg.Body != q.Body && !(cut && strings.HasPrefix(q.Body, kept)):
+		return "acknowledges a post that is stored with another text"
+	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
+		return "calls a post new that was stored before it came"
+	}
+	k.markOn(r.Replayed, postReplayed, a.Server.Name)
+	k.markOn(cut, postCut, a.Server.Name)
+	return ""
+}

@@ -1,0 +1,38 @@
+package coverage
+
+import "parley/sim/plan"
+
+// The marks of imports, webhooks and bots in the chat.
+const (
+	AccountImported       plan.Mark = "account imported"
+	AccountTied           plan.Mark = "imported person tied to a living account"
+	AccountClaimed        plan.Mark = "imported account claimed"
+	MessageImported       plan.Mark = "message imported"
+	ImportRepeated        plan.Mark = "imported message comes again, and does nothing"
+	ImportedOfErased      plan.Mark = "imported message of an erased account"
+	FileImported          plan.Mark = "file imported"
+	RoomImported          plan.Mark = "room imported"
+	GroupImported         plan.Mark = "group imported"
+	DirectImported        plan.Mark = "direct conversation imported"
+	GeneralReplaced       plan.Mark = "imported #general replaces the cluster's"
+	ImportNameTaken       plan.Mark = "import finds its name or its partners taken"
+	ImportHidden          plan.Mark = "unfinished import hidden from a reader"
+	ImportAbandoned       plan.Mark = "unfinished import deleted"
+	ImportedChanged       plan.Mark = "imported message gets another text or activity"
+	HookCreated           plan.Mark = "webhook created"
+	HookRevoked           plan.Mark = "webhook revoked"
+	HookListed            plan.Mark = "webhook listed"
+	BotTokenReplaced      plan.Mark = "token of a bot replaced or revoked"
+	BotLoggedIn           plan.Mark = "bot logs in"
+	HookPosted            plan.Mark = "post of a webhook stored"
+	BotPosted             plan.Mark = "post of a bot stored"
+	PostRepeated          plan.Mark = "post comes into the log again, and does nothing"
+	PostRepeatedLaterTerm plan.Mark = "post comes again under another leader"
+	PostRefusedInLog      plan.Mark = "post refused by its entry"
+)
+
+var programMarks = []plan.Mark{
+	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported, RoomImported, GroupImported,
+	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated, HookRevoked, HookListed,
+	BotTokenReplaced, BotLoggedIn, HookPosted, BotPosted, PostRepeated, PostRepeatedLaterTerm, PostRefusedInLog,
+}

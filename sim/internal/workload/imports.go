@@ -1,0 +1,202 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// An operator imports made-up workspaces, and people meet them. Package world has the importer.
+
+const (
+	doImport     plan.OpKind = "import"      // begin one, unless the world has had enough; else as the next
+	doImportRead plan.OpKind = "import-read" // look at an imported conversation, finished or not, or get in the importer's way
+	doClaim      plan.OpKind = "claim"       // use an imported account for a while, or take its name first
+)
+
+func importsFeature() world.Feature {
+	return world.Feature{
+		Name:  "imports",
+		Mix:   addImports,
+		Marks: world.ImportMarks(),
+		Ops: []world.Operation{
+			{Kind: doImport, Do: atLevelTeams(beginImport)},
+			{Kind: doImportRead, Do: atLevelTeams(meetImport)},
+			{Kind: doClaim, Do: atLevelTeams(claim)},
+		},
+	}
+}
+
+// addImports replaces a sixth of the ops, in a third of the plans that have rooms.
+func addImports(p *plan.Plan, r *plan.Roll) {
+	if !p.HasRooms() || r.UpTo(3) > 0 {
+		return
+	}
+	early := r.UpTo(2) == 0 // before #general has messages, and people have conversations
+	for i := range p.Ops {
+		switch {
+		case isScarce(p.Ops[i]):
+		case early && uint32(p.Ops[i].ID) <= 2:
+			p.Ops[i].Kind = doImport
+		case r.UpTo(6) == 0:
+			p.Ops[i].Kind = pick(r, doImport, doImport, doImportRead, doImportRead, doImportRead, doClaim)
+		}
+	}
+	world.AimAtImports(p, r)
+}
+
+// isScarce says that few plans have such an operation, so it is not to be replaced.
+func isScarce(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
+
+// Imported people have the names of clients, or these few.
+const firstImported, importedNames = 2000, 4
+
+func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
+	const most = 2
+	if n, running := c.World.Imports(); n == most || n > 0 && (running || r.UpTo(2) == 0) {
+		meetImport(c, r, op)
+	} else {
+		c.World.Import(drawWorkspace(c, r, 'i'+rune(n)))
+	}
+}
+
+// drawWorkspace gives all sources and texts a letter of their own.
+func drawWorkspace(c *world.Client, r *plan.Roll, letter rune) *chatmodel.Workspace {
+	d := workspaceDraft{r: r, letter: letter}
+	for n := range min(3, c.World.Plan.Clients) {
+		d.addPerson(n, chat.AsMember)
+	}
+	for n := 0; len(d.People) < 4; n++ {
+		d.addPerson(firstImported+n, pick(r, chat.AsMember, chat.AsMember, chat.AsGuest))
+	}
+	d.addPerson(pick(r, 0, firstImported), chat.AsDeleted) // it takes no name, and neither does a label
+	if r.UpTo(2) == 0 {
+		d.addPerson(firstBot+r.UpTo(botNames), chat.AsBot)
+	}
+	d.talkers = len(d.People)
+	d.addPerson(pick(r, 0, firstBot), chat.AsLabel)
+	for range 2 + r.UpTo(3) {
+		d.addChannel()
+	}
+	return &d.Workspace
+}
+
+type workspaceDraft struct {
+	chatmodel.Workspace
+	r       *plan.Roll
+	letter  rune
+	serial  int
+	talkers int // so many of the first people can be members
+}
+
+func (d *workspaceDraft) unique() string {
+	d.serial++
+	return fmt.Sprintf("%c%d", d.letter, d.serial)
+}
+
+func (d *workspaceDraft) addPerson(account int, role chat.ImportRole) {
+	d.People = append(d.People, chat.ImportAccount{Source: d.unique(), Name: world.AccountName(account), Role: role,
+		DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
+}
+
+// some draws different people, in the order of their places.
+func (d *workspaceDraft) some(n int) (places []chat.UID) {
+	for len(places) < min(n, d.talkers) {
+		if place := chat.UID(1 + min(d.r.UpTo(d.talkers), d.r.UpTo(d.talkers+2))); !slices.Contains(places, place) {
+			places = append(places, place)
+		}
+	}
+	slices.Sort(places)
+	return places
+}
+
+func (d *workspaceDraft) addChannel() {
+	r, ch := d.r, &chatmodel.Channel{}
+	ch.Begin = chat.BeginImport{Source: d.unique(), Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
+	authors, messages := append(d.some(d.talkers), chat.UID(len(d.People)), 0), r.UpTo(10)
+	switch kind := r.UpTo(6); kind {
+	case 0, 1:
+		authors = d.some(pick(r, 1, 2, 2, 2, 2))
+		ch.Begin.Private, ch.Begin.Pair, messages = true, [2]chat.UID{authors[0], authors[len(authors)-1]}, messages+1
+	case 2:
+		authors = d.some(3)
+		ch.Begin.Private, ch.Finish.Members, messages = true, authors, messages+1
+	default:
+		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0, Members: d.some(r.UpTo(6))}
+		ch.Finish.Owners = ch.Finish.Members[:r.UpTo(1+min(2, len(ch.Finish.Members)))]
+	}
+	for range messages {
+		d.addMessage(ch, authors)
+	}
+	d.Channels = append(d.Channels, ch)
+}
+
+func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
+	r, seq := d.r, uint64(len(ch.Messages)+1)
+	people := slices.DeleteFunc(slices.Clone(authors), func(place chat.UID) bool { return place == 0 })
+	x := chatmodel.Exported{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...), Date: int64(1000 * d.serial)}}
+	x.Body, x.Edited = "imported "+x.Mark+";"+pick(r, "", "", " @u0", " @u1", " @channel"), r.UpTo(5) == 0
+	switch kind := r.UpTo(12); {
+	case kind < 5 && seq > 1:
+		root := &ch.Messages[r.LogUpTo(len(ch.Messages))-1]
+		if root.Root != 0 {
+			root = &ch.Messages[root.Root-1]
+		}
+		for i := range ch.Messages {
+			ch.Messages[i].EndsThread = ch.Messages[i].EndsThread && ch.Messages[i].Root != root.Seq
+		}
+		root.OpensThread, x.EndsThread, x.Root, x.Placement = true, true, root.Seq, pick(r, chat.InThread, chat.InThread, chat.InBoth)
+	case kind == 5 && seq > 1:
+		x.Quote = 1 + r.Next()%(seq-1)
+	case kind == 6 && ch.Begin.Pair[0] == 0:
+		x.Notice, x.Edited = true, false
+	case kind == 7:
+		x.Body, x.Edited = "", false
+	}
+	for _, emoji := range []string{chatmodel.Emoji()[0], chatmodel.Emoji()[2], chatmodel.CustomEmoji} {
+		if x.Body != "" && r.UpTo(6) == 0 {
+			x.Reactions = append(x.Reactions, chat.ImportedReaction{Emoji: emoji, By: people[r.UpTo(len(people)):]})
+		}
+	}
+	if x.Body != "" && r.UpTo(6) == 0 {
+		x.PinnedBy = pick(r, people...)
+	}
+	if x.Body != "" && !x.Notice && r.UpTo(8) == 0 {
+		x.FileName, x.FileBytes = "f"+x.Mark, fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)]
+	}
+	ch.Messages = append(ch.Messages, x)
+}
+
+// meetImport asks about an imported conversation, whoever may see it, and then does something with it.
+func meetImport(c *world.Client, r *plan.Roll, op plan.Op) {
+	list := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool { return v.Source == "" })
+	if len(list) == 0 {
+		return
+	}
+	v := list[len(list)-r.LogUpTo(len(list))]
+	in, seq := chat.Where{ID: v.ID}, busyMessage(r, v)
+	c.AskAside(r, replica.History{Conversation: v.ID})
+	c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq), replica.ListConversations{Groups: true}, replica.ListRooms{},
+		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{}, replica.ListAccounts{}, replica.ListPeople{},
+		replica.Search{Words: fmt.Sprint("m", r.Next()), From: pick(r, "", "", "alerts", world.AccountName(op.To))}))
+	if v.Importing(chatmodel.Now) && c.World.Plan.HasErasure() && r.UpTo(4) == 0 {
+		askServer(c.World, r, pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
+		return
+	}
+	c.Send(pick[chat.Command](r, chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[1], chatmodel.CustomEmoji), Remove: r.UpTo(3) == 0},
+		chat.Send{To: address(c, r, v), Body: text(c, r, op, 0), ReplyTo: seq, Placement: pick(r, chat.InThread, chat.InConversation)},
+		chat.Edit{In: in, Seq: seq, Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)}, chat.Unsend{In: in, Seq: seq}, chat.Follow{In: in, Seq: seq},
+		chat.MarkRead{In: in, Seq: r.Next() % (v.Last() + 1), Back: true}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in},
+		chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: in}))
+}
+
+func claim(c *world.Client, r *plan.Roll, _ plan.Op) {
+	if c.Account == c.Number {
+		c.Visit(firstImported+r.UpTo(importedNames), r.UpTo(3) == 0, true)
+	}
+}

@@ -1,0 +1,134 @@
+package workload
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// People make webhooks and bots, and programs post with their tokens. Package world has the senders.
+
+const (
+	doHook plan.OpKind = "hook" // make one, revoke one, or list them
+	doBot  plan.OpKind = "bot"  // make one, invite it, replace or revoke its token, or log in as it for a while
+	doPost plan.OpKind = "post" // with any token that ever was; new, or again with an earlier key
+)
+
+// Bots have few names, so that some are taken.
+const firstBot, botNames = 3000, 2
+
+func programsFeature() world.Feature {
+	return world.Feature{
+		Name:  "programs",
+		Mix:   addPrograms,
+		Marks: world.PostMarks(),
+		Ops: []world.Operation{
+			{Kind: doHook, Do: atLevelTeams(manageHook)},
+			{Kind: doBot, Do: atLevelTeams(manageBot)},
+			{Kind: doPost, Do: atLevelTeams(post)},
+		},
+	}
+}
+
+// addPrograms replaces a quarter of the ops, in a third of the plans that have rooms.
+func addPrograms(p *plan.Plan, r *plan.Roll) {
+	if !p.HasRooms() || r.UpTo(3) > 0 {
+		return
+	}
+	for i := range p.Ops {
+		if r.UpTo(4) == 0 && !isScarce(p.Ops[i]) {
+			p.Ops[i].Kind = pick(r, doHook, doBot, doPost, doPost, doPost, doPost)
+		}
+	}
+	world.AimAtPosts(p, r)
+}
+
+// drawToken is the hash of a new token, and seldom of none.
+func drawToken(r *plan.Roll) (hash chat.InviteHash) {
+	if r.UpTo(16) > 0 {
+		binary.BigEndian.PutUint64(hash[:], r.Next()|1)
+	}
+	return hash
+}
+
+func manageHook(c *world.Client, r *plan.Roll, op plan.Op) {
+	hooks := model(c).Hooks(chatmodel.Now)
+	if len(hooks) == 0 || r.UpTo(3) == 0 {
+		createHook(c, r, op)
+		return
+	}
+	h := pick(r, hooks...)
+	if r.UpTo(2) == 0 {
+		c.Send(chat.RevokeHook{ID: h.Account.UID})
+	}
+	c.AskAside(r, replica.ListHooks{Room: pick(r, chat.Where{}, where(c, r, h.Room), where(c, r, h.Room))})
+}
+
+// createHook is mostly for a room that the person manages. Who manages none creates one.
+func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
+	managed := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool {
+		return !v.Active(chatmodel.Now) || member(c, v) == nil || !v.ManagedBy(account(c), chatmodel.Now)
+	})
+	in := where(c, r, someConversation(c, r, r.UpTo(8) == 0))
+	switch {
+	case r.UpTo(8) == 0:
+	case len(managed) > 0:
+		in = whereOrOld(c, r, pick(r, managed...))
+	default:
+		in = chat.Where{Name: drawNewName(r)}
+		if c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(3) == 0}); c.World.Plan.Knobs.Window == 1 {
+			return
+		}
+	}
+	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", world.AccountName(op.To)), Hash: drawToken(r)})
+}
+
+func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
+	number := firstBot + r.UpTo(botNames)
+	name := world.AccountName(number)
+	var cmd chat.Command = chat.CreateBot{Name: name, Hash: drawToken(r)}
+	switch kind := r.UpTo(8); {
+	case model(c).Named(name, chatmodel.Now) == nil:
+	case kind < 2:
+		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: where(c, r, someConversation(c, r, false)), User: name})
+		return
+	case kind < 4 && c.Account == c.Number:
+		c.Visit(number, false, true)
+		return
+	case kind == 4:
+		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name}, chat.CreateReset{Name: name, Hash: drawCode(r), LifeNs: 1},
+			chat.SetBotToken{Name: world.AccountName(op.To), Hash: drawToken(r)})
+	default:
+		cmd = chat.SetBotToken{Name: name, Hash: pick(r, drawToken(r), drawToken(r), chat.InviteHash{})}
+	}
+	if isAdmin(c) {
+		c.Send(cmd)
+	} else {
+		askServer(c.World, r, cmd)
+	}
+}
+
+func post(c *world.Client, r *plan.Roll, op plan.Op) {
+	tokens := model(c).Tokens()
+	if len(tokens) == 0 {
+		pick(r, createHook, manageBot)(c, r, op)
+		return
+	}
+	if r.UpTo(5) == 0 && c.PostAgain(r) {
+		return
+	}
+	for i := range r.LogUpTo(3) {
+		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))], To: pick(r, someConversation(c, r, false).Name, world.AccountName(op.To)),
+			Body: fmt.Sprintf("p%d.%d.%d;", c.Number, op.ID, i) + pick(r, "", "", " @"+world.AccountName(op.To), " @here")}
+		if r.UpTo(32) == 0 {
+			q.Body = pick(r, "", "\x00")
+		}
+		c.Post(r, q, i > 0 || r.UpTo(3) > 0)
+	}
+}

@@ -1,0 +1,320 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// An importer, as parleyd has one. It keeps no state: each run asks some server how far earlier ones have come. Every call goes to any
+// server. A run ends when it is killed, when no server answers, and when people have changed what it had planned with.
+
+const (
+	importerKilled  plan.Mark = "importer killed"
+	importResumed   plan.Mark = "importer goes on in the middle of a conversation"
+	importRestarted plan.Mark = "importer begins again after a refusal"
+)
+
+// ImportMarks returns the marks of importers.
+func ImportMarks() []plan.Mark { return []plan.Mark{importerKilled, importResumed, importRestarted} }
+
+// AimAtImports has leaders die or be cut off in the middle of a batch, and when a conversation appears.
+func AimAtImports(p *plan.Plan, r *plan.Roll) {
+	aimAtLeader(p, r, coverage.MessageImported, coverage.MessageImported, coverage.RoomImported)
+}
+
+const (
+	firstImporter = 1 << 10 // as a client's number
+	importerKills = 5       // at most
+
+	// importLimit outlasts the sweeps for which an import waits.
+	importLimit = 2 * time.Minute
+)
+
+type importer struct {
+	c       *Client // it has no device, and each run is a life
+	ws      *chatmodel.Workspace
+	r       *plan.Roll
+	kills   int
+	running bool
+	doing   string
+
+	// Of the present run:
+	site     chat.ImportSite
+	recorded bool
+	uids     []chat.UID // by place
+	channels []*importedChannel
+}
+
+type importedChannel struct {
+	*chatmodel.Channel
+	chat.ImportedConversation
+	files   map[uint64]chat.FileID // by the message's number; 0: it is left out. Looked up only
+	renamed int                    // how often its name was refused
+}
+
+// Imports says how many workspaces importers have been given, and whether one of them is at work.
+func (w *World) Imports() (n int, running bool) {
+	return len(w.importers), slices.ContainsFunc(w.importers, func(im *importer) bool { return im.running })
+}
+
+// Import starts an importer.
+func (w *World) Import(ws *chatmodel.Workspace) {
+	c := &Client{World: w, Number: firstImporter + len(w.importers), Name: "importer", up: true}
+	im := &importer{c: c, ws: ws, r: c.Roll("import", 0)}
+	w.importers = append(w.importers, im)
+	w.Checks.ImportBegins(ws)
+	im.restart(0)
+}
+
+// settleImports demands that importers come to their end. Each then runs once more, which brings back what a restore has lost.
+func (w *World) settleImports() {
+	if len(w.importers) == 0 {
+		return
+	}
+	for _, im := range w.importers {
+		im.restart(0)
+	}
+	w.Checks.Looked("imports")
+	if !w.runUntil(importLimit, func() bool { _, running := w.Imports(); return !running || w.atlas.excused() }) {
+		for _, im := range w.importers {
+			if im.running {
+				w.fail("imports", "an import does not end\n%v after all has healed it tries to %s", importLimit, im.doing)
+			}
+		}
+	}
+}
+
+// restart ends the present run. What that has sent may still take effect.
+func (im *importer) restart(after time.Duration) {
+	im.c.life++
+	im.running = true
+	im.c.Later(after, "importer", im.readSite)
+}
+
+// ask makes a call until it gets a final answer. A refusal goes to a function, which says whether the run can go on.
+func (im *importer) ask(q replica.Query, applied func(*transfer, *replica.Reply), refused func(chat.Result) bool) {
+	t := im.newTransfer(refused)
+	t.begin = func() { t.ask(q, func(r *replica.Reply) { applied(t, r) }) }
+	im.doing = describe.Query(q)
+	t.move()
+}
+
+func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
+	c, w := im.c, im.c.World
+	if im.kills < importerKills && im.r.UpTo(8) == 0 {
+		im.kills++
+		c.Later(time.Duration(im.r.LogUpTo(30))*time.Millisecond, "kill-importer", func() {
+			w.say(tape.Who{}, "the importer is killed")
+			w.Mark(importerKilled, "n1")
+			im.restart(im.r.Between(0, 20*time.Millisecond))
+		})
+	}
+	t := c.newShellTransfer(im.r)
+	t.end = func(*chat.File) {
+		if t.refusal.Code != chat.OK && refused != nil && refused(t.refusal) {
+			im.next()
+			return
+		}
+		w.MarkIf(t.refusal.Code != chat.OK, importRestarted, "n1")
+		im.restart(100 * time.Millisecond)
+	}
+	return t
+}
+
+// readSite begins a run. There is none below the feature level, or while max-body is too small for the texts.
+func (im *importer) readSite() {
+	const longestText = 60
+	w := im.c.World
+	if im.running = w.Checks.Level() >= chat.Teams; !im.running {
+		return
+	}
+	im.ask(replica.Barrier{}, func(t *transfer, _ *replica.Reply) {
+		if t.s.Status.Quarantine != "" || t.s.Status.Mending != "" {
+			t.move()
+			return
+		}
+		im.site = t.s.Machine.Chat().ImportSite()
+		w.Checks.SiteRead(&t.s.Server, &im.site)
+		if im.running = im.site.MaxBody >= longestText; im.running {
+			im.plan()
+			im.next()
+		}
+	}, nil)
+}
+
+func (im *importer) plan() {
+	im.recorded, im.uids, im.channels = false, make([]chat.UID, 1+len(im.ws.People)), nil
+	for _, known := range im.site.Accounts {
+		if i := slices.IndexFunc(im.ws.People, func(p chat.ImportAccount) bool { return p.Source == known.Source }); i >= 0 {
+			im.uids[i+1], im.recorded = known.UID, true
+		}
+	}
+	for _, ch := range im.ws.Channels {
+		planned := &importedChannel{Channel: ch, files: map[uint64]chat.FileID{}}
+		if i := slices.IndexFunc(im.site.Conversations, func(c chat.ImportedConversation) bool { return c.Source == ch.Begin.Source }); i >= 0 {
+			planned.ImportedConversation = im.site.Conversations[i]
+		}
+		im.c.World.MarkIf(planned.sent() > 0 && planned.sent() < len(ch.Messages), importResumed, "n1")
+		im.channels = append(im.channels, planned)
+	}
+}
+
+func (ch *importedChannel) sent() int { return int(ch.ImportedConversation.Messages) }
+
+func (ch *importedChannel) unsent() []chatmodel.Exported {
+	return ch.Channel.Messages[min(ch.sent(), len(ch.Channel.Messages)):]
+}
+
+// next takes the next step of a run.
+func (im *importer) next() {
+	find := func(due func(*importedChannel) bool) *importedChannel {
+		if i := slices.IndexFunc(im.channels, due); i >= 0 {
+			return im.channels[i]
+		}
+		return nil
+	}
+	if !im.recorded {
+		im.operate(chat.RecordImport{Accounts: uint64(len(im.ws.People)), Conversations: uint64(len(im.channels))}, func(chat.Result) { im.recorded = true }, nil)
+	} else if i := slices.Index(im.uids[1:], 0); i >= 0 {
+		im.importPerson(i + 1)
+	} else if ch := find(func(ch *importedChannel) bool { return ch.ID == 0 }); ch != nil {
+		cmd := ch.Begin
+		cmd.Pair = [2]chat.UID(im.translate(cmd.Pair[:]...))
+		im.operate(cmd, func(r chat.Result) { ch.ID = r.Conversation }, nil)
+	} else if find(func(ch *importedChannel) bool { return len(ch.unsent()) > 0 }) != nil {
+		im.sendBatch()
+	} else if ch := find(func(ch *importedChannel) bool { return !ch.Done }); ch != nil {
+		im.finish(ch)
+	} else {
+		im.c.life++
+		im.running = false
+	}
+}
+
+func (im *importer) operate(cmd chat.Command, done func(chat.Result), refused func(chat.Result) bool) {
+	im.ask(replica.Operate{Command: cmd}, func(_ *transfer, r *replica.Reply) {
+		done(r.Result)
+		im.next()
+	}, refused)
+}
+
+func (im *importer) translate(places ...chat.UID) (uids []chat.UID) {
+	for _, place := range places {
+		uids = append(uids, im.uids[place])
+	}
+	return uids
+}
+
+// importPerson ties a person to the living account of that name, if there is one.
+func (im *importer) importPerson(place int) {
+	cmd := im.ws.People[place-1]
+	if i := slices.IndexFunc(im.site.Living, func(a chat.Account) bool { return a.Name == cmd.Name }); i >= 0 && cmd.Role.Lives() {
+		cmd.Existing = im.site.Living[i].UID
+	}
+	im.operate(cmd, func(r chat.Result) { im.uids[place] = r.UID }, nil)
+}
+
+// sendBatch takes the next few messages of each conversation, or first uploads the file of one.
+func (im *importer) sendBatch() {
+	var q replica.ImportMessages
+	counts := make([]uint64, len(im.channels))
+	for i, ch := range im.channels {
+		for _, x := range ch.unsent()[:min(len(ch.unsent()), im.r.LogUpTo(4))] {
+			if _, decided := ch.files[x.Seq]; x.FileName != "" && im.c.World.files.on && !decided {
+				im.upload(ch, x)
+				return
+			}
+			q.List, counts[i] = append(q.List, im.message(ch, x)), counts[i]+1
+		}
+	}
+	im.ask(q, func(*transfer, *replica.Reply) {
+		for i, ch := range im.channels {
+			ch.ImportedConversation.Messages += counts[i]
+		}
+		im.next()
+	}, nil)
+}
+
+func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.ImportMessage {
+	msg := x.ImportMessage
+	msg.Conversation, msg.Author, msg.PinnedBy, msg.Reactions = ch.ID, im.uids[x.Author], im.uids[x.PinnedBy], nil
+	for _, r := range x.Reactions {
+		msg.Reactions = append(msg.Reactions, chat.ImportedReaction{Emoji: r.Emoji, By: im.translate(r.By...)})
+	}
+	if id := ch.files[x.Seq]; id != 0 {
+		msg.Body, msg.Files = chat.WithFiles(msg.Body, x.FileName), chat.FileIDsOf(id)
+	} else if x.FileName != "" {
+		msg.Body += chatmodel.WithoutFile
+	}
+	return msg
+}
+
+// upload leaves out a file that is refused. Its key is the same in every run.
+func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
+	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes), Name: x.FileName, Type: "text/plain", ByOperator: true}
+	im.c.World.files.uploaded[q.Sum], im.doing = x.FileBytes, describe.Query(q)
+	t := im.newTransfer(func(chat.Result) bool { ch.files[x.Seq] = 0; return true })
+	failed := t.end
+	t.begin = func() { t.upload(q, x.FileBytes) }
+	t.end = func(f *chat.File) {
+		if f == nil {
+			failed(nil)
+			return
+		}
+		ch.files[x.Seq] = f.ID
+		im.next()
+	}
+	t.move()
+}
+
+// finish makes a private room of what cannot be a group or a direct conversation, and finds a free name. What exceeds a limit of the
+// cluster stays hidden.
+func (im *importer) finish(ch *importedChannel) {
+	cmd := ch.Finish
+	cmd.Conversation, cmd.Members, cmd.Owners = ch.ID, im.translate(cmd.Members...), im.translate(cmd.Owners...)
+	if ch.renamed > 0 {
+		cmd.Name = fmt.Sprintf("#%s-%d", ch.Begin.Source, ch.renamed)
+	}
+	if ch.renamed > 0 && ch.Begin.Pair[0] != 0 {
+		cmd.Members = im.translate(ch.Begin.Pair[:]...)
+	}
+	im.operate(cmd, func(chat.Result) { ch.Done = true }, func(r chat.Result) bool {
+		ch.renamed++
+		ch.Done = r.Code == chat.RoomFull || r.Code == chat.TooManyRooms
+		return ch.Done || r.Code == chat.NameTaken || r.Code == chat.BadGroup
+	})
+}
+
+// awaitsCredential keeps a client from logging in to an account that no password opens. It asks an operator for a personal invite, and
+// uses that when the log has it. It says false if the client can try now.
+func (c *Client) awaitsCredential() bool {
+	w, name := c.World, AccountName(c.Account)
+	m := w.Checks.Ledger.Model
+	a, code := m.Named(name, chatmodel.Now), chat.InviteHash{3}
+	switch {
+	case a == nil || m.HasCredential(a) || c.signup:
+		return false
+	case a.IsProgram() || a.Suspended:
+		c.relogin = false
+		c.shutOut()
+	case w.Checks.Ledger.Chat.HasReset(name, code, int64(w.Checks.Log[len(w.Checks.Log)-1].Time)):
+		c.relogin, c.resetCode, c.resets = false, code, true
+		return false
+	default:
+		r := c.Roll("personal invite", uint64(w.now))
+		w.Servers[r.UpTo(len(w.Servers))].Operate(r, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(30 * check.Day)})
+		c.pause(100 * time.Millisecond)
+	}
+	return true
+}

@@ -1,0 +1,81 @@
+package world
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/plan"
+)
+
+// The senders of webhooks and bots. One that gets no final answer, or loses patience, posts again at another server.
+
+const (
+	postMoved  plan.Mark = "post acknowledged after it has moved to another server"
+	postDouble plan.Mark = "post sent again with its key"
+)
+
+// PostMarks returns the marks of senders.
+func PostMarks() []plan.Mark { return []plan.Mark{postMoved, postDouble} }
+
+// AimAtPosts has leaders die or be cut off just when a post is committed, and before all servers know that.
+func AimAtPosts(p *plan.Plan, r *plan.Roll) {
+	aimAtLeader(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted)
+}
+
+// aimAtLeader adds faults that wait for marks. These take many commits in a row, so half of the plans lose most other faults.
+func aimAtLeader(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
+	if r.UpTo(2) == 0 {
+		dropMostFaults(p, r)
+	}
+	for _, m := range marks {
+		if r.UpTo(3) > 0 {
+			p.Faults = append(p.Faults, plan.Fault{Kind: []plan.FaultKind{plan.CrashWhen, plan.CrashWhen, plan.IsolateWhen}[r.UpTo(3)], On: plan.TheLeader,
+				For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(12)})
+		}
+	}
+	for i := range p.Faults {
+		p.Faults[i].ID = uint64(i + 1)
+	}
+}
+
+// newShellTransfer is one without a device.
+func (c *Client) newShellTransfer(r *plan.Roll) *transfer {
+	t := c.newTransfer(r)
+	t.call, t.end = replica.Call{Origin: string(c.Name)}, func(*chat.File) {}
+	return t
+}
+
+// Post sends a post. Nobody waits for that. Without a key of the sender each server draws its own, so each attempt is another post.
+func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
+	if binary.BigEndian.PutUint64(q.Key[:], r.Next()); hasKey {
+		c.World.posts = append(c.World.posts, q)
+	}
+	c.post(r, q, hasKey)
+}
+
+// PostAgain repeats a post with a key, mostly a recent one that may still be under way. It says false if there is none.
+func (c *Client) PostAgain(r *plan.Roll) bool {
+	posts := c.World.posts
+	if len(posts) > 0 {
+		c.World.Mark(postDouble, c.Name)
+		c.post(r, posts[len(posts)-r.LogUpTo(len(posts))], true)
+	}
+	return len(posts) > 0
+}
+
+func (c *Client) post(r *plan.Roll, q replica.Post, hasKey bool) {
+	t := c.newShellTransfer(r)
+	t.begin = func() {
+		attempt := q
+		if !hasKey && t.tries > 1 {
+			binary.BigEndian.PutUint64(attempt.Key[:], t.r.Next())
+			attempt.Body = fmt.Sprintf("%d%s", t.tries, q.Body[min(1, len(q.Body)):])
+		}
+		t.ask(attempt, func(*replica.Reply) { c.World.MarkIf(t.tries > 1, postMoved, t.s.Name) })
+	}
+	t.move()
+}
