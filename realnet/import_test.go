@@ -77,7 +77,7 @@ func TestImportOutlastsTheLeader(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
-	c := realnettest.Start(t, memory(realnettest.Options{NoSearch: true}))
+	c := realnettest.Start(t, memory(realnettest.Options{NoSearch: true})).Upgraded()
 	leader := c.Leader()
 	im, orphan := beginImport(ctx, t, c.Dir((leader+1)%3)), beginImport(ctx, t, c.Dir(leader))
 	var calls sync.WaitGroup
@@ -164,7 +164,7 @@ func TestImportOfAFile(t *testing.T) {
 
 // BenchmarkImport gives full batches to a follower among three servers with real stores, while somebody chats.
 func BenchmarkImport(b *testing.B) {
-	c := realnettest.Start(b, realnettest.Options{Tuning: realnettest.Patient})
+	c := realnettest.Start(b, realnettest.Options{Tuning: realnettest.Patient}).Upgraded()
 	im, ada := beginImport(b.Context(), b, c.Dir(2)), realnettest.NewPerson("ada", "password", c.Addresses())
 	defer ada.Close()
 	ada.Signup(b)

@@ -32,7 +32,7 @@ func startPosting(t *testing.T, o realnettest.Options) *posting {
 	t.Cleanup(cancel)
 	p := &posting{t: t, ctx: ctx}
 	o.NoSearch, o.Web = true, func(_ context.Context, g *realnet.Gateway) { p.gateways.Store(int(g.Hello().GetId())-1, g) }
-	p.Cluster = realnettest.Start(t, memory(o))
+	p.Cluster = realnettest.Start(t, memory(o)).Upgraded()
 	p.ada = p.person("ada", "password")
 	p.ada.Signup(t)
 	p.want(p.ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: alertsRoom}, "")

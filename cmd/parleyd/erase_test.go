@@ -61,16 +61,12 @@ func (m member) finds(with, text string, want bool) {
 	}
 }
 
-func newestLevel(c *realnettest.Cluster) {
-	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-}
-
 // An operator sets retentions, deletes rooms and erases accounts. Bad input changes nothing, and neither log has what people wrote.
 func TestErasingThroughAnOperator(t *testing.T) {
 	t.Parallel()
 	log := &logBuffer{}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
-	newestLevel(c)
+	c.Upgraded()
 	o, ada, eve := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}, signUp(t, "ada", c.Addresses()), signUp(t, "eve", c.Addresses())
 	ada.changes(chat.CreateRoom, "#ops")
 	old := ada.changes(chat.ArchiveRoom, "#ops").Result.Conversation

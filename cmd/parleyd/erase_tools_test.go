@@ -57,7 +57,7 @@ func TestToolsDuringSweeps(t *testing.T) {
 		gate.Store, err = sqlite.Open(dir, id, replica.Catalogue())
 		return gate, err
 	}})
-	newestLevel(c)
+	c.Upgraded()
 	o, ada := operator{t: t, dir: c.Dir(0)}, writeForSweeps(t, c)
 	gate.shut.Store(true)
 	o.sees("room delete doomed --confirm doomed", exitOK, "is deleted")

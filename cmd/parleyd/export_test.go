@@ -48,7 +48,7 @@ func newExportSite(t *testing.T, servers int) *exportSite {
 	s := &exportSite{t: t, gateway: make(chan *realnet.Gateway, servers)}
 	s.Cluster = realnettest.Start(t, realnettest.Options{Size: servers, NoSearch: true, Settings: &settings,
 		Web: func(ctx context.Context, g *realnet.Gateway) { s.gateway <- g; <-ctx.Done() }})
-	newestLevel(s.Cluster)
+	s.Cluster.Upgraded()
 	s.o = operator{t: t, dir: s.Dir(0)}
 	return s
 }

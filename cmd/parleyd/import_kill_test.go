@@ -28,23 +28,34 @@ func progressOf(site chat.ImportSite) importProgress {
 	return p
 }
 
-// killImport starts an import, and kills it once it has come so far. It says false if the import has ended first.
+// killImport starts an import, and kills it once it has come so far. It says false if this kill, or the one before, came too late.
 func (s *exportSite) killImport(export string, due func(importProgress) bool) bool {
 	watcher, err := realnet.OpenImport(patient(s.t), s.Dir(0))
 	s.must(err)
 	defer watcher.Close()
+	ctx := patient(s.t)
+	progress := func() importProgress {
+		site, err := watcher.Site(ctx)
+		s.must(err)
+		return progressOf(site)
+	}
+	p := progress()
+	if due(p) {
+		return false
+	}
 	importer := parleyd("import", "slack", export, "--data", s.o.dir)
 	s.must(importer.Start())
 	defer importer.Process.Kill()
-	for ctx := patient(s.t); ; {
-		site, err := watcher.Site(ctx)
-		s.must(err)
-		if p := progressOf(site); due(p) {
-			_ = importer.Process.Kill() // Wait tells whether it was in time
-			s.t.Logf("kill -9 at %+v", p)
-			return importer.Wait() != nil
-		}
+	for !due(p) {
+		p = progress()
 	}
+	_ = importer.Process.Kill() // Wait tells whether it was in time
+	if err := importer.Wait(); importer.ProcessState.Exited() {
+		s.must(err)
+		return false
+	}
+	s.t.Logf("kill -9 at %+v", p)
+	return true
 }
 
 type importBalance struct{ Read, Imported, Skipped, Already int }
@@ -78,7 +89,7 @@ func TestImportKilledFiveTimes(t *testing.T) {
 	}
 	var disturbed *exportSite
 	for attempt, kills := 1, 0; kills < len(moments); attempt++ { // on a busy machine a kill can come too late
-		if attempt > 5 {
+		if attempt > 10 {
 			t.Fatal("the import always ends before it is killed five times")
 		}
 		for disturbed, kills = newExportSite(t, 3), 0; kills < len(moments) && disturbed.killImport(export, moments[kills]); {

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"parley/core/chat"
 	"parley/realnet/realnettest"
 )
 
@@ -17,8 +16,7 @@ import (
 func TestImportSlackThroughAServer(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
-	c.Leader()
-	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
+	c.Upgraded()
 	o, export := operator{t: t, dir: c.Dir(0)}, t.TempDir()
 	err := os.CopyFS(export, fstest.MapFS{
 		"users.json":    {Data: []byte(`[{"id":"U1","name":"ada","profile":{"email":"ada@example.com"}},{"id":"U2","name":"bob","deleted":true}]`)},

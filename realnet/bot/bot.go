@@ -150,7 +150,8 @@ func (b *Bot) inTurn(ctx context.Context, do func() error) error {
 }
 
 // Send writes to "ada", "#ops" or "ada,bob" of the bot's own accord, and waits until the cluster has decided. Each call sends one
-// message. If ctx ends or the bot is killed during the call, the message may still be sent later, once.
+// message. After any error but a *RefusedError, and if the bot is killed during the call, the message may still be sent later, once.
+// So do not repeat the call.
 //
 // To answer a message, use [Message.Send]: a call of this one is repeated if the message is yielded again.
 func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {

@@ -101,8 +101,11 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 		c.said = append(c.said, "@echo "+text)
 		w.do(c.who, chat.Send{To: c.with, Body: "@echo " + text})
 	}
-	unfinished := 0
-	for round := range *kills {
+	round, unfinished := 0, 0
+	for ; round < *kills || unfinished == 0; round++ {
+		if round > *kills+200 {
+			w.Fatal("no kill falls between storing an answer and finishing it")
+		}
 		before := w.stored()
 		kill := w.startBot(program)
 		for i := range 2 {
@@ -135,7 +138,7 @@ func (w *team) killWhilePeopleWrite(program, lastAnswer string) []*conversation 
 			return len(answers) > 0 && answers[len(answers)-1] == lastAnswer
 		})
 	}
-	w.Logf("%d messages, %d kills, %d of them between storing an answer and finishing it", messages, *kills, unfinished)
+	w.Logf("%d messages, %d kills, %d of them between storing an answer and finishing it", messages, round, unfinished)
 	return all
 }
 

@@ -239,6 +239,15 @@ func (c *Cluster) Leader() int {
 	return leader
 }
 
+// Upgraded waits until the newest feature level is in force on all servers that run. A new cluster refuses its commands until then.
+func (c *Cluster) Upgraded() *Cluster {
+	c.t.Helper()
+	for i, r := range c.servers {
+		c.Until("the newest feature level", func() bool { return r == nil || c.Status(i).GetLevel() == uint32(chat.NewestLevel) })
+	}
+	return c
+}
+
 func (c *Cluster) leader() int {
 	follow := map[[2]uint64]int{}
 	lowest := slices.IndexFunc(c.servers, func(r *running) bool { return r != nil }) + 1

@@ -34,7 +34,7 @@ type hookedRoom struct {
 var ops = chat.Where{Name: "#ops"}
 
 func hookRoom(t *testing.T, c *realnettest.Cluster) *hookedRoom {
-	c.Until("the newest level", func() bool { return c.Status(c.Leader()).GetLevel() == uint32(chat.NewestLevel) })
+	c.Upgraded()
 	r := &hookedRoom{t: t, c: c, owner: realnettest.NewPerson("ada", "right", c.Addresses())}
 	t.Cleanup(r.owner.Close)
 	r.owner.Signup(t)

@@ -52,7 +52,11 @@ func (p Painter) author(e *event.Event) string {
 	if strings.HasPrefix(shown, "#") {
 		shown = `"` + shown + `"`
 	}
-	return shown + " (" + p.Name(e.Author()) + ")" + mark
+	name := p.Name(e.Author())
+	if strings.EqualFold(e.Author(), "bot") || strings.EqualFold(e.Author(), "deleted") { // in brackets, these would look like marks
+		name = "@" + name
+	}
+	return shown + " (" + name + ")" + mark
 }
 
 const programMark = " (bot)"
