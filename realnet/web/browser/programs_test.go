@@ -1,0 +1,121 @@
+package browser
+
+import (
+	"crypto/rand"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/realnet/realnettest"
+)
+
+// shownSecret takes the URL or the token of the dialog, and leaves that with Done.
+func (p *tab) shownSecret() string {
+	p.t.Helper()
+	p.sees("button", "Copy command")
+	secret := value[string](p, "all('[name=secret]')[0].value")
+	p.sees(".command", secret)
+	p.click("Done")
+	return secret
+}
+
+// postTo sends a payload as curl -d does, and again after a passing refusal.
+func postTo(t *testing.T, url, payload string, want int) {
+	t.Helper()
+	key, status := rand.Text(), 0
+	realnettest.Until(t, "a webhook's answer", func() bool {
+		request, err := http.NewRequestWithContext(t.Context(), "POST", url, strings.NewReader(payload))
+		check(t, err)
+		request.Header = http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Idempotency-Key": {key}}
+		answer, err := http.DefaultClient.Do(request)
+		check(t, err)
+		defer answer.Body.Close()
+		_, _ = io.Copy(io.Discard, answer.Body)
+		status = answer.StatusCode
+		return status != http.StatusServiceUnavailable
+	})
+	if status != want {
+		t.Fatalf("%s is answered with %d, want %d", payload, status, want)
+	}
+}
+
+// hasAuthors waits until the headers of the conversation name these. A program's mark is written as [bot].
+func (p *tab) hasAuthors(want string) {
+	p.t.Helper()
+	p.until(`all('article header .person').map((e) => [...e.children].map((c) => c.matches('.bot') ? '[bot]' : c.textContent.trim()).join(' ')).join() === $[0]`, want)
+}
+
+// An owner makes a webhook. Its messages have a mark that a person cannot get, and it is not taken for the account of its name.
+// An administrator revokes it, and the owner another.
+func TestWebhooks(t *testing.T) {
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	namesake, mimic := c.named("alerts", "Alice Lerts"), c.named("eve", "alerts bot")
+	bob := open(t, c.url).signUp("bob")
+	bob.clicks("Find or create a room", "Create a room")
+	bob.submit("name", "ops")
+	bob.sees("#title", "#ops")
+	bob.clicks("Details", "Manage webhooks", "New webhook")
+	bob.submit("name", "no spaces")
+	bob.sees(".error", "cannot be used")
+	bob.submit("name", "alerts")
+	url := bob.shownSecret()
+	if !regexp.MustCompile(`^http://[^/]+/hooks/[a-z2-7]{32}$`).MatchString(url) {
+		t.Errorf("the URL is %s", url)
+	}
+	bob.sees(".hooks", "never used")
+	bob.clicks("New webhook", "Create webhook")
+	second := bob.shownSecret()
+	bob.until("texts('.hooks b').join() === 'alerts,webhook'")
+	bob.until("!JSON.stringify([localStorage, sessionStorage, document.body.innerHTML]).includes($[0])", url[len(url)-32:])
+	bob.clicks("Revoke webhook", "Revoke")
+	bob.until("texts('.hooks b').join() === 'alerts'")
+	bob.click("Close")
+	postTo(t, second, `{"text":"revoked"}`, http.StatusNotFound)
+
+	postTo(t, url, `{"text":"one"}`, http.StatusOK)
+	postTo(t, url, `{"text":"two"}`, http.StatusOK)
+	for _, p := range []person{namesake, mimic} {
+		p.do(chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: "#ops"}})
+		p.say("#ops", "a person")
+	}
+	bob.hasAuthors("alerts [bot],alerts [bot],Alice Lerts,alerts bot @eve")
+	bob.until("all('button.author').length === 2")
+
+	ada.clicks("Administration", "Webhooks")
+	ada.lists("alerts in #ops")
+	ada.sees(".entries small", "last used")
+	ada.clicks("Revoke alerts", "Revoke")
+	ada.sees(".hint", "0 webhooks")
+	postTo(t, url, `{"text":"revoked"}`, http.StatusNotFound)
+}
+
+// An administrator makes a bot, replaces its token and revokes that. The bot is marked in lists, on its card and at its messages.
+func TestBots(t *testing.T) {
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	ada.clicks("Administration", "Create a bot")
+	ada.submit("name", "deploy")
+	hooks := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/"
+	first := ada.shownSecret()
+	ada.lists("ada", "deploy bot")
+	ada.clicks("deploy bot", "New token", "Create token")
+	second := ada.shownSecret()
+	postTo(t, hooks+first, `{"channel":"@ada","text":"replaced"}`, http.StatusNotFound)
+	postTo(t, hooks+second, `{"channel":"@ada","text":"deployed"}`, http.StatusOK)
+	ada.clicks("deploy bot", "Revoke token", "Revoke")
+	ada.sees(".row .tag", "No token")
+	postTo(t, hooks+second, `{"channel":"@ada","text":"revoked"}`, http.StatusNotFound)
+
+	ada.clickAmong("#people a", "deploy (bot)")
+	ada.shows("deployed")
+	ada.hasAuthors("deploy [bot]")
+	ada.clickAmong("button.author", "deploy")
+	ada.sees(".profile", "A program")
+	ada.clicks("Close", "Directory")
+	ada.write("[name=name]", "bots")
+	ada.until("texts('.people .person').join() === 'deploy bot'")
+}
