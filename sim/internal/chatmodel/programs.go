@@ -56,9 +56,10 @@ func (m *Model) addAuthor(name string) *Account {
 	return a
 }
 
-// authorsCalled lists the accounts of a name that never lived, and then its bearers.
+// authorsCalled lists the accounts of a name that never lived, labels first, and then its bearers.
 func (m *Model) authorsCalled(name string) []*Account {
-	return append(filter(m.accounts, func(a *Account) bool { return a.neverLived() && a.key == lower(name) }), m.bearers(name)...)
+	authors := filter(m.accounts, func(a *Account) bool { return a.neverLived() && a.key == lower(name) })
+	return slices.Concat(filter(authors, (*Account).IsProgram), filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.bearers(name))
 }
 
 // authorsMeant lists those whom a reader's search for a name means at a position: the last who has got it, and unless that is a living
@@ -213,8 +214,6 @@ func (m *Model) storePost(e *Entry, c chat.Post, got chat.Result) chat.Result {
 		return refusal(chat.NoSuchHook)
 	}
 	if msg := p.Posted(c.Key); msg != nil {
-		m.observer.Met(coverage.PostRepeated)
-		m.metIf(m.entry(msg.Index).term != e.Term, coverage.PostRepeatedLaterTerm)
 		return m.PostResult(msg)
 	}
 	answerable, spent := p.Account, &p.Account.day

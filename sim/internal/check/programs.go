@@ -20,14 +20,13 @@ const ofPrograms = "programs"
 const (
 	postReplayed plan.Mark = "repeated post answered as the first"
 	postRevoked  plan.Mark = "post with a revoked token refused"
-	postCut      plan.Mark = "long post cut"
 )
 
 func programsChecker() Checker {
 	return Checker{
 		Name:   ofPrograms,
 		Demand: "a post that is acknowledged is stored exactly once, as its program's, and none is stored after its token is revoked",
-		Marks:  []plan.Mark{postReplayed, postRevoked, postCut},
+		Marks:  []plan.Mark{postReplayed, postRevoked},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Applied: k.programApplied, Answered: k.postAnswered}
 		},
@@ -106,6 +105,5 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		return "calls a post new that was stored before it came"
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
-	k.markOn(cut, postCut, a.Server.Name)
 	return ""
 }
