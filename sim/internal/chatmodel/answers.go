@@ -264,14 +264,14 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 }
 
 // warnsOf says whether date is the right warning of a namesake. Everybody who is older than the namesake is warned until they write
-// to it. Servers do not know who wrote the messages from before level Rooms.
+// to it. Servers do not know who wrote the messages from before level Rooms, or imported ones.
 func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
 	}
 	v := direct(viewer, other, pos)
 	switch {
-	case v != nil && (v.beforeMarks || m.level.at(pos) < chat.Rooms):
+	case v != nil && (v.beforeMarks || v.Source != "" || m.level.at(pos) < chat.Rooms):
 		return date == 0 || date == other.recreated
 	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool { return msg.Author == viewer.UID }) != nil:
 		return date == 0
