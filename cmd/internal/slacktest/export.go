@@ -33,7 +33,7 @@ func WriteFile(path string, ordinary int) (Counts, error) {
 	w.lists()
 	w.oddities()
 	w.ordinary(ordinary)
-	return w.counts, errors.Join(w.err, w.zip.Close(), f.Close())
+	return w.counts, errors.Join(w.err, w.zip.Close(), f.Sync(), f.Close()) // else the system writes it while a benchmark runs
 }
 
 // writer keeps its first error.
