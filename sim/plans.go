@@ -61,7 +61,7 @@ func Canary(seed uint64) Plan {
 	p.Voters, p.Knobs.DriftPpm, p.Knobs.SnapshotChunk, p.Liveness = 3, 0, 0, Liveness{}
 	p.Knobs.MaxInflight, p.Knobs.MaxUncommitted, p.Knobs.DigestEvery, p.Prefer = 0, 0, 0, false // a comparison writes rows
 	p.Knobs.Effects = Span(3 * time.Second)                                                     // rows stay in memory, where nobody misses what the disk has not
-	if p.HasErasure() { // a purge would miss it, too
+	if p.HasErasure() {                                                                         // a purge would miss it, too
 		p.Knobs.PurgeAfter = Span(5 * time.Second)
 	}
 	p.Network = Network{DelayMin: p.Network.DelayMin, DelayMax: p.Network.DelayMax}
