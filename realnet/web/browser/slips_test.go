@@ -82,6 +82,7 @@ func TestSlipsPressNothing(t *testing.T) {
 	ada.sees(".context", "message 3")
 
 	ada.click("Details")
+	ada.until("all('button').findLast((e) => e.textContent === 'Remove').scrollIntoView({block: 'center'}), true")
 	remove := ada.middleOf("Remove")
 	ada.tap(remove, now+2)
 	ada.sees("h2", "Remove bob from #secret?")

@@ -166,6 +166,24 @@ func TestLongThread(t *testing.T) {
 	ada.seesNo("#thread textarea")
 }
 
+// A link to a message is looked up before its room opens. What the page learns of the room meanwhile counts.
+func TestRoomOpensWithItsNewestSummary(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	in := chat.Where{ID: bob.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}}).Conversation}
+	bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: "ada"})
+	seq := bob.say("#ops", "linked").Seq
+	ada.until("window.known = (await import('/conversations.js')).joined().find((c) => c.id === $[0] && c.last === $[1])", in.ID, seq)
+	ada.until(`await import('/state.js').then(({ emit }) => {
+		addEventListener('hashchange', () => emit('summary', { ...known, topic: 'newer' }, known.index + 1000), { once: true });
+		return true;
+	})`)
+	ada.visit("#/c/%d/%d", in.ID, seq)
+	ada.sees(".body", "linked")
+	ada.is("(await import('/state.js')).state.open.topic === 'newer'")
+}
+
 // What happens in a thread while the page is away is there afterwards. Pending texts and drafts stay with their thread, and with a
 // room that gets another name. A newcomer is told that the thread's beginning is not for them. Groups have threads too.
 func TestThreadOutlastsAnOutageAndARename(t *testing.T) {

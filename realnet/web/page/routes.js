@@ -70,7 +70,8 @@ async function find() {
   const root = Number(rootText) || (seq ? await threadOf(c, seq) : 0);
   const loaded = root && await threading().catch(showError);
   if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
-  return root && !loaded ? { c } : { c, root, seq };
+  const latest = joined().find((o) => o.id === c.id) ?? c; // a summary may have come meanwhile
+  return root && !loaded ? { c: latest } : { c: latest, root, seq };
 }
 
 async function openConversation() {
