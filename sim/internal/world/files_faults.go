@@ -259,7 +259,7 @@ func (w *World) confirmBucket() {
 	}
 	cmd := chat.SetBucket{URL: []string{b.URL, b.URL, ""}[w.fileRoll().UpTo(3)], Folder: "another", Epoch: w.epoch}
 	w.announce("an operator sets the bucket to %q", cmd.URL)
-	ask := w.everySecond(func() { w.operate(cmd) })
+	ask := w.repeating(func() { w.operate(cmd) })
 	if !w.runUntil(time.Minute, func() bool { ask(); return w.model().Bucket(chatmodel.Now) != b }) {
 		w.fail("liveness", "a minute without faults, and the bucket cannot be set")
 	}

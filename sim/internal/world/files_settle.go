@@ -22,12 +22,16 @@ const filesLimit = 90 * time.Second
 // scrubbedCopies is how many copies a folder may have if the world is to wait for the scrubber. It hashes about one a second.
 const scrubbedCopies = 8
 
-// everySecond returns a function that does something when it is first called, and then at most once a second.
-func (w *World) everySecond(do func()) func() {
+// askAgainAfter is no multiple of the second after which a leader looks for old reservations again. Those may last only milliseconds here, so
+// an upload that is repeated in step with the leader would lose its reservation every time (std seed 1150764012).
+const askAgainAfter = 1300 * time.Millisecond
+
+// repeating gives a function that calls do if it has not done so for askAgainAfter.
+func (w *World) repeating(do func()) func() {
 	next := w.now
 	return func() {
 		if w.now >= next {
-			next = w.now + time.Second
+			next = w.now + askAgainAfter
 			do()
 		}
 	}
@@ -73,7 +77,7 @@ func (w *World) settleFiles() {
 			s.verifyFiles()
 		}
 	}
-	giveUp := w.everySecond(w.giveUpFiles)
+	giveUp := w.repeating(w.giveUpFiles)
 	for end := w.now + filesLimit; w.failure == nil && !w.atlas.excused() && w.misplaced() != ""; w.run(w.now + 200*time.Millisecond) {
 		if giveUp(); w.now > end {
 			w.fail("files", "%s\nthat is %v after all has healed", w.misplaced(), filesLimit)
@@ -117,7 +121,7 @@ func (w *World) filesWork() {
 func (w *World) mustAnswer(r *plan.Roll, call replica.Call, final func(*Server, *replica.Reply) bool) {
 	s := w.working()[r.UpTo(len(w.working()))]
 	over, last := false, "none"
-	ask := w.everySecond(func() {
+	ask := w.repeating(func() {
 		s.later(0, "transfer", func() {
 			if q, ok := call.Query.(replica.Upload); ok {
 				s.transfers.temps[q.Temp] = w.files.uploaded[q.Sum]

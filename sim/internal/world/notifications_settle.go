@@ -51,7 +51,7 @@ func (w *World) confirmNotifications() {
 		return
 	}
 	w.announce("an operator confirms the restore")
-	ask := w.everySecond(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
+	ask := w.repeating(func() { w.operate(chat.ConfirmRestore{Epoch: w.epoch}) })
 	if !w.runUntil(time.Minute, func() bool { ask(); return !unconfirmed() }) {
 		w.fail("liveness", "a minute without faults, and the restore cannot be confirmed")
 	}

@@ -239,7 +239,7 @@ func (w *World) finishChanges() {
 		return
 	}
 	w.Checks.Looked("liveness")
-	before, giveUp := w.Checks.Members(), w.everySecond(w.giveUpFiles)
+	before, giveUp := w.Checks.Members(), w.repeating(w.giveUpFiles)
 	if !w.runUntil(changeLimit, func() bool { giveUp(); return w.atlas.excused() || w.unfinishedChange() == "" }) {
 		w.fail("liveness", "a change of members does not end in %v, with %s: %s", changeLimit, w.wrong(), w.unfinishedChange())
 	}
