@@ -148,8 +148,9 @@ func (s *State) blank(b *Blanked, out *Outcome) {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		if c.edited {
-			s.deleteRow(editTable, rowKey{uint64(c.id), msg.Seq}, out)
-			s.deleteRow(editedTable, rowKey{uint64(c.id), msg.Seq}, out)
+			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {
+				s.deleteRow(t, rowKey{uint64(c.id), msg.Seq}, out)
+			}
 		}
 	case !s.wasJustUnsent(msg.Index):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
