@@ -57,7 +57,7 @@ func startCluster(o *options) (_ *cluster, err error) {
 		if err := realnet.CreateHome(p.dir, realnet.Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil); err != nil {
 			return nil, err
 		}
-		if o.files == "memory" {
+		if o.files == "memory" || o.workday {
 			if err := writeCertificate(certificateOf(p.dir)); err != nil {
 				return nil, err
 			}

@@ -61,6 +61,8 @@ type options struct {
 	retention  time.Duration   // 0: none
 	purgeAfter []time.Duration // for each of erase; the last one also for the rest
 
+	workday bool // the subcommand people
+
 	// Imports.
 	imports int // messages; 0: none
 	parleyd string
@@ -98,8 +100,12 @@ func parse(args []string, out io.Writer) (*options, error) {
 	f.SetOutput(out)
 	var o options
 	t := o.define(f)
+	if o.workday = len(args) > 0 && args[0] == "people"; o.workday {
+		args = append(strings.Fields("--start 3 --tls --connections 1 --size 100 --warmup 5s --duration 20s"), args[1:]...)
+	}
 	f.Usage = func() {
 		fmt.Fprint(out, "parleybench [flags]\nparleybench figures FILE [NAME…]   all tables of a page, or those named\n",
+			"parleybench people [--people LIST] [flags]   a working day in the page, on three servers of its own\n",
 			"parleybench slack FILE [MESSAGES]   write a Slack export with every oddity, and so many ordinary messages\n\n",
 			"One of the flags that take LIST may be several numbers, as in 1,64,256: a run for each.\n\n")
 		f.PrintDefaults()
@@ -169,7 +175,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 
 	f.StringVar(&o.push, "push", "", "with --start: print a table on Web Push, of `KIND` channel or silent")
 	o.people = 1000
-	o.list(f, &o.people, "people", 1, 9999, "with --push: `LIST` people with two devices each are mentioned")
+	o.list(f, &o.people, "people", 1, 9999, "`LIST` people are online; with --push they have two devices each, and are mentioned")
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
 
 	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
@@ -255,6 +261,8 @@ func (o *options) check() error {
 		{o.erase != nil && o.messages == 0, "--erase: say how many, with --messages"},
 		{o.imports > 0 && (o.start == 0 || o.rate == 0), "--import needs --start and --rate"},
 		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
+		{o.workday && (o.start < 3 || o.people < 15), "people needs three servers and 15 people, or more"},
+		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
 		{o.retention < 0 || o.retention%time.Second != 0, "--retention: whole seconds"},
 		{o.retention != 0 && (o.keep != "" || o.busy > 0), "--retention starts two clusters, without --keep and --busy"},
 		{o.rounds < 1, "--rounds: at least 1"},

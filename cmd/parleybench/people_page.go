@@ -1,0 +1,313 @@
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/go-json-experiment/json"
+
+	"parley/core/chat"
+)
+
+// A page sends what realnet/web/page does, at its intervals. It draws nothing, and does not read the directory when it is opened.
+const (
+	probeVisible = 2 * time.Second  // failover.js
+	probeHidden  = 30 * time.Second // the same
+	markAfter    = 400 * time.Millisecond
+	refreshEvery = 25 * time.Second // people.js: who of those in sight is online
+	peopleShown  = 20
+)
+
+// page is one person's open page.
+type page struct {
+	day     *workday
+	name    string
+	uid     chat.UID
+	cookie  *http.Cookie
+	home    int // the place of its first server
+	visible bool
+	teams   [len(roomSizes)]*team
+	open    int // the place among them of the room that it shows
+
+	online      atomic.Bool
+	onlineSince atomic.Int64 // on the clock
+
+	mu       sync.Mutex
+	ws       *websocket.Conn // nil: it has none
+	seen     map[chat.ConversationID]uint64
+	lastCall uint64
+	commands []string // the first is open, as in outbox.js
+	dseq     uint64   // of the first
+	awaited  uint64   // the call that carries it
+	marking  bool
+}
+
+func newPage(d *workday, i int) *page {
+	return &page{
+		day: d, name: fmt.Sprint("p", i), home: i % len(d.origins), visible: i%visibleEvery == 0, open: i / visibleEvery % len(roomSizes),
+		seen: map[chat.ConversationID]uint64{}, dseq: 2, // the signup has 1
+	}
+}
+
+// signing keeps its connections, because signing up is not measured. Each WebSocket has a connection and a handshake of its own.
+var (
+	signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 16, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Second}}
+	dialing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, DisableKeepAlives: true}}
+)
+
+func (p *page) signUp(ctx context.Context) error {
+	answer, body, err := p.request(ctx, signing, "POST", p.day.origins[p.home], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
+	if err != nil {
+		return err
+	}
+	var reply struct {
+		Result struct {
+			UID chat.UID `json:"uid"`
+		} `json:"result"`
+	}
+	if json.Unmarshal(body, &reply) != nil || reply.Result.UID == 0 || len(answer.Cookies()) == 0 {
+		return fmt.Errorf("sign up %s: %s: %s", p.name, answer.Status, body)
+	}
+	p.uid, p.cookie = reply.Result.UID, answer.Cookies()[0]
+	return nil
+}
+
+func (p *page) header(origin string) http.Header {
+	header := http.Header{"Origin": {origin}}
+	if p.cookie != nil {
+		header.Set("Cookie", p.cookie.Name+"="+p.cookie.Value)
+	}
+	return header
+}
+
+func (p *page) request(ctx context.Context, client *http.Client, method, origin, body string) (*http.Response, []byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, origin+"/api/session", strings.NewReader(body))
+	if err != nil {
+		return nil, nil, err
+	}
+	request.Header = p.header(origin)
+	answer, err := client.Do(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	return answer, text, err
+}
+
+// stayOnline connects again after any trouble, to another server.
+func (p *page) stayOnline(ctx context.Context) {
+	for at, failures := p.home, 0; ctx.Err() == nil; failures++ {
+		if p.connect(ctx, p.day.origins[at]); p.online.Swap(false) {
+			failures = 0
+		}
+		at = (at + 1 + rand.IntN(len(p.day.origins)-1)) % len(p.day.origins)
+		wait(ctx, time.Duration(float64(min(100*time.Millisecond<<min(failures, 5), 2*time.Second))*(0.5+rand.Float64())), nil)
+	}
+}
+
+// connect returns when the socket has ended. As the page does, it first asks who is signed in.
+func (p *page) connect(ctx context.Context, origin string) {
+	if answer, _, err := p.request(ctx, dialing, "GET", origin, ""); err != nil || answer.StatusCode != http.StatusOK {
+		return
+	}
+	ws, _, err := websocket.Dial(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), // a cookie begins with the device's id
+		&websocket.DialOptions{HTTPClient: dialing, HTTPHeader: p.header(origin)})
+	if err != nil {
+		return
+	}
+	ws.SetReadLimit(-1)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = ws.CloseNow() }) // cheaper than a context for each call
+	p.locked(func() {
+		p.ws = ws
+		p.call(`"whoami":{}`)
+		p.send(`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true,"reads":true,"live":true,"level":%d}]}`, chat.NewestLevel)
+	})
+	defer p.locked(func() { p.ws = nil })
+	p.repeatCalls(ctx)
+	for {
+		var f frame
+		_, text, err := ws.Read(context.Background())
+		if err != nil || json.Unmarshal(text, &f) != nil || f.Error != "" || len(f.Closings) > 0 {
+			return
+		}
+		p.locked(func() { p.take(&f) })
+	}
+}
+
+// repeatCalls sends what a page sends by itself, until ctx ends.
+func (p *page) repeatCalls(ctx context.Context) {
+	repeat := func(every time.Duration, do func()) {
+		var again func()
+		again = func() {
+			if ctx.Err() == nil {
+				p.locked(do)
+				time.AfterFunc(every, again)
+			}
+		}
+		time.AfterFunc(rand.N(every), again)
+	}
+	probe := func() { p.send(`{"calls":[{"whoami":{},"id":0}]}`) }
+	if !p.visible {
+		repeat(probeHidden, probe)
+		return
+	}
+	repeat(probeVisible, probe)
+	repeat(refreshEvery, func() {
+		var names []string
+		for _, other := range p.teams[p.open].pages[:min(len(p.teams[p.open].pages), peopleShown)] {
+			names = append(names, other.name)
+		}
+		p.call(`"listPeople":{"only":%q}`, strings.Join(names, ","))
+	})
+}
+
+// frame is what a page needs of one.
+type frame struct {
+	Error    string     `json:"error"`
+	Attached []struct{} `json:"attached"`
+	Closings []struct{} `json:"closings"`
+	Replies  []struct {
+		ID    uint64 `json:"id"`
+		Class string `json:"class"`
+	} `json:"replies"`
+	Pushes []struct {
+		Event *struct {
+			N uint64 `json:"n"`
+		} `json:"event"`
+		Message *message `json:"message"`
+	} `json:"pushes"`
+}
+
+type message struct {
+	Conversation chat.ConversationID `json:"conversation"`
+	Seq          uint64              `json:"seq"`
+	Author       chat.UID            `json:"author"`
+	Body         string              `json:"body"`
+}
+
+func (p *page) take(f *frame) {
+	if len(f.Attached) > 0 {
+		p.onlineSince.Store(int64(clock()))
+		p.online.Store(true)
+		for _, query := range []string{`"listConversations":{"groups":true}`, `"listErased":{}`, `"showNotify":{}`, historyOf(p.teams[p.open])} {
+			p.call("%s", query)
+		}
+		p.sendCommand()
+	}
+	last := uint64(0)
+	for _, push := range f.Pushes {
+		if push.Event != nil {
+			last = push.Event.N
+		}
+		if m := push.Message; m != nil && m.Seq > p.seen[m.Conversation] { // a new socket begins at the last acknowledgement that was decided
+			p.show(m)
+		}
+	}
+	if last != 0 {
+		p.send(`{"acks":[{"sub":1,"n":%d,"marks":[]}]}`, last)
+	}
+	for _, r := range f.Replies {
+		switch {
+		case r.ID == 0 || r.ID != p.awaited:
+		case r.Class == "CLASS_APPLIED" || r.Class == "CLASS_REJECTED":
+			p.commands, p.dseq = p.commands[1:], p.dseq+1
+			p.sendCommand()
+		default:
+			time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
+		}
+	}
+}
+
+func (p *page) show(m *message) {
+	p.seen[m.Conversation] = m.Seq
+	if due, ok := stamped(m.Body); ok {
+		if in := p.day.phaseOf(due); p.day.counts(in, p) {
+			in.latencies.Add(clock() - due)
+		}
+	}
+	if !p.visible || p.marking || m.Conversation != p.teams[p.open].id || m.Author == p.uid {
+		return
+	}
+	p.marking = true
+	time.AfterFunc(markAfter, func() {
+		p.locked(func() {
+			p.marking = false
+			p.command(`"markRead":{"in":{"id":%d},"seq":%d}`, m.Conversation, p.seen[m.Conversation])
+		})
+	})
+}
+
+// These four are habits.
+
+func (p *page) write(in *team, due time.Duration) {
+	if phase := p.day.phaseOf(due); phase != nil {
+		phase.messages.Add(1)
+		for _, reader := range in.pages {
+			if p.day.counts(phase, reader) {
+				phase.expected.Add(1)
+			}
+		}
+	}
+	body := stamp(due) + strings.Repeat("word ", p.day.o.size/5)
+	p.locked(func() {
+		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`, in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body[:p.day.o.size])))
+	})
+}
+
+func (p *page) react(in *team, _ time.Duration) {
+	p.locked(func() { p.command(`"react":{"in":{"id":%d},"seq":%d,"emoji":"👍"}`, in.id, p.seen[in.id]) })
+}
+
+func (p *page) typeIn(in *team, _ time.Duration) {
+	p.locked(func() { p.call(`"typing":{"in":{"id":%d}}`, in.id) })
+}
+
+func (p *page) scroll(in *team, _ time.Duration) { p.locked(func() { p.call("%s", historyOf(in)) }) }
+
+func historyOf(t *team) string {
+	return fmt.Sprintf(`"history":{"conversation":%d,"latest":true,"limit":%d,"withoutReplies":true}`, t.id, pastMessages)
+}
+
+func (p *page) locked(do func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	do()
+}
+
+// The rest needs the lock.
+
+func (p *page) command(format string, args ...any) {
+	if p.commands = append(p.commands, fmt.Sprintf(format, args...)); len(p.commands) == 1 {
+		p.sendCommand()
+	}
+}
+
+func (p *page) sendCommand() {
+	if p.awaited = 0; len(p.commands) > 0 {
+		p.call(`"dseq":%d,"through":%d,%s`, p.dseq, p.dseq-1, p.commands[0])
+		p.awaited = p.lastCall
+	}
+}
+
+func (p *page) call(format string, args ...any) {
+	p.lastCall++
+	p.send(`{"calls":[{"id":%d,%s}]}`, p.lastCall, fmt.Sprintf(format, args...))
+}
+
+func (p *page) send(format string, args ...any) {
+	if p.ws != nil {
+		_ = p.ws.Write(context.Background(), websocket.MessageText, fmt.Appendf(nil, format, args...)) // the reader notices an end, too
+	}
+}
