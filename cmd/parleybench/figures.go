@@ -40,7 +40,7 @@ var allFigures = []figure{
 	{"push-silent", []string{"--start 3 --tls --connections 1 --push silent --rate 5 --rounds 5"}},
 	{"erase", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --messages 1000000 --erase account,retention,room --purge-after 10s,10s,2m"}},
 	{"retention", []string{"--start 1 --connections 8 --rate 500 --retention 20s --purge-after 10s --duration 200s"}},
-	{"people", []string{"people --people 500,1000,2000,5000"}},
+	{"people", []string{"people --people 500,2000,5000"}},
 	{"import", []string{"--start 3 --tls --connections 4 --rate 200 --size 100 --duration 5s --import 100000,1000000"}},
 }
 
