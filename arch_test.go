@@ -404,10 +404,10 @@ func TestOnePackageDoc(t *testing.T) {
 	}
 }
 
-// All go.mods ask directly only for what docs/dependencies.md lists, and agree where they must.
+// All go.mods ask directly only for what docs/internals/dependencies.md lists, and agree where they must.
 // (That modernc.org/libc is the driver's: TestLibcIsTheDrivers in realnet/sqlite.)
 func TestDependencies(t *testing.T) {
-	page, err := os.ReadFile("docs/dependencies.md")
+	page, err := os.ReadFile("docs/internals/dependencies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -422,7 +422,7 @@ func TestDependencies(t *testing.T) {
 	}{{"go.mod", product}, {"tools/go.mod", tools}, {"cmd/parleybench/compare/go.mod", compare}} {
 		for path, version := range m.mod.direct() {
 			if path != product.Module.Path && !strings.Contains(string(page), "| "+path+" | "+version+" |") {
-				t.Errorf("%s asks for %s %s: docs/dependencies.md has no line for it", m.file, path, version)
+				t.Errorf("%s asks for %s %s: docs/internals/dependencies.md has no line for it", m.file, path, version)
 			}
 		}
 	}
@@ -436,7 +436,7 @@ func TestDependencies(t *testing.T) {
 			func(m modFile) bool { return m.direct()[path] == cells[1] }) {
 			continue
 		}
-		t.Errorf("docs/dependencies.md lists %s %s: no go.mod asks for it", path, cells[1])
+		t.Errorf("docs/internals/dependencies.md lists %s %s: no go.mod asks for it", path, cells[1])
 	}
 	if planted := goMod(t, "tools/testdata/arch/go.mod.planted").faults(); len(planted) != 2 {
 		t.Errorf("of a replace and a tool planted, found %q", planted)
@@ -524,6 +524,8 @@ func TestDocsNameRealTests(t *testing.T) {
 		}
 	}
 	pages, _ := filepath.Glob("docs/*.md")
+	parts, _ := filepath.Glob("docs/*/*.md")
+	pages = append(pages, parts...)
 	top, _ := filepath.Glob("*.md")
 	for _, page := range append(pages, top...) {
 		text, err := os.ReadFile(page)

@@ -64,7 +64,7 @@ func openKeys(dir string, h *Home) (*serverKeys, error) {
 		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v", path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/security.md, \"A lost key\")", err)
+		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/operating/security.md, \"A lost key\")", err)
 	}
 	return k, k.set(h.ID, fingerprint.Of(k.cert.Leaf))
 }

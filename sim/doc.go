@@ -13,7 +13,7 @@
 // A run that fails is run again with a Tape. Shrink makes its plan small. Card tells the failure in a terminal, WriteLog event by
 // event, and WriteReport as a page.
 //
-// This package only puts the parts together. docs/simulator.md lists them, and says how to read a failure.
+// This package only puts the parts together. docs/internals/simulator.md lists them, and says how to read a failure.
 //
 // The simulator cannot see what SQLite and the file system leave behind, nor goroutines and sockets. The tests of realnet do.
 package sim

@@ -494,7 +494,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *restoration, file string) er
 // reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later, so it says that always.
 func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w, "warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
-		"deleted rooms, and erased accounts. Erase them again; see docs/erasure-operating.md\n", b.Head.Taken.Format(time.RFC3339))
+		"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n", b.Head.Taken.Format(time.RFC3339))
 	if hasRows(b, "retention") {
 		fmt.Fprintf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
 			"This shows it then: %s\n", dirOf(dir).command("parleyd retention"))

@@ -127,7 +127,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup")
 	o.sees("backup create "+file, exitOK, "verified")
 	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
-	next.sees("backup restore --name n1 "+file, exitOK, "Erase them again; see docs/erasure-operating.md warning: the backup's retention takes effect")
+	next.sees("backup restore --name n1 "+file, exitOK, "Erase them again; see docs/operating/erasure.md warning: the backup's retention takes effect")
 	c.Stop(0)
 	o.sees("backup create --damaged "+file+"2", exitOK, "the retention of some rooms: the cluster's own is turned off")
 	var listed strings.Builder

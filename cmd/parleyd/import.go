@@ -38,7 +38,7 @@ func newImport(io stdio) *cobra.Command {
 		Long: "slack imports people, channels, private and group conversations, threads, reactions, pins and files, with their\n" +
 			"authors and dates, through any server that runs. It checks the whole export first. People can chat meanwhile.\n\n" +
 			"It ends with the balance, and a personal invite for each new account. If it is interrupted, give the same command\n" +
-			"again: nothing is doubled. See docs/import.md.",
+			"again: nothing is doubled. See docs/operating/import.md.",
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || f.data == "" && !f.dryRun {

@@ -26,7 +26,7 @@ type erasureView struct {
 // holding is a reason why a server may still hold erased data. A server can have several.
 type holding struct {
 	Server string `json:"server"`
-	Reason string `json:"reason"` // one of the words in docs/erasure-operating.md
+	Reason string `json:"reason"` // one of the words in docs/operating/erasure.md
 	Text   string `json:"text"`
 }
 
@@ -134,11 +134,11 @@ func (m *memberView) erasureProblems(leads bool) (list []problem) {
 	}
 	if e.waiting() > erasedWithin {
 		list = append(list, problem{m.ID + " erasure",
-			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/erasure-operating.md", m.ID, e.waiting().Round(time.Minute), e.because())})
+			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/operating/erasure.md", m.ID, e.waiting().Round(time.Minute), e.because())})
 	}
 	if leads && e.sweeping() > erasedWithin {
 		list = append(list, problem{"cluster erasure",
-			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/erasure-operating.md", e.sweeping().Round(time.Minute))})
+			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/operating/erasure.md", e.sweeping().Round(time.Minute))})
 	}
 	return list
 }

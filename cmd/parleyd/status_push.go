@@ -60,7 +60,7 @@ func (v *view) findPush() {
 }
 
 // pushRemedy follows a failure, which has its own advice where its cause is known.
-const pushRemedy = "the leader tries again by itself. Each server must be able to reach that host, directly or through HTTPS_PROXY: see docs/web-push.md"
+const pushRemedy = "the leader tries again by itself. Each server must be able to reach that host, directly or through HTTPS_PROXY: see docs/operating/web-push.md"
 
 // print says nothing of a cluster in which nobody has subscribed, unless Web Push is held back.
 func (v *pushView) print(w io.Writer) {

@@ -19,7 +19,7 @@ type mutant struct {
 	survives                          string // why it is not expected to die
 	tests                             string // of class harness: packages whose tests are asked; usually ./sim
 	explore                           string // the scope of sim/explore that finds it
-	shown                             string // the plan by which docs/simulator.md shows it
+	shown                             string // the plan by which docs/internals/simulator.md shows it
 
 	files    []string // that it touches …
 	packages []string // … and their packages, as go test wants them

@@ -55,7 +55,7 @@ func newMutants(s stdio) *cobra.Command {
 		Long: `mutants puts the bugs of sim/mutants back, one at a time, each in a copy of the tree, and has the same
 seeds look for each. If few of them find a bug, it also tries the seed in sim/mutants/results.md.
 It prints the first seed that finds it, how many do, which checker failed, and whether unit tests see it,
-too. docs/mutants.md has the method.
+too. docs/internals/mutants.md has the method.
 
 A seed finds a bug if a checker fails, and the seed passes without the bug. Running out of events,
 a crash of the runtime or silence is no verdict. Mutants that break the simulator itself (class
@@ -274,7 +274,7 @@ func (c *mutantsCommand) shows(ctx context.Context, binary string, m *mutant) er
 	}
 	out, _ := exec.CommandContext(ctx, binary, "run", "--plan="+filepath.Join(c.lab.root, m.shown)).Output() // it exits with 1
 	if !strings.HasPrefix(string(out), "FAIL "+m.expects+": ") {
-		return fmt.Errorf("%s: %s does not show it any more, and docs/simulator.md says so: %s", m.id, m.shown, firstLine(string(out)))
+		return fmt.Errorf("%s: %s does not show it any more, and docs/internals/simulator.md says so: %s", m.id, m.shown, firstLine(string(out)))
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// The storm changes members with the commands of docs/members.md, as an operator does.
+// The storm changes members with the commands of docs/operating/servers.md, as an operator does.
 
 // members returns the servers that belong to the cluster and are to stay.
 func (s *storm) members() []*server {

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The twin's devices and reset links, written from docs/security.md.
+// The twin's devices and reset links, written from docs/operating/security.md.
 
 type twinReset struct {
 	CreateReset

@@ -14,7 +14,7 @@ import (
 // that was interrupted needs no memory of its own.
 //
 // A conversation is built as a hidden room, a message an entry (import_message.go). Nobody else can write there, so its numbers are
-// known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). docs/import-rules.md has the rules.
+// known in advance. One entry then turns it into a room, a group or a direct conversation (import_finish.go). docs/programming/import-rules.md has the rules.
 
 // BadImport refuses a command of an import whose fields do not fit together.
 const BadImport Code = "E_BAD_IMPORT"

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The part of teamTwin that is docs/import-rules.md.
+// The part of teamTwin that is docs/programming/import-rules.md.
 
 // twinImport is what a teamConv has if an import has begun it.
 type twinImport struct {

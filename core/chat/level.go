@@ -8,7 +8,7 @@ import (
 )
 
 // A feature level is a set of rules. Every entry of the log names the level that it was written with, and is applied
-// by the rules of that level for ever: so an old log gives the same rows in every later version. docs/upgrades.md says
+// by the rules of that level for ever: so an old log gives the same rows in every later version. docs/operating/upgrades.md says
 // what that means for whoever runs a cluster, CONTRIBUTING.md how to add a level.
 const (
 	// FirstLevel is known to every program there is.

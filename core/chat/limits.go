@@ -9,7 +9,7 @@ import (
 )
 
 // The limits that keep one account from using up what others need. They are settings of level Teams: Set changes them, and
-// docs/limits.md explains them. Their defaults are rules of that level.
+// docs/operating/limits.md explains them. Their defaults are rules of that level.
 
 // A limit is the key of its row, so a new one comes last.
 type limit uint8

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The part of roomTwin that is docs/limits.md. It counts anew for every command.
+// The part of roomTwin that is docs/operating/limits.md. It counts anew for every command.
 
 type twinLimits struct {
 	teams   bool           // level 7 is in force

@@ -1,4 +1,4 @@
-// Package bot is for programs that answer messages. docs/bots.md has a whole one.
+// Package bot is for programs that answer messages. docs/programming/bots.md has a whole one.
 //
 // [Open] opens the bot's directory, and logs in the first time. [Bot.Messages] yields what people write. In the body of that loop,
 // [Message.Reply] and its siblings collect an answer.

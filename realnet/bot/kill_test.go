@@ -23,7 +23,7 @@ var kills = flag.Int("kills", 30, "how often a test with -slow kills its bot")
 func TestManualBotAnswersOnce(t *testing.T) {
 	onlyWithSlow(t)
 	w := newTeam(t, 3)
-	page, err := os.ReadFile("../../docs/bots.md")
+	page, err := os.ReadFile("../../docs/programming/bots.md")
 	w.must(err)
 	_, source, _ := strings.Cut(string(page), "```go\n")
 	source, _, _ = strings.Cut(source, "```")

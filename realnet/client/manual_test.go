@@ -14,9 +14,9 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// buildManualClient builds the program of docs/client.md.
+// buildManualClient builds the program of docs/programming/client.md.
 func buildManualClient(t *testing.T) string {
-	page, err := os.ReadFile("../../docs/client.md")
+	page, err := os.ReadFile("../../docs/programming/client.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 package web
 
 // Incoming webhooks, as Slack and Mattermost take them. The token in the path is the only credential, so no cookie and no origin
-// counts, and the path must reach no log and no answer. docs/webhooks.md is the manual.
+// counts, and the path must reach no log and no answer. docs/programming/webhooks.md is the manual.
 
 import (
 	"cmp"

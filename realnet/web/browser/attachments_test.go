@@ -351,7 +351,7 @@ func (p *tab) choosePhoto(blob string) {
 	})()`)
 }
 
-// With -shots, this takes the picture of docs/files.md.
+// With -shots, this takes the picture of docs/using/files.md.
 func TestLooksOfFiles(t *testing.T) {
 	if *shots == "" {
 		t.Skip("runs with -shots")

@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The lists of mentions, followed threads, pins and files, by docs/conversation-rules.md and files.md.
+// The lists of mentions, followed threads, pins and files, by docs/programming/conversation-rules.md and files.md.
 
 // listed is a message in a list. The highest place comes first.
 type listed struct {

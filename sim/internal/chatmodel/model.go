@@ -1,4 +1,4 @@
-// Package chatmodel is the simulator's own idea of the chat, written from docs/chat.md, room-rules.md, conversation-rules.md,
+// Package chatmodel is the simulator's own idea of the chat, written from docs/programming/guarantees.md, room-rules.md, conversation-rules.md,
 // notification-rules.md, erasure-rules.md, import-rules.md and limits.md. From core it takes only types, and the checksum function.
 //
 // A Model follows the committed log. It works out what each entry must come to, and compares that with what core made of it. It

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Removing and reporting messages, and the record of actions, by docs/erasure-rules.md.
+// Removing and reporting messages, and the record of actions, by docs/programming/erasure-rules.md.
 
 // report is one person's, until it is closed.
 type report struct {

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Webhooks, bots and their posts, by docs/webhooks.md and docs/bots.md. No world has the thousand posts after which a key is forgotten.
+// Webhooks, bots and their posts, by docs/programming/webhooks.md and docs/programming/bots.md. No world has the thousand posts after which a key is forgotten.
 
 // Program is a webhook, a bot or an imported integration.
 type Program struct {

@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Ending devices, reset links and the lists of administrators, as docs/accounts.md and docs/security.md have them.
+// Ending devices, reset links and the lists of administrators, as docs/operating/accounts.md and docs/operating/security.md have them.
 
 // resetLink is the link of an account. The zero value is none.
 type resetLink struct {

@@ -23,7 +23,7 @@ type settings struct {
 	sendRate, maxBody, maxQueue, maxDevices int
 	lease                                   int64
 
-	limits map[string]int          // those of docs/limits.md
+	limits map[string]int          // those of docs/operating/limits.md
 	texts  map[string]past[string] // all settings, as administrators are shown them
 }
 

@@ -7,7 +7,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The rules of docs/warnings.md.
+// The rules of docs/operating/warnings.md.
 
 const warningRoom = "#parley"
 

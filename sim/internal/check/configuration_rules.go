@@ -18,7 +18,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "configuration" has its own model of the rules in docs/members.md. Each configuration that a leader appends must be
+// The checker "configuration" has its own model of the rules in docs/operating/servers.md. Each configuration that a leader appends must be
 // what the model makes of the one before and of the request in that step. So tokens, addresses and places in a configuration are
 // never taken on trust. Each answer to an operator must be the model's for a configuration that was committed during the call.
 

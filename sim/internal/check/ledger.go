@@ -27,7 +27,7 @@ type Ledger struct {
 	flushed   flushedRows
 }
 
-// What docs/chat.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
+// What docs/programming/guarantees.md promises, in cluster time. The numbers are not taken from core, where they could be wrong.
 const (
 	Day         = 24 * time.Hour
 	AnswersKept = 7 * Day

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "levels" holds each replica to what it was told (docs/upgrades.md):
+// The checker "levels" holds each replica to what it was told (docs/operating/upgrades.md):
 //
 //   - A leader proposes a level only when every member, learners too, has last said that it knows it.
 //   - A level above Rooms needs a request from after that. One that was refused does not take effect later.

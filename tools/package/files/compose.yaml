@@ -1,4 +1,4 @@
-# Three Parley servers on this machine. docs/containers.md says more, also how to serve a team.
+# Three Parley servers on this machine. docs/operating/containers.md says more, also how to serve a team.
 #
 #   docker load -i parley-chat_*_linux_amd64.image.tar
 #   docker compose up -d

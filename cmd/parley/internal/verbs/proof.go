@@ -16,7 +16,7 @@ func checkCommand(a *app.App) *cobra.Command {
 		Long: `Decide of each history whether a correct server, doing one thing at a time, could have shown it; if
 not, say why. - is standard input. A history holds everything that the clients of a cluster did
 since it was empty (parley --record, parleybench --record, the simulator): see
-docs/linearizability.md. If several recorded, --join makes one history of their files first.
+docs/programming/linearizability.md. If several recorded, --join makes one history of their files first.
 
 The certificate follows the positions that the servers gave, the search looks for any order without
 looking at them. With neither flag, the search is used where there are no positions, or where they
