@@ -61,7 +61,10 @@ type options struct {
 	retention  time.Duration   // 0: none
 	purgeAfter []time.Duration // for each of erase; the last one also for the rest
 
-	workday bool // the subcommand people
+	// A working day.
+	workday      bool // the subcommand people
+	messagesOnly bool
+	noKill       bool
 
 	// Imports.
 	imports int // messages; 0: none
@@ -155,7 +158,8 @@ func (o *options) define(f *flag.FlagSet) *typed {
 
 	o.connections = 64
 	o.list(f, &o.connections, "connections", 1, 20_000, "`LIST` accounts, each with a device and requests of its own")
-	o.list(f, &o.rate, "rate", 0, 10_000_000, "`LIST` requests a second in all, due at fixed times (0: each when the one before is answered)")
+	o.list(f, &o.rate, "rate", 0, 10_000_000, "`LIST` requests a second in all, due at fixed times (0: each when the one before is answered);\n"+
+		"with people: messages a second (0: one for 50 people)")
 	f.IntVar(&o.inflight, "inflight", 1, "without --rate: requests in flight on each connection")
 	f.IntVar(&o.size, "size", 256, "bytes of a body")
 	o.mix = mix{send: 1}
@@ -176,6 +180,8 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.StringVar(&o.push, "push", "", "with --start: print a table on Web Push, of `KIND` channel or silent")
 	o.people = 1000
 	o.list(f, &o.people, "people", 1, 9999, "`LIST` people are online; with --push they have two devices each, and are mentioned")
+	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types or scrolls")
+	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
 
 	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
@@ -263,6 +269,7 @@ func (o *options) check() error {
 		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
 		{o.workday && (o.start < 3 || o.people < 15), "people needs three servers and 15 people, or more"},
 		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
+		{!o.workday && (o.messagesOnly || o.noKill), "--messages-only and --no-kill are for people"},
 		{o.retention < 0 || o.retention%time.Second != 0, "--retention: whole seconds"},
 		{o.retention != 0 && (o.keep != "" || o.busy > 0), "--retention starts two clusters, without --keep and --busy"},
 		{o.rounds < 1, "--rounds: at least 1"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -26,10 +27,10 @@ var peopleBenchmark = tableBenchmark{"people | messages a second | deliveries a 
 // Everybody is in one room of each size. percent says how much happens in rooms of that size: a message reaches 100 people on average.
 var roomSizes = [...]struct{ members, percent int }{{5, 40}, {20, 31}, {100, 22}, {1000, 7}}
 
-// habits are what 5,000 people do in a second. Fewer people do less.
+// habits are what people do, and how often for every 100 messages. Writing is the first.
 var habits = []struct {
-	perSecond int
-	do        func(p *page, in *team, due time.Duration)
+	percent int
+	do      func(p *page, in *team, due time.Duration)
 }{{100, (*page).write}, {50, (*page).react}, {100, (*page).typeIn}, {50, (*page).scroll}}
 
 const (
@@ -161,10 +162,15 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose) error 
 	return err
 }
 
+// rate is the messages a second. Without --rate, 5,000 people write 100.
+func (d *workday) rate() float64 {
+	return cmp.Or(float64(d.o.rate), float64(len(d.pages))/50)
+}
+
 // pace lets a habit become due at fixed times, whatever became of the earlier ones.
 func (d *workday) pace(ctx context.Context, habit int) {
 	random := rand.New(rand.NewPCG(uint64(habit), 42))
-	every := time.Second * 5000 / time.Duration(habits[habit].perSecond*len(d.pages))
+	every := time.Duration(float64(time.Second) * 100 / (float64(habits[habit].percent) * d.rate()))
 	for due := clock(); ctx.Err() == nil; due += every {
 		wait(ctx, due-clock(), nil)
 		p := d.someone(random)
@@ -189,7 +195,9 @@ func (d *workday) measure(ctx context.Context, own *cluster) (row string, err er
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	for habit := range habits {
-		d.running.Go(func() { d.pace(working, habit) })
+		if habit == 0 || !d.o.messagesOnly {
+			d.running.Go(func() { d.pace(working, habit) })
+		}
 	}
 	spent := func() (servers, load float64) {
 		for _, p := range own.replicas {
@@ -229,6 +237,9 @@ func (p *phase) await(ctx context.Context, patience time.Duration) (missing int6
 
 // kill kills the leader, and gives the last columns of the table.
 func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err error) {
+	if d.o.noKill {
+		return "– | – | –", nil
+	}
 	leader := -1
 	if err := until(ctx, "a leader", func() bool {
 		leader = slices.IndexFunc(own.replicas, func(p *process) bool { return p.status(ctx).GetRole() == wire.Role_ROLE_LEADER })
