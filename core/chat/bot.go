@@ -9,8 +9,12 @@ import (
 
 // The refusals about bots.
 const (
+	// NotBot means that a new token was asked for an account that belongs to a person.
+	// Rejected: check the name; `parley bot list` shows the bots.
 	NotBot Code = "E_NOT_A_BOT"
-	IsBot  Code = "E_IS_BOT" // it has a token in place of a password
+	// IsBot means that a password or a reset link was to be made for a bot, which has a token instead.
+	// Rejected: an administrator makes a new token with `parley bot token NAME`.
+	IsBot Code = "E_IS_BOT"
 )
 
 const tokenPrefix = "$token$"

@@ -69,8 +69,13 @@ func (c Certificate) RenewAtMs() int64 { return c.NotBeforeMs + (c.NotAfterMs-c.
 
 // The refusals of orders.
 const (
+	// OrderNotDue means that a server wanted to order a certificate that is not due, or for a name that is not its to order. Only
+	// servers get it.
+	// Rejected: do nothing. The server orders when the certificate is due.
 	OrderNotDue Code = "E_ORDER_NOT_DUE"
-	OrderEnded  Code = "E_ORDER_ENDED"
+	// OrderEnded means that a server reported on an order of a certificate that has ended or was replaced. Only servers get it.
+	// Rejected: do nothing. `parleyd status` shows the certificates.
+	OrderEnded Code = "E_ORDER_ENDED"
 )
 
 // BeginOrder lets a server order the certificate for a name, if Domain.Wait allows it.

@@ -9,7 +9,8 @@ import (
 // The daily limit bounds what one account adds to every server's disk. Apply counts, so the count survives whatever the rows
 // survive, and the refusal is a recorded answer that no client repeats.
 
-// DailyLimit refuses a text of an account that has written too much within its day.
+// DailyLimit means that the text would exceed what one account may write in a day, which is the setting `daily-bytes`.
+// Rejected: wait for the account's day to end, at most 24 hours, or have the limit raised. Clients do not retry.
 const DailyLimit Code = "E_DAILY_LIMIT"
 
 const (

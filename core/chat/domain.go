@@ -38,8 +38,12 @@ const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
 // The refusals of the commands for domains and certificates.
 const (
+	// BadDomain means that the domain is no DNS name, or the address or root certificate of the certificate authority is too long.
+	// Rejected: give a name such as chat.example.com, without a port, a path or a wildcard.
 	BadDomain Code = "E_BAD_DOMAIN"
-	NoDomain  Code = "E_NO_DOMAIN"
+	// NoDomain means that a command about certificates has reached a cluster without a domain.
+	// Rejected: set one with `parleyd domain`, if the cluster should get certificates.
+	NoDomain Code = "E_NO_DOMAIN"
 )
 
 // SetDomain gives the cluster a domain, changes it, or with an empty Name forgets it and all its keys. An empty Directory keeps the

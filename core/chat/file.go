@@ -82,10 +82,21 @@ const (
 
 // The refusals about files.
 const (
-	NoSuchFile Code = "E_NO_SUCH_FILE" // or not one that the caller may read or name
-	BadFile    Code = "E_BAD_FILE"
-	Quota      Code = "E_QUOTA" // Result.Label names the limit
-	LostFile   Code = "E_FILE_LOST"
+	// NoSuchFile means that the file does not exist, or the caller may not read or attach it. An upload expires if no message names it
+	// within a day.
+	// Rejected: to send the file, upload it again. If a download failed, its message may have been taken back.
+	NoSuchFile Code = "E_NO_SUCH_FILE"
+	// BadFile means that a file is not what was announced, or does not fit its use. A message has at most 10 files and names each in its
+	// text, and a profile photo must be a picture.
+	// Rejected: correct that, and upload or send again.
+	BadFile Code = "E_BAD_FILE"
+	// Quota means that an upload would exceed `file-quota`, `file-quota-cluster`, or a fixed limit on the number of files.
+	// `Result.Label` names the limit.
+	// Rejected: take back messages with files that are not needed, or have the quota raised.
+	Quota Code = "E_QUOTA"
+	// LostFile means that no server has a copy of the file.
+	// Rejected: ask the sender for it, or ask an operator to bring it back from a backup.
+	LostFile Code = "E_FILE_LOST"
 )
 
 const maxFileName = 255 // bytes

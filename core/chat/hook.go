@@ -9,7 +9,11 @@ import (
 
 // The refusals about hooks.
 const (
-	NoSuchHook   Code = "E_NO_SUCH_HOOK" // or not any more, or not one that the caller may know of
+	// NoSuchHook means that the webhook does not exist, is revoked, or belongs to a room that the caller does not manage.
+	// Rejected: `parley hook list ROOM` shows the webhooks of a room.
+	NoSuchHook Code = "E_NO_SUCH_HOOK"
+	// TooManyHooks means that the room or the account has as many webhooks as it may. `Result.Label` names the limit.
+	// Rejected: revoke a webhook first.
 	TooManyHooks Code = "E_TOO_MANY_HOOKS"
 )
 

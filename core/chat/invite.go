@@ -64,7 +64,8 @@ func (c RevokeInvite) apply(s *State, _ execution) {
 
 func (c RevokeInvite) audit(*Outcome) string { return "revoked the invite " + c.Hash.ID() }
 
-// TooManyOwnInvites refuses a CreateInvite of an administrator who has as many open invites as one account may.
+// TooManyOwnInvites means that this administrator has as many open invites as the setting `max-invites` allows.
+// Rejected: end one with `parley invite revoke ID`, or have the limit raised.
 const TooManyOwnInvites Code = "E_TOO_MANY_OWN_INVITES"
 
 // The limits of invites, and the terms of the one that a cluster is founded with.

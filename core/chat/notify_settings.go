@@ -77,7 +77,8 @@ func (n NotifySettings) wellFormed() bool {
 		len(n.Zone) <= maxZone && strings.TrimFunc(n.Zone, inZone) == ""
 }
 
-// BadNotifySetting refuses a SetNotify or a SetNotifyLevel with a value that is out of range.
+// BadNotifySetting means that a notification setting has a time, a time zone or a level that is not valid.
+// Rejected: correct the value; `parley notifications` shows the present ones.
 const BadNotifySetting Code = "E_BAD_NOTIFY_SETTING"
 
 // SetNotify changes those of the caller's settings that Parts names. So two devices can change different ones at the same time.

@@ -50,7 +50,12 @@ func (c React) apply(s *State, x execution) {
 
 // The refusals of React.
 const (
-	BadEmoji         Code = "E_BAD_EMOJI"
+	// BadEmoji means that a reaction is not a single emoji of at most 64 bytes.
+	// Rejected: give one emoji.
+	BadEmoji Code = "E_BAD_EMOJI"
+	// TooManyReactions means that the message has as many different emoji as `max-reactions` allows, or 5,000 reactions in all.
+	// `Result.Label` names the limit.
+	// Rejected: choose an emoji that the message has already, or wait until somebody takes a reaction back.
 	TooManyReactions Code = "E_TOO_MANY_REACTIONS"
 )
 

@@ -28,7 +28,8 @@ const (
 // Known says whether p is one of these.
 func (p Placement) Known() bool { return p <= InBoth }
 
-// IsReply refuses a thread that would begin with a reply in another one. Result.Seq is the root of that one.
+// IsReply means that a thread would begin with a message that is itself a reply in a thread.
+// Rejected: use the first message of that thread instead. `Result.Seq` is its number.
 const IsReply Code = "E_IS_REPLY"
 
 const (

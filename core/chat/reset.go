@@ -13,9 +13,16 @@ import (
 
 // The refusals of reset links.
 const (
-	NoSuchReset Code = "E_NO_SUCH_RESET" // a wrong name or code, or a link that has ended: a stranger is not told which
-	BadReset    Code = "E_BAD_RESET"     // CreateReset: its lifetime or hash
-	NoPasswords Code = "E_NO_PASSWORDS"  // CreateReset: the cluster's auth is open
+	// NoSuchReset means that a reset link is wrong, has expired, is used or was replaced. The answer does not say which, because
+	// strangers can ask.
+	// Rejected: ask an administrator for a new link.
+	NoSuchReset Code = "E_NO_SUCH_RESET"
+	// BadReset means that a new reset link has no code, or a lifetime that is out of range.
+	// Rejected: ask for at most 7 days, or 30 for an imported account that nobody has claimed.
+	BadReset Code = "E_BAD_RESET"
+	// NoPasswords means that a reset link was asked for in a cluster without passwords, where the setting `auth` is `open`.
+	// Rejected: log in with the name alone.
+	NoPasswords Code = "E_NO_PASSWORDS"
 )
 
 // How long a reset link may last. For an account without a password it is a personal invite, which must outlast a holiday.

@@ -9,7 +9,9 @@ type DeleteRoom struct {
 	Name string // the room's, typed again
 }
 
-// NotConfirmed refuses a DeleteRoom with another name than the room's.
+// NotConfirmed means that the name that should confirm the deletion of a room is not that room's name. The room may have been
+// renamed meanwhile.
+// Rejected: look the room up again, and confirm with its present name.
 const NotConfirmed Code = "E_NOT_CONFIRMED"
 
 func (c DeleteRoom) info() Info {

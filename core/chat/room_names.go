@@ -19,7 +19,8 @@ const (
 	MaxOldNames = 20
 )
 
-// TooManyNames refuses a rename of a room that has MaxOldNames.
+// TooManyNames means that a room cannot be renamed, because it keeps 20 old names already.
+// Rejected: free one with `parley room free OLD`.
 const TooManyNames Code = "E_TOO_MANY_NAMES"
 
 // validRoomName says whether a room may be called so. From level Teams on a name may be longer than an account's, and have all

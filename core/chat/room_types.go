@@ -41,12 +41,27 @@ const (
 
 // The refusals of rooms and edits.
 const (
-	NoSuchRoom   Code = "E_NO_SUCH_ROOM"
-	NotAllowed   Code = "E_NOT_ALLOWED"
-	RoomFull     Code = "E_ROOM_FULL"
+	// NoSuchRoom means that the room or group does not exist, is hidden from the caller, or is archived and takes no changes.
+	// Rejected: `parley room list` shows the rooms. A private room needs an invitation from a member.
+	NoSuchRoom Code = "E_NO_SUCH_ROOM"
+	// NotAllowed means that the caller lacks the right to do this. For example, only owners change a room, only authors edit a message,
+	// and guests create no rooms.
+	// Rejected: ask somebody who has the right: an owner of the room, an administrator or an operator.
+	NotAllowed Code = "E_NOT_ALLOWED"
+	// RoomFull means that the room has as many members as the setting `max-members` allows.
+	// Rejected: wait until somebody leaves, or have the limit raised.
+	RoomFull Code = "E_ROOM_FULL"
+	// TooManyRooms means that an account or the cluster has reached a limit on rooms or memberships. `Result.Label` names it, as in
+	// `max-rooms=1000`.
+	// Rejected: leave or archive a room, or have that limit raised.
 	TooManyRooms Code = "E_TOO_MANY_ROOMS"
-	TooLate      Code = "E_TOO_LATE" // to edit or unsend
-	Unsent       Code = "E_UNSENT"   // the message was taken back
+	// TooLate means that a message is too old to be edited or taken back. Authors have a day, unless the setting `take-back` lets them
+	// take messages back at any age.
+	// Rejected: send a correction as a reply.
+	TooLate Code = "E_TOO_LATE"
+	// Unsent means that the message was taken back, removed or erased, so it takes no edits, reactions, pins or reports.
+	// Rejected: do not repeat the command.
+	Unsent Code = "E_UNSENT"
 )
 
 // The events of rooms and edits. In the last five, From and To are the room's last number.

@@ -61,7 +61,8 @@ func (c Set) apply(s *State, x execution) {
 
 func (c Set) audit(*Outcome) string { return "set " + c.Name + " to " + c.Value }
 
-// BadSetting refuses a Set. Set.Check says why.
+// BadSetting means that there is no such setting, or it cannot have that value.
+// Rejected: `parley settings` and `parleyd set` list the names and the allowed values.
 const BadSetting Code = "E_BAD_SETTING"
 
 // Setting is one setting as people read and write it.
@@ -96,19 +97,19 @@ func (s *Settings) options() []option {
 		i := slices.IndexFunc(stored, func(f setting) bool { return f.name == row })
 		return option{name: name, meaning: meaning, number: stored[i], unit: 1}
 	}
-	lease := number("lease", "lease_ns", "seconds for which a silent device counts as in use")
+	lease := number("lease", "lease_ns", "seconds for which a device still counts as in use after its last command or connection")
 	lease.unit, lease.number.min = second, minLeaseNs
 	return append([]option{
 		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"}, flags: []*bool{&s.OpenAuth}},
-		{name: "login-policy", meaning: "one device at a time, or several", words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
-		{name: "registration", meaning: "who can sign up", words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
-		number("send-rate", "send_per_sec", "messages per second and account; 0: unlimited"),
-		number("send-burst", "send_burst", "messages at once, before the rate counts"),
-		number("max-body", "max_body", "bytes of a message"),
-		number("max-queue", "max_queue", "undelivered events per account"),
-		number("max-devices", "max_devices", "devices per account"),
-		number("page-accounts", "page_accounts", "names in one answer"),
-		number("page-messages", "page_messages", "messages in one answer"),
+		{name: "login-policy", meaning: "whether an account uses one device at a time, or several", words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
+		{name: "registration", meaning: "who can sign up: anybody, people with an invite, or nobody", words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
+		number("send-rate", "send_per_sec", "messages that one account may send per second; 0 means no limit"),
+		number("send-burst", "send_burst", "messages that one account may send at once, before send-rate slows it down"),
+		number("max-body", "max_body", "bytes that the text of a message may have"),
+		number("max-queue", "max_queue", "messages and other events that may wait for one account"),
+		number("max-devices", "max_devices", "devices on which one account may be logged in"),
+		number("page-accounts", "page_accounts", "names that a server sends in one answer"),
+		number("page-messages", "page_messages", "messages that a server sends in one answer"),
 		lease,
 	}, s.teamOptions()...)
 }

@@ -38,12 +38,12 @@ func (s *Settings) teamOptions() []option {
 	keep.min = 1
 	file.min = 1
 	return []option{
-		{name: password.name, meaning: "characters that a new password has at least", number: password, unit: 1},
+		{name: password.name, meaning: "characters that a new password must have", number: password, unit: 1},
 		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, period: true},
 		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, unset: DefaultBackupKeep},
-		{name: file.name, meaning: "size of a file", number: file, unit: 1, size: true, unset: defaultMaxFile},
-		{name: own.name, meaning: "size of one person's files together", number: own, unit: 1, size: true},
-		{name: all.name, meaning: "size of all files together", number: all, unit: 1, size: true},
+		{name: file.name, meaning: "size that one file may have", number: file, unit: 1, size: true, unset: defaultMaxFile},
+		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, size: true},
+		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, size: true},
 		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it", words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
 	}
 }

@@ -26,7 +26,9 @@ type Subscription struct {
 	Service PushService // of Endpoint; it is not stored
 }
 
-// BadSubscription refuses a Subscribe. Result.Label names the part: endpoint, keys, server-key or page.
+// BadSubscription means that a part of a browser's subscription to notifications is wrong. `Result.Label` names it: `endpoint`,
+// `keys`, `server-key` or `page`.
+// Rejected: turn notifications off and on again on that device.
 const BadSubscription Code = "E_BAD_SUBSCRIPTION"
 
 // Bytes of the parts of a subscription.

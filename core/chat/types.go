@@ -51,35 +51,95 @@ type Evidence struct {
 // Code is why a command or a read was refused; empty means it was not.
 type Code string
 
-// The refusals that belong to chat. session has four more, replica those of the door.
+// The refusals of chat. Packages session and replica have further ones. docs/reference/errors.md is generated from their comments.
 const (
-	OK                 Code = ""
+	OK Code = ""
+	// RegistrationClosed means that the cluster takes no new accounts and makes no invites, because the setting `registration` is
+	// `closed`.
+	// Rejected: ask an administrator to change the setting.
 	RegistrationClosed Code = "E_REGISTRATION_CLOSED"
-	DeviceInUse        Code = "E_DEVICE_IN_USE"
-	BadName            Code = "E_BAD_NAME"
-	NameTaken          Code = "E_NAME_TAKEN"
-	NoSuchUser         Code = "E_NO_SUCH_USER"
-	Retry              Code = "E_RETRY"
-	LoggedInElsewhere  Code = "E_LOGGED_IN_ELSEWHERE"
-	TooManyDevices     Code = "E_TOO_MANY_DEVICES"
-	Fenced             Code = "E_FENCED"
-	Recreated          Code = "E_RECREATED"
-	NotMember          Code = "E_NOT_MEMBER"
-	Empty              Code = "E_EMPTY"
-	BadText            Code = "E_BAD_TEXT"
-	TooLarge           Code = "E_TOO_LARGE"
-	QueueFull          Code = "E_QUEUE_FULL"
-	Blocked            Code = "E_BLOCKED"         // by the sender: no answer would reach them
-	NoSuchMessage      Code = "E_NO_SUCH_MESSAGE" // that is answered
-	Yourself           Code = "E_YOURSELF"
-	NotBlocked         Code = "E_NOT_BLOCKED"
-	TooManyBlocked     Code = "E_TOO_MANY_BLOCKED"
-	InviteNeeded       Code = "E_INVITE_NEEDED"
-	NoSuchInvite       Code = "E_NO_SUCH_INVITE" // or not any more
-	BadInvite          Code = "E_BAD_INVITE"     // CreateInvite: its uses, lifetime or hash
-	TooManyInvites     Code = "E_TOO_MANY_INVITES"
-	NotAdmin           Code = "E_NOT_ADMIN"
-	Suspended          Code = "E_SUSPENDED"
+	// DeviceInUse means that the device is logged in to an account already, and cannot sign up or log in to another.
+	// Rejected: log out first, or use another device. In the terminal, another `--profile` is another device.
+	DeviceInUse Code = "E_DEVICE_IN_USE"
+	// BadName means that a name is not valid, or is reserved. An account's name has 1 to 32 ASCII letters, digits, dots, hyphens or
+	// underscores, and begins with a letter or digit. Rooms may also use other scripts.
+	// Rejected: choose another name.
+	BadName Code = "E_BAD_NAME"
+	// NameTaken means that another account or room has that name.
+	// Rejected: choose another name. If it is your account, log in instead.
+	NameTaken Code = "E_NAME_TAKEN"
+	// NoSuchUser means that no account has that name, or the caller is a guest who may not see it.
+	// Rejected: check the name; `parley list` shows the names.
+	NoSuchUser Code = "E_NO_SUCH_USER"
+	// Retry means that something changed between the leader's check and the command's turn in the log. For example, a password was
+	// changed, or a message had only just been written.
+	// Rejected: give the command again, as a new command.
+	Retry Code = "E_RETRY"
+	// LoggedInElsewhere means that another device is using the account, and the setting `login-policy` is `exclusive`. `Result.Label`
+	// names that device.
+	// Rejected: log out there, or end that login with `parley login NAME --takeover`.
+	LoggedInElsewhere Code = "E_LOGGED_IN_ELSEWHERE"
+	// TooManyDevices means that the account has as many devices as the setting `max-devices` allows.
+	// Rejected: log one out with `parley device end ID` on any of them, or ask an administrator.
+	TooManyDevices Code = "E_TOO_MANY_DEVICES"
+	// Fenced means that another device has taken the account over, so this one may only log in or out.
+	// Rejected: take the account back with `parley login NAME --takeover`, then give the command again.
+	Fenced Code = "E_FENCED"
+	// Recreated means that the account that was meant is deleted, and somebody else has taken its name.
+	// Rejected: make sure that you mean the present owner of the name before you send again.
+	Recreated Code = "E_RECREATED"
+	// NotMember means that the caller, or the person whom the command names, is not a member of the conversation.
+	// Rejected: join the room, or ask a member for an invitation.
+	NotMember Code = "E_NOT_MEMBER"
+	// Empty means that a message or a file is empty.
+	// Rejected: give some content.
+	Empty Code = "E_EMPTY"
+	// BadText means that a text is not valid UTF-8, or contains a NUL. A text of one line, such as a display name, also takes no control
+	// characters.
+	// Rejected: remove those characters, or send the data as a file.
+	BadText Code = "E_BAD_TEXT"
+	// TooLarge means that a message exceeds `max-body`, a file exceeds `max-file`, or another text exceeds its fixed limit. For files
+	// and profiles, `Result.Label` names the limit.
+	// Rejected: shorten or split it, or have the limit raised.
+	TooLarge Code = "E_TOO_LARGE"
+	// QueueFull means that too many messages wait for the recipient. The setting `max-queue` is the length of the queue, and one sender
+	// may fill a part of it.
+	// Rejected: send again when the recipient has fetched some, or have the limit raised.
+	QueueFull Code = "E_QUEUE_FULL"
+	// Blocked means that the caller has blocked the recipient, whose answer could not arrive.
+	// Rejected: end the block with `parley unblock NAME`.
+	Blocked Code = "E_BLOCKED"
+	// NoSuchMessage means that the conversation has no message with that number that the caller may see. Retention may have erased it.
+	// Rejected: `parley history CONV` shows the numbers.
+	NoSuchMessage Code = "E_NO_SUCH_MESSAGE"
+	// Yourself means that the command cannot be aimed at the caller's own account, device or message. For example, administrators cannot
+	// suspend themselves.
+	// Rejected: check the name, or ask another administrator.
+	Yourself Code = "E_YOURSELF"
+	// NotBlocked means that the account that was to be unblocked is not blocked.
+	// Rejected: `parley block` lists the blocked accounts.
+	NotBlocked Code = "E_NOT_BLOCKED"
+	// TooManyBlocked means that the caller blocks as many accounts as the setting `max-blocked` allows.
+	// Rejected: unblock one, or have the limit raised.
+	TooManyBlocked Code = "E_TOO_MANY_BLOCKED"
+	// InviteNeeded means that somebody tried to sign up without an invite, and the setting `registration` is `invite`.
+	// Rejected: ask an administrator for an invite, and use it with `parley join` or in a browser.
+	InviteNeeded Code = "E_INVITE_NEEDED"
+	// NoSuchInvite means that the invite is unknown, has expired, is used up or was revoked.
+	// Rejected: ask an administrator for a new one.
+	NoSuchInvite Code = "E_NO_SUCH_INVITE"
+	// BadInvite means that the number of uses, the lifetime or the code of a new invite is not valid.
+	// Rejected: ask for 1 to 10,000 uses, and at most 365 days.
+	BadInvite Code = "E_BAD_INVITE"
+	// TooManyInvites means that the cluster has 1,000 open invites.
+	// Rejected: end one with `parley invite revoke ID`; `parley invite list` shows them.
+	TooManyInvites Code = "E_TOO_MANY_INVITES"
+	// NotAdmin means that only administrators may do this.
+	// Rejected: ask one. An operator makes the first with `parleyd user role NAME admin`.
+	NotAdmin Code = "E_NOT_ADMIN"
+	// Suspended means that the account is suspended, so it cannot log in, get a reset link, or post through its webhooks.
+	// Rejected: ask an administrator to run `parley user resume NAME`.
+	Suspended Code = "E_SUSPENDED"
 )
 
 // Result is the answer to a command; which fields count depends on it. Its bytes are what the

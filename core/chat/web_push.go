@@ -25,8 +25,13 @@ type PushKey struct{ Private, Public string }
 
 // The refusals of Web Push.
 const (
-	PushOff  Code = "E_PUSH_OFF"
-	PushHost Code = "E_PUSH_HOST" // servers do not send to the host in Result.Label
+	// PushOff means that the servers send no notifications to closed pages. The setting `push` is `off`, or a restored cluster is not
+	// confirmed yet.
+	// Rejected: ask an operator to turn `push` on, or to run `parleyd confirm-restore`.
+	PushOff Code = "E_PUSH_OFF"
+	// PushHost means that the servers do not send to the push service of this browser. `Result.Label` names its host.
+	// Rejected: ask an operator to add the host to the setting `push-hosts`.
+	PushHost Code = "E_PUSH_HOST"
 )
 
 const (
@@ -193,8 +198,8 @@ func (w WebPush) describe() []Setting {
 	}
 	return []Setting{
 		{pushName, state, "on or off", "whether servers send notifications to devices whose page is closed; only operators set it"},
-		{pushDelayName, formatPeriod(w.DelayNs() / second), "1s to " + formatPeriod(maxPushDelaySec), "time that a message stays unread before they do"},
-		{pushHostsName, cmp.Or(w.hosts, "none"), fmt.Sprintf("none, or up to %d hosts with commas", maxPushHosts), "push services besides those of the browsers; only operators set it"},
+		{pushDelayName, formatPeriod(w.DelayNs() / second), "1s to " + formatPeriod(maxPushDelaySec), "time that a message must stay unread before servers send a notification"},
+		{pushHostsName, cmp.Or(w.hosts, "none"), fmt.Sprintf("none, or up to %d hosts with commas", maxPushHosts), "push services that servers may use besides those of the browsers; only operators set it"},
 	}
 }
 

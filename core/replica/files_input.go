@@ -73,7 +73,8 @@ const (
 	FileFailed // for any other reason
 )
 
-// BucketFailed refuses an upload or a download that needs the bucket. Reply.Why has the reason.
+// BucketFailed means that an upload or a download needs the bucket for files, and the bucket fails. `Reply.Why` gives the reason.
+// Not applied: try again later. An operator sees the failure in `parleyd status`.
 const BucketFailed Code = "E_BUCKET"
 
 // FileStatus is what a replica knows of files.

@@ -182,22 +182,47 @@ type Call struct {
 	Anchor session.Anchor // the newest that the client got: rollback.go
 }
 
-// Code is why the door did not let a call pass; the answers of session and chat come on top.
+// Code is why a server did not admit a call. Packages session and chat have further codes.
 type Code string
 
-// The door's own answers. All are session.NotApplied.
+// The refusals at admission, before a call reaches the log. docs/reference/errors.md is generated from their comments.
 const (
-	NotLeader   Code = "E_NOT_LEADER"
-	Unavailable Code = "E_UNAVAILABLE" // no leader, or no majority
-	Busy        Code = "E_BUSY"
-	NoSpace     Code = "E_NO_SPACE"
-	Rate        Code = "E_RATE"
+	// NotLeader means that this server is not the leader. The reply names the leader, if the server knows one.
+	// Not applied: send the same command there. The clients do so by themselves.
+	NotLeader Code = "E_NOT_LEADER"
+	// Unavailable means that no server answers, there is no leader, or the server cannot reach a majority.
+	// Not applied or unknown: repeat the same command, at any server. If it lasts, `parley status` shows which servers are down.
+	Unavailable Code = "E_UNAVAILABLE"
+	// Busy means that the server has too much to do, or is not ready for this request yet.
+	// Not applied: repeat the same command after `Reply.AfterMs`. The clients do so by themselves.
+	Busy Code = "E_BUSY"
+	// NoSpace means that a server's disk is too full to store the message or the file.
+	// Not applied: ask an operator to free space, and try again.
+	NoSpace Code = "E_NO_SPACE"
+	// Rate means that the account or its address has sent too much in a short time. It exceeds `send-rate`, `max-logins`, or a fixed
+	// limit on signups and logins.
+	// Not applied: repeat the same command after `Reply.AfterMs`.
+	Rate Code = "E_RATE"
+	// BadPassword means that the password is wrong.
+	// Not applied: type it again, or ask an administrator for a reset link.
 	BadPassword Code = "E_BAD_PASSWORD"
-	Short       Code = "E_SHORT_PASSWORD"
-	Guesses     Code = "E_TOO_MANY_GUESSES" // at this account's password, from there
-	Differ      Code = "E_REPLICAS_DIFFER"  // nobody knows which of them is right
-	OlderServer Code = "E_OLDER_SERVER"     // a member does not know the feature level that this needs: Reply.Why names it
-	// The client has seen another history. If Reply.Pos has the epoch that the client showed, the cluster went back in time.
+	// Short means that a new password has fewer characters than `min-password` demands.
+	// Not applied: choose a longer one.
+	Short Code = "E_SHORT_PASSWORD"
+	// Guesses means that too many wrong passwords were tried for this account or from this address.
+	// Not applied: try again after `Reply.AfterMs`. Devices that are logged in go on working.
+	Guesses Code = "E_TOO_MANY_GUESSES"
+	// Differ means that writes have stopped, because the servers hold different data and no majority agrees.
+	// Not applied: an operator finds the wrong server with `parleyd verify --deep`, and names it to `parleyd condemn`.
+	Differ Code = "E_REPLICAS_DIFFER"
+	// OlderServer means that the request needs a feature level that is not in force, or that a server does not know. `Reply.Why` says
+	// which.
+	// Not applied: ask an operator to upgrade all servers, and then to run `parleyd upgrade`.
+	OlderServer Code = "E_OLDER_SERVER"
+	// WrongEpoch means that the client has seen entries that the cluster lacks, because the cluster was restored from a backup. If
+	// `Reply.Pos` has the client's own epoch, the servers were put back to an older copy instead.
+	// Not applied: in the terminal, run the command again; `parley audit` lists what is lost. A Go client calls `Resume`, or sets
+	// `FollowRestore`.
 	WrongEpoch Code = "E_OTHER_HISTORY"
 )
 

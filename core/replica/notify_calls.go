@@ -70,8 +70,13 @@ type TryNotify struct{}
 
 // The refusals of a TryNotify, beside chat.PushOff.
 const (
+	// NotSubscribed means that a test notification was asked for by a device that has no subscription, or whose push service has ended
+	// it.
+	// Rejected: turn notifications on in the page.
 	NotSubscribed Code = "E_NOT_SUBSCRIBED"
-	PushFailed    Code = "E_PUSH_FAILED"
+	// PushFailed means that the push service has not accepted a test notification. `Reply.Why` gives the reason.
+	// Rejected: try again later. An operator sees the service's answers in `parleyd status`.
+	PushFailed Code = "E_PUSH_FAILED"
 )
 
 // A server sends so many tests for an account at once, then one in testEvery.

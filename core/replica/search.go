@@ -47,8 +47,12 @@ type Hit struct {
 
 // The refusals of a Search. Reply.Why says more.
 const (
+	// BadSearch means that the words or filters of a search cannot be understood. `Reply.Why` says what is wrong.
+	// Rejected: correct the search; `parley search --help` shows its forms.
 	BadSearch chat.Code = "E_BAD_SEARCH"
-	NoSearch  chat.Code = "E_NO_SEARCH" // this server's index gives no answer now
+	// NoSearch means that this server cannot search: it runs with `--no-search`, or its index is not usable. `Reply.Why` says which.
+	// Rejected: try another server, or ask an operator.
+	NoSearch chat.Code = "E_NO_SEARCH"
 )
 
 // Match asks the shell's index for the entries that made matching messages.

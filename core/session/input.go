@@ -202,14 +202,21 @@ type Outcome struct {
 
 // The codes that the client itself gives.
 const (
-	// Timeout: no answer in time.
+	// Timeout means that the client got no answer within the time that it was given.
+	// Not applied or unknown: if the outcome is unknown, the command waits in the outbox. Settle it with `parley outbox retry`, and do
+	// not give it a second time.
 	Timeout Code = "E_TIMEOUT"
-	// Voided: the command's number was burnt by a Void, so it never applies.
+	// Voided means that the command was cancelled before it ran, as by `parley outbox void`. A `Void` has used its number, so it never
+	// runs.
+	// Not applied: give the command again if you still want it.
 	Voided Code = "E_VOIDED"
-	// Outdated: the command was bound to a history that the client has left, and is not sent again. With class Unknown an attempt
-	// that was on its way may still run, but only if the cluster has all that the device had seen by then.
+	// Outdated means that the client gave a command up after a restore or a rollback, because its numbers may name something else now.
+	// An attempt that was on its way may still run, but only if the cluster has all that the device had seen.
+	// Not applied or unknown: look at what is there now before you give the command again.
 	Outdated Code = "E_OUTDATED"
-	// Misuse: what was asked for makes no sense: an unknown number, a first contact that is none.
+	// Misuse means that a program used the client wrongly. It retried or voided a number that is not open, or sent a first login that
+	// was not the device's first command.
+	// Not applied: correct the program.
 	Misuse Code = "E_MISUSE"
 )
 

@@ -24,11 +24,23 @@ const (
 type Code string
 
 const (
-	OK        Code = ""
+	OK Code = ""
+	// NoSession means that the cluster does not know this device, or the device was logged out. The cluster cannot tell what became of
+	// commands that the device sent earlier.
+	// Not applied: log in again, and check the history before you repeat a pending command.
 	NoSession Code = "E_NO_SESSION"
+	// SeqReused means that the device has used this command number for another command. Its outbox probably comes from a backup, or a
+	// `Void` came too late.
+	// Rejected: the other command stands, and the reply has its result. Check the history before you give yours again under a new
+	// number.
 	SeqReused Code = "E_SEQ_REUSED"
-	Window    Code = "E_WINDOW"
-	SeqGap    Code = "E_SEQ_GAP"
+	// Window means that a command's number is too old or too far ahead. The cluster has forgotten its answer, or the device has more
+	// than 64 unconfirmed commands.
+	// Unknown: check the history before you give the command again. The client has a bug, or its outbox comes from a backup.
+	Window Code = "E_WINDOW"
+	// SeqGap means that the device has skipped a command number. `Reply.Expected` is the number that comes next.
+	// Not applied: send the earlier commands first. The clients do so by themselves.
+	SeqGap Code = "E_SEQ_GAP"
 )
 
 // MaxAhead is how far a device's numbers may run ahead of what it has confirmed.
