@@ -49,12 +49,14 @@ const (
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
+	{name: "internal/refpage"},
+
 	{name: "core/checksum", std: coreStd},
 	{name: "core/row", ours: "core/checksum", std: coreStd, tests: rapid},
 	{name: "core/raft", ours: "core/checksum", std: coreStd},
 	{name: "core/feed", std: coreStd, tests: rapid},
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
-	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " " + examples},
+	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/refpage " + examples},
 	{name: examples, std: coreStd},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
@@ -146,7 +148,7 @@ var rooms = []room{
 
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest " + examples + " " + chromedp + " " + websocket},
-	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net"},
+	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/diary realnet/realnettest " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
@@ -159,6 +161,7 @@ var rooms = []room{
 	{name: "cmd/internal/slackexport", ours: "cmd/internal/safename core/chat realnet/slack", modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "cmd/internal/backupfiles", ours: "cmd/internal/place core/chat realnet/backup realnet/progress"},
 	{name: "cmd/internal/slacktest"},
+	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/place cmd/internal/textio", modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
@@ -188,12 +191,12 @@ var rooms = []room{
 		"core/chat core/replica realnet/emoji realnet/client realnet/progress", tests: inParley("verbs") + "core/session"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app check cluster demo editor event exit format linemode localfile problem profile render safe textinput") +
 		"cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell cmd/internal/slackexport core/chat core/feed core/replica core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
-		tests: "cmd/internal/hinttest golang.org/x/text"},
+		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("app check verbs"), tests: inParley("cluster demo exit format profile render") +
 		"cmd/internal/hinttest core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust"},
 
 	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
-		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 cmd/internal/hinttest cmd/internal/slacktest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},
+		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 internal/refpage cmd/internal/helppage cmd/internal/hinttest cmd/internal/slacktest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},
 	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/pushmock"},
@@ -223,7 +226,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+var testOnly = strings.Fields("testing internal/refpage cmd/internal/helppage cmd/internal/hinttest core/replica/storagetest realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest " + examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
 
 // pkg is what go list says about a package.
 type pkg struct {

@@ -30,14 +30,13 @@ type stdio struct {
 	out, err io.Writer
 }
 
-// Exit codes (docs: cli).
+// The exit codes. exitCodesHelp explains them.
 const (
 	exitOK       = 0
 	exitNo       = 1 // the answer is no, or an error without a better number
 	exitNoQuorum = 2 // status
 	exitUsage    = 64
 	exitNobody   = 69 // no server answers
-	exitBug      = 70
 	exitDisk     = 74
 	exitConfig   = 78
 )
@@ -139,6 +138,7 @@ func newRoot(io stdio) *cobra.Command {
 	}
 	root.AddCommand(newBackup(io), newRecover(io), newConfirmRestore(io), newLog(io), newUser(io), newBot(io), newRoom(io), newSet(io), newRetention(io))
 	root.AddCommand(newJoin(io), newMembers(io), newLead(io), newDomain(io), newFiles(io), newImport(io), newExport(io))
+	root.AddCommand(helpTopics()...)
 	findsData(root)
 	return root
 }

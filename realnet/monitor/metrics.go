@@ -27,27 +27,27 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	put(prometheus.GaugeValue, "info", "Which server this is.", 1,
+	put(prometheus.GaugeValue, "info", "Always 1. The labels say which server this is.", 1,
 		prometheus.Labels{"cluster": r.GetClusterName(), "node": raft.ID(r.GetId()).String(), "version": r.GetVersion()})
 	gauge("has_leader", "1 if this server knows a leader.", one(r.GetLeader() != 0))
 	gauge("is_leader", "1 if this server leads.", one(r.GetRole() == wire.Role_ROLE_LEADER))
 	gauge("term", "The Raft term. It grows with each election.", float64(r.GetTerm()))
-	gauge("commit_index", "The last entry known to be committed.", float64(r.GetCommit()))
-	gauge("applied_index", "The last entry applied.", float64(r.GetApplied()))
+	gauge("commit_index", "The index of the last log entry that this server knows to be committed.", float64(r.GetCommit()))
+	gauge("applied_index", "The index of the last log entry that this server has applied.", float64(r.GetApplied()))
 	gauge("feature_level", "The feature level in force.", float64(r.GetLevel()))
 	gauge("accounts", "Accounts in the cluster.", float64(r.GetAccounts()))
-	gauge("sessions", "Streams of clients on this server.", float64(r.GetSessions()))
+	gauge("sessions", "Open sessions of clients on this server.", float64(r.GetSessions()))
 	gauge("feeds", "Devices that get their messages from this server.", float64(r.GetFeeds()))
-	counter("saves_total", "Transactions synced to the disk.", r.GetSaves())
+	counter("saves_total", "Transactions that this server has synced to its disk.", r.GetSaves())
 	gauge("save_p99_seconds", "99 % of the last saves took at most this long.", float64(r.GetFsyncP99Us())/1e6)
-	gauge("disk_free_bytes", "Room on the disk, without the ballast.", float64(r.GetFree()))
-	gauge("disk_short", "1 if this server refuses messages for lack of room.", one(r.GetShortOfSpace()))
+	gauge("disk_free_bytes", "Free space on the disk, not counting the reserve that the server keeps for a full disk.", float64(r.GetFree()))
+	gauge("disk_short", "1 if this server refuses messages for lack of disk space.", one(r.GetShortOfSpace()))
 	gauge("damaged", "1 if this server fetches damaged data again, or still keeps the damaged copy.",
 		one(r.GetMending() != "" || r.GetAside() || r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining))
 	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
 	if b := r.GetBackups(); b != nil {
 		gauge("backup_interval_seconds", "How often this server makes a backup.", float64(b.GetEveryMs())/1e3)
-		gauge("backup_failed", "1 if the last attempt has failed, its file is lost, or the folder is gone or hangs.", one(b.GetError() != ""))
+		gauge("backup_failed", "1 if the last backup has failed, its file is lost, or the folder is gone or hangs.", one(b.GetError() != ""))
 		if b.GetAgeMs() >= 0 {
 			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
 		}
@@ -63,7 +63,9 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	}
 	if p := r.GetPosts(); p != nil {
 		for outcome, n := range map[string]uint64{"stored": p.GetStored(), "repeated": p.GetRepeated(), "refused": p.GetRefused(), "failed": p.GetFailed()} {
-			put(prometheus.CounterValue, "posts_total", "Posts of webhooks and bots that came to this server over HTTP.", float64(n),
+			put(prometheus.CounterValue, "posts_total",
+				"Posts of webhooks and bots that came to this server over HTTP. The outcome is stored, repeated (its id was known), "+
+					"refused (by the chat) or failed (not decided in time).", float64(n),
 				prometheus.Labels{"outcome": outcome})
 		}
 	}
@@ -71,12 +73,12 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		name := prometheus.Labels{"name": c.GetName()}
 		put(prometheus.GaugeValue, "certificate_expiry_timestamp_seconds", "When a certificate of the page ends; 0 if there is none yet.",
 			float64(c.GetNotAfterMs())/1e3, name)
-		put(prometheus.GaugeValue, "certificate_lifetime_seconds", "Its whole life.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
-		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last order for it has failed.", one(c.GetError() != ""), name)
+		put(prometheus.GaugeValue, "certificate_lifetime_seconds", "The time from the start to the end of a certificate's validity.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
+		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last order of a certificate has failed.", one(c.GetError() != ""), name)
 	}
 	for _, m := range r.GetMembers() {
 		if m.GetId() != r.GetId() {
-			put(prometheus.GaugeValue, "peer_linked", "1 if a member has a link to this server.", one(m.GetLinked()),
+			put(prometheus.GaugeValue, "peer_linked", "1 if that other server is connected to this one.", one(m.GetLinked()),
 				prometheus.Labels{"peer": raft.ID(m.GetId()).String()})
 		}
 	}
@@ -85,7 +87,7 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float64)) {
 	count := func(name, help string, files, bytes int64) {
 		gauge(name, help, float64(files))
-		gauge(name+"_bytes", "The size of parley_"+name+".", float64(bytes))
+		gauge(name+"_bytes", "The total size of the files that parley_"+name+" counts.", float64(bytes))
 	}
 	all, reserved, lost := f.GetAll(), f.GetReserved(), f.GetLost()
 	count("files_stored", "Files that the cluster has acknowledged, and has not lost.",
@@ -98,20 +100,20 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 	gauge("bucket_failing", "1 if this server's last request to the bucket for files has failed.", one(f.GetBucketError() != ""))
 	if f.GetScanned() {
 		count("files_held", "Copies of files on this server's disk.", f.GetHeld().GetFiles(), f.GetHeld().GetBytes())
-		count("files_lacking", "Files that this server should have, and has not.", f.GetLacking().GetFiles(), f.GetLacking().GetBytes())
-		gauge("files_damaged", "Lacking files whose copy here is bad.", float64(f.GetDamaged()))
+		count("files_lacking", "Files that this server should hold, but lacks.", f.GetLacking().GetFiles(), f.GetLacking().GetBytes())
+		gauge("files_damaged", "Files that this server lacks because its copy is damaged.", float64(f.GetDamaged()))
 		gauge("files_stalled_seconds", "How long this server has lacked files without getting one.", float64(f.GetLackingForMs())/1e3)
 	}
 }
 
 func collectErasure(e *wire.ErasureStatus, gauge func(name, help string, value float64)) {
-	gauge("erasure_last_index", "The last entry applied that has erased something.", float64(e.GetLast()))
-	gauge("erasure_purged_index", "The store and the search index are clean up to this erasure.", float64(e.GetPurged()))
+	gauge("erasure_last_index", "The index of the last applied log entry that has erased something.", float64(e.GetLast()))
+	gauge("erasure_purged_index", "The log index up to which erased data is gone from this server's store and search index.", float64(e.GetPurged()))
 	gauge("erasure_waiting_seconds", "How long the oldest erasure has waited for its purge on this server.", float64(e.GetWaitingMs())/1e3)
-	gauge("erasure_sweeping_seconds", "How long rows have waited for the sweep without a break.", float64(e.GetSweepingMs())/1e3)
-	gauge("erasure_messages_left", "Erased messages whose rows wait for the sweep.", float64(e.GetToDelete()))
+	gauge("erasure_sweeping_seconds", "How long, without a break, there have been erased rows that are not deleted yet.", float64(e.GetSweepingMs())/1e3)
+	gauge("erasure_messages_left", "Erased messages whose rows are not deleted yet.", float64(e.GetToDelete()))
 	gauge("erasure_files_left", "Erased or abandoned files whose bytes this server has yet to delete.", float64(e.GetFiles()))
-	gauge("retention_seconds", "The cluster's retention; 0 if it is off.", float64(e.GetRetentionSec()))
+	gauge("retention_seconds", "The age at which the cluster erases messages; 0 if it keeps them.", float64(e.GetRetentionSec()))
 	gauge("reports_open", "Reports on messages that wait for an administrator.", float64(e.GetReports()))
 }
 
@@ -119,13 +121,14 @@ func collectPush(p *wire.WebPushStatus, put func(kind prometheus.ValueType, name
 	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
 	put(gauge, "push_off", "1 if an operator has turned Web Push off.", one(p.GetOff()), nil)
 	put(gauge, "push_unconfirmed", "1 if a restored cluster sends no notifications until parleyd confirm-restore.", one(p.GetUnconfirmed()), nil)
-	put(gauge, "push_waiting", "Unread messages, once for each account whose devices do not all have them.", float64(p.GetWaiting()), nil)
+	put(gauge, "push_waiting", "Unread messages whose notification has not reached all devices yet, counted once for each account.", float64(p.GetWaiting()), nil)
 	for _, s := range p.GetServices() {
 		service := prometheus.Labels{"service": s.GetName()}
 		put(gauge, "push_subscriptions", "Devices that get notifications through a push service.", float64(s.GetSubscriptions()), service)
 		put(gauge, "push_failing_seconds", "Time from the first to the last failure of a push service, since its last success here.", float64(s.GetFailingForMs())/1e3, service)
 		for outcome, n := range map[string]uint64{"accepted": s.GetAccepted(), "gone": s.GetGone(), "failed": s.GetFailed()} {
-			put(counter, "push_requests_total", "Requests of this server to a push service.", float64(n),
+			put(counter, "push_requests_total",
+				"Requests of this server to a push service. The outcome is accepted, gone (the subscription has ended) or failed.", float64(n),
 				prometheus.Labels{"service": s.GetName(), "outcome": outcome})
 		}
 	}

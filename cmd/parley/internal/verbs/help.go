@@ -15,25 +15,36 @@ func topics() []*cobra.Command {
 	}
 }
 
-const environmentHelp = `Flags come first, then the environment, then the config file, then the defaults.
+const environmentHelp = `A flag wins over the environment, the environment over the config file, and that over the default.
 
-Servers have to be named once, at join, signup or login: the profile remembers them, and learns from them
-which others there are. --server and the like still come first, and name another cluster at the next
-login. parley status shows which servers are asked.
+You name the servers once, at join, signup or login. The profile remembers them, and learns the others
+from them. Servers in --server, PARLEY_SERVER or the config file still win, so you can name another
+cluster at the next login. parley status shows which servers are asked.
 
 PARLEY_SERVER         as --server
 PARLEY_PROFILE        as --profile
 PARLEY_PASSWORD_FILE  as --password-file
 PARLEY_COLOR          as --color
 PARLEY_HOME           replaces all directories below
-NO_COLOR, TERM        no colour if set, or if dumb
+NO_COLOR              if it is set, names get no colour
+TERM                  if it is dumb, there is no colour and no editing of lines
+TZ                    the time zone of printed times, and the default one of quiet hours
 
 $XDG_CONFIG_HOME/parley/config     global flags, one "flag = value" per line
 $XDG_STATE_HOME/parley/PROFILE/    the device (a secret), its outbox, inbox, receipts and locks,
                                    and the addresses and keys of its servers
 $XDG_STATE_HOME/parley/history     lines typed in line mode, without passwords
 
-If the XDG variables are not set, they are ~/.config and ~/.local/state.`
+If the XDG variables are not set, they are ~/.config and ~/.local/state, where ~ is HOME.
+
+These variables seldom need your attention:
+
+  LC_ALL, LC_CTYPE, LANG      the character set of the terminal
+  LC_TERMINAL, TERM_PROGRAM   which terminal this is, for desktop notifications and for redrawing
+  TMUX, STY, XTERM_VERSION    the same
+  XDG_RUNTIME_DIR             where versions 0.1 and 0.2 look for the locks of a profile
+  GOGC, GOMEMLIMIT            if one is set, the command check leaves garbage collection to Go
+  PARLEY_CHECKS_APART         the command check sets it for the process in which it judges large files`
 
 // lineModeHelp stands above the verbs.
 const lineModeHelp = `At the first prompt:

@@ -1,0 +1,45 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"parley/internal/refpage"
+)
+
+// settingsReference writes the tables of docs/reference/settings.md, and names the settings that lack a text.
+func settingsReference(list []Setting) (page string, lacking []string) {
+	head := []string{"name", "default", "allowed", "meaning", "level"}
+	settings, limits := [][]string{head}, [][]string{head}
+	for _, s := range list {
+		if s.Meaning == "" || s.Allowed == "" {
+			lacking = append(lacking, s.Name)
+		}
+		level := fmt.Sprint(Set{Name: s.Name}.info().Level)
+		if strings.HasSuffix(s.Meaning, "; fixed") {
+			level = ""
+		}
+		row := []string{refpage.Code(s.Name), refpage.Code(s.Value), s.Allowed, refpage.Escape(s.Meaning), level}
+		if _, isLimit := limitNamed(s.Name); isLimit {
+			limits = append(limits, row)
+		} else {
+			settings = append(settings, row)
+		}
+	}
+	return "## Settings\n\n" + refpage.Table(settings) + "\n## Limits of accounts and rooms\n\n" + refpage.Table(limits), lacking
+}
+
+// The reference has every setting and limit, as a new cluster describes it.
+func TestSettingsReference(t *testing.T) {
+	list := New(DefaultSettings()).DescribeSettings()
+	page, lacking := settingsReference(list)
+	if len(lacking) > 0 {
+		t.Errorf("these settings have no meaning or no range: %q", lacking)
+	}
+	refpage.Check(t, "../../docs/reference/settings.md", "go test ./core/chat -run Reference -rewrite", page, *rewrite)
+
+	if _, lacking := settingsReference([]Setting{{Name: "planted", Allowed: "1 to 2"}}); len(lacking) != 1 {
+		t.Error("a setting without a meaning passes")
+	}
+}

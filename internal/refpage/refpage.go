@@ -1,0 +1,80 @@
+// Package refpage lets a test keep a page of docs/reference equal to what the code says. Only tests import it.
+//
+// A page begins with an introduction that people write. Everything behind its marker is generated.
+package refpage
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const marker = "<!-- The rest of this page is generated. Do not edit it. -->\n"
+
+// Check fails the test unless the page at path has generated behind its marker. With rewrite it puts it there instead.
+// command is the one that rewrites the page; the page ends with it.
+func Check(t testing.TB, path, command, generated string, rewrite bool) {
+	t.Helper()
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	introduction, got, found := strings.Cut(string(page), marker)
+	if !found {
+		t.Fatalf("%s lacks the line %s", path, marker)
+	}
+	want := fmt.Sprintf("\n%s\n\n---\n\nThis reference is generated from the code. To write it again, run `%s`.\n", strings.TrimSpace(generated), command)
+	switch {
+	case got == want:
+	case !rewrite:
+		t.Errorf("%s is out of date: run %s\n%s", path, command, firstDifference(got, want))
+	case t.Failed():
+		t.Errorf("%s is not written while a text is missing", path)
+	default:
+		if err := os.WriteFile(path, []byte(introduction+marker+want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// firstDifference shows the first line in which two unequal texts differ.
+func firstDifference(page, code string) string {
+	for {
+		a, pageRest, _ := strings.Cut(page, "\n")
+		b, codeRest, _ := strings.Cut(code, "\n")
+		if a != b || pageRest+codeRest == "" {
+			return fmt.Sprintf("the page has: %s\nthe code has: %s", a, b)
+		}
+		page, code = pageRest, codeRest
+	}
+}
+
+// Table writes a table. Its cells are Markdown, and the first row is its head.
+func Table(rows [][]string) string {
+	var text strings.Builder
+	for i, row := range rows {
+		for _, cell := range row {
+			text.WriteString("| " + strings.NewReplacer("|", `\|`, "\n", " ").Replace(cell) + " ")
+		}
+		text.WriteString("|\n")
+		if i == 0 {
+			text.WriteString(strings.Repeat("|---", len(row)) + "|\n")
+		}
+	}
+	return text.String()
+}
+
+var markup = regexp.MustCompile("(?m)[\\\\`*<~$]|^[#>+]|\\b_|_\\b")
+
+// Escape turns plain text into Markdown that shows it as it is.
+func Escape(text string) string { return markup.ReplaceAllString(text, `\$0`) }
+
+// Code sets a name or a value as code. It gives nothing for an empty text.
+func Code(text string) string {
+	if text == "" {
+		return ""
+	}
+	return "`" + text + "`"
+}
