@@ -28,8 +28,8 @@ import (
 func newBackup(io stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
-		Short: "Keep a cluster's data in a file, and make a new cluster of it",
-		Long: "A backup holds accounts, messages, files, devices and settings as they are at one place in the log. The\n" +
+		Short: "Make, check and restore backups",
+		Long: "A backup holds accounts, messages, files, devices and settings as they were at one moment. The\n" +
 			"cluster's secret is not in it, but password hashes and all messages are: keep it as you would keep\n" +
 			"them. It also keeps what is erased after it was made.",
 		Args: noArgs,
@@ -64,19 +64,19 @@ func newBackupCreate(io stdio) *cobra.Command {
 		Use:   "create FILE --data DIR",
 		Short: "Write a backup, and verify it",
 		Long: "create asks the server that runs in DIR, which goes on serving; the backup has everything that was\n" +
-			"acknowledged before. If none runs there, it reads the server's files, changes nothing, and says where they end.\n" +
+			"acknowledged before. If none runs there, it reads the server's files, changes nothing, and says how far its data goes.\n" +
 			"A server that runs needs a majority; --alone reads its files instead. FILE is - for standard output.\n\n" +
 			"The files that people have sent are in it too. Those that this server lacks come from the others, or from the bucket.\n" +
-			"If one cannot be had and is not known to be lost, create writes the backup without it, lists it, and exits with 1.",
+			"If one cannot be fetched and is not known to be lost, create writes the backup without it, lists it, and exits with 1.",
 		Args: oneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.file, c.err = args[0], io.err
 			return c.run(cmd.Context(), io)
 		},
 	}
-	cmd.Flags().StringVar(&c.data, "data", "", "the server's directory")
-	cmd.Flags().BoolVar(&c.damaged, "damaged", false, "take all that is sound in a stopped server that is damaged, and list in FILE.missing.txt what is not")
-	cmd.Flags().BoolVar(&c.alone, "alone", false, "take what a running server has, without a majority; another server may have more")
+	cmd.Flags().StringVar(&c.data, "data", "", "`DIR` is the server's directory")
+	cmd.Flags().BoolVar(&c.damaged, "damaged", false, "back up what is intact in a damaged server that is stopped, and list the rest in FILE.missing.txt")
+	cmd.Flags().BoolVar(&c.alone, "alone", false, "back up what this server has, without asking a majority; another server may have more")
 	cmd.Flags().BoolVar(&c.scheduled, "scheduled", false, "make a scheduled backup")
 	_ = cmd.Flags().MarkHidden("scheduled") // for serve
 	scratchFlag(cmd, &c.scratch, "beside FILE")
@@ -365,7 +365,7 @@ func newBackupVerify(io stdio) *cobra.Command {
 	var sources []string
 	cmd := &cobra.Command{
 		Use:   "verify FILE",
-		Short: "Restore a backup into a scratch directory, and compare",
+		Short: "Check that a backup is intact and can be restored",
 		Long: "verify restores a backup's rows into a directory that is removed again, and compares. It hashes each of its files, and\n" +
 			"lists those that are missing or damaged. FILE is - for standard input, or the URL of a backup in a bucket.",
 		Args: oneFile,
@@ -422,8 +422,8 @@ func newBackupRestore(io stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, io, &f, args[0]) },
 	}
 	f.add(cmd)
-	cmd.Flags().StringVar(&f.cluster, "cluster-name", "", "what to call the cluster (default as the backup says)")
-	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "take a backup that is cut short behind its rows, with the files that it still has")
+	cmd.Flags().StringVar(&f.cluster, "cluster-name", "", "the cluster's `NAME` (default as the backup says)")
+	cmd.Flags().BoolVar(&f.damaged, "damaged", false, "accept a backup that is cut off among its files, and restore the files that it still has")
 	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false, "leave the files out, if they are in a bucket or do not fit; parleyd files import adds them later")
 	sourcesFlag(cmd, &f.sources)
 	cmd.Flags().StringVar(&f.scratch, "scratch", "", "`DIR` for a backup from standard input or a bucket, while it is read (default the system's temporary directory)")

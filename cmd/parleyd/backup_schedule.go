@@ -121,7 +121,7 @@ type schedule struct {
 
 func (s *schedule) add(cmd *cobra.Command) {
 	s.given = defaultPlan
-	cmd.Flags().StringVar(&s.given.dir, "backups", "", "make verified backups in `DIR`, best on another disk, or at the URL of a bucket; off: none; default: as the cluster's settings say; remembered")
+	cmd.Flags().StringVar(&s.given.dir, "backups", "", "make verified backups in `DIR`, best on another disk, or at the URL of a bucket. off makes none, default follows the cluster's settings; remembered")
 	cmd.Flags().Var(&s.given.every, "backup-every", "time between this server's backups, such as 6h; remembered")
 	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups; remembered")
 }
@@ -278,7 +278,7 @@ func newBackupSchedule(io stdio) *cobra.Command {
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return showSchedule(cmd.Context(), io, data) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the server's directory")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
 	return cmd
 }
 

@@ -32,8 +32,8 @@ func newBot(io stdio) *cobra.Command {
 			"Bots wait for feature level 7: see parleyd upgrade.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	bot.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
-	bot.PersistentFlags().BoolVar(&f.json, "json", false, "as one JSON object")
+	bot.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
+	bot.PersistentFlags().BoolVar(&f.json, "json", false, "print one JSON object")
 	add := func(use, short string, run func(ctx context.Context, name string) error) {
 		bot.AddCommand(&cobra.Command{Use: use + " --data DIR", Short: short, RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {

@@ -46,7 +46,7 @@ func newFilesBucket(io stdio, data *string) *cobra.Command {
 			return chooseBucket(cmd.Context(), io, *data, at.String(), yes)
 		},
 	}
-	cmd.Flags().BoolVar(&yes, "replaces-old-cluster", false, "in a restored cluster: confirm that, and do not ask")
+	cmd.Flags().BoolVar(&yes, "replaces-old-cluster", false, "in a restored cluster: confirm that it replaces the old one, and do not ask")
 	return cmd
 }
 

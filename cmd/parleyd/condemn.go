@@ -17,18 +17,18 @@ func newCondemn(io stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "condemn --data DIR",
-		Short: "Declare a server's data wrong, so that it takes that of the others",
+		Short: "Declare a server's data wrong, so that it fetches the data of the others",
 		Long: "condemn is for servers that hold different data where none is known to be right: parleyd status says so,\n" +
-			"and messages are refused. A person has to say whom to believe: stop all other servers, condemn each, and\n" +
+			"and messages are refused. You decide which server to believe: stop all other servers, condemn each, and\n" +
 			"start them again. parleyd verify --deep can show which server is right. Until parleyd status reports no\n" +
 			"problem, the server that is believed has the only copy: parleyd backup create makes another.\n\n" +
 			"A condemned server keeps its log and its votes, and at its next start takes accounts, messages and settings\n" +
-			"from the one that leads. What only it had is gone. It is refused unless another server runs whose data is not\n" +
+			"from the one that leads. What only it had is gone. condemn is refused unless another server runs whose data is not\n" +
 			"condemned, and that has applied all entries that this server's log no longer holds.\n" +
 			"It keeps its files, and later deletes those that the other servers' rows do not name: back it up first.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return condemn(cmd.Context(), io, data) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the server's directory")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
 	return cmd
 }
 

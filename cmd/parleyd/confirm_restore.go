@@ -24,7 +24,7 @@ func newConfirmRestore(io stdio) *cobra.Command {
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return confirmRestore(cmd.Context(), io, data, yes) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	return cmd
 }

@@ -39,8 +39,8 @@ func newDev(io stdio) *cobra.Command {
 			return unhurried(io, missing, func(io stdio) error { return f.run(cmd, io) })
 		},
 	}
-	cmd.Flags().StringVar(&f.data, "data", "./parley-data", "directory of the servers' directories")
-	cmd.Flags().StringVar(&f.peers, "peers", defaultPeers, "the servers and their addresses")
+	cmd.Flags().StringVar(&f.data, "data", "./parley-data", "keep the directories of the servers in `DIR`")
+	cmd.Flags().StringVar(&f.peers, "peers", defaultPeers, "the servers, as `NAME=HOST:PORT` with commas")
 	f.policy.add(cmd)
 	return cmd
 }

@@ -148,7 +148,7 @@ func newDomain(io stdio) *cobra.Command {
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return showDomain(cmd.Context(), io, data) },
 	}
-	cmd.PersistentFlags().StringVar(&data, "data", "", "the directory of a server that runs")
+	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
 	set := &cobra.Command{
 		Use: "set NAME", Short: "Turn the domain on, or change it or its CA",
 		Long: "set gives the cluster a domain, without a restart. The servers order certificates from Let's Encrypt, or from the CA\n" +

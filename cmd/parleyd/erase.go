@@ -41,7 +41,7 @@ func (f *roomFlags) newDelete(io stdio) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&f.confirmed, "confirm", "", confirmUsage)
-	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd
 }

@@ -51,7 +51,7 @@ func newExport(io stdio) *cobra.Command {
 			"rooms, groups and direct conversations. It has no passwords or tokens, and nothing that was erased or taken back.\n\n" +
 			"The export goes into the record of actions before it is written, so the server in DIR must run and reach a majority.\n" +
 			"People can chat meanwhile. FILE is never written over; - is standard output.\n\n" +
-			"If a file cannot be had and is not known to be lost, export goes on without it, lists it, and exits with 1.",
+			"If a file cannot be fetched and is not known to be lost, export goes on without it, lists it, and exits with 1.",
 		Example: "  parleyd export team.zip\n  parleyd export everything.zip --private",
 		Args:    oneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,7 +59,7 @@ func newExport(io stdio) *cobra.Command {
 			return e.run(cmd.Context(), io)
 		},
 	}
-	cmd.Flags().StringVar(&e.data, "data", "", "the directory of a server that runs")
+	cmd.Flags().StringVar(&e.data, "data", "", "`DIR` is the directory of a server that runs")
 	cmd.Flags().BoolVar(&e.private, "private", false, "also private rooms, groups and direct conversations")
 	cmd.Flags().BoolVar(&e.asJSON, "json", false, "print the summary as one JSON object")
 	scratchFlag(cmd, &e.scratch, "beside FILE")

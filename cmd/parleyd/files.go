@@ -27,13 +27,13 @@ func newFiles(io stdio) *cobra.Command {
 		Use:   "files",
 		Short: "List the files that are lost, or that a server lacks",
 		Long: "files lists the files that are lost, or that some member is not known to hold, with what each member has said.\n" +
-			"A member that is down is not heard. Files in a bucket are left out. parleyd status shows how much is stored.",
+			"A member that is down cannot say what it holds. Files in a bucket are left out. parleyd status shows how much is stored.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return listFiles(cmd.Context(), io, data, all, asJSON) },
 	}
-	cmd.PersistentFlags().StringVar(&data, "data", "", "a server's directory")
+	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
 	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list more than the first %d", filesShown))
-	cmd.Flags().BoolVar(&asJSON, "json", false, "all of them, as one JSON object")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print all of them, as one JSON object")
 	cmd.AddCommand(newFilesLost(io, &data), newFilesImport(io, &data), newFilesBucket(io, &data))
 	return cmd
 }
@@ -143,7 +143,7 @@ func newFilesLost(io stdio, data *string) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "lost ID...",
-		Short: "Give up files, so that they are no problem in status and no change of members waits for them",
+		Short: "Give up lost files, so that neither status nor a change of servers waits for them",
 		Long: "lost is for files that are lost for good, or whose only copies are on servers that will not return. parleyd files shows their ids.\n" +
 			"People then see them as lost. Nothing is deleted: a file is back once a majority has it, as after parleyd files import SOURCE.",
 		RunE: func(cmd *cobra.Command, args []string) error { return loseFiles(cmd.Context(), io, *data, args, yes) },

@@ -18,11 +18,11 @@ type founder struct{ name, data, listen, peers, token, cluster string }
 
 func (f *founder) add(cmd *cobra.Command) {
 	fl := cmd.Flags()
-	fl.StringVar(&f.name, "name", "", "which server this is: n1, n2, and so on")
-	fl.StringVar(&f.data, "data", "", "its directory (default parley-data/NAME)")
-	fl.StringVar(&f.listen, "listen", "", "host:port to listen on (default as --peers says)")
-	fl.StringVar(&f.peers, "peers", defaultPeers, "all founders and their addresses")
-	fl.StringVar(&f.token, "cluster", "", "`token` of the cluster to found with others; better -, which asks for it or reads standard input")
+	fl.StringVar(&f.name, "name", "", "the `NAME` of this server: n1, n2, and so on")
+	fl.StringVar(&f.data, "data", "", "make the server's directory at `DIR` (default parley-data/NAME)")
+	fl.StringVar(&f.listen, "listen", "", "`host:port` to listen on (default as --peers says)")
+	fl.StringVar(&f.peers, "peers", defaultPeers, "all servers that found the cluster, as `NAME=HOST:PORT` with commas")
+	fl.StringVar(&f.token, "cluster", "", "`token` that the first founder has printed; safer is -, which asks for it or reads standard input")
 }
 
 // founding is what differs from one way to begin a cluster to the next.

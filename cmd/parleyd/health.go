@@ -27,6 +27,6 @@ func newHealth(io stdio) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the server's directory")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the server's directory")
 	return cmd
 }

@@ -37,7 +37,7 @@ func newImport(io stdio) *cobra.Command {
 		Use: "slack EXPORT --data DIR", Short: "Import an export of Slack or of Parley, from a zip or a folder",
 		Long: "slack imports people, channels, private and group conversations, threads, reactions, pins and files, with their\n" +
 			"authors and dates, through any server that runs. It checks the whole export first. People can chat meanwhile.\n\n" +
-			"It ends with the balance, and a personal invite for each new account. If it is interrupted, give the same command\n" +
+			"It ends with a summary, and a personal invite for each new account. If it is interrupted, give the same command\n" +
 			"again: nothing is doubled. See docs/operating/import.md.",
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,10 +47,10 @@ func newImport(io stdio) *cobra.Command {
 			return f.run(cmd.Context(), args[0])
 		},
 	}
-	from.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	from.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
 	flags := slack.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "say what would happen, and change nothing")
-	flags.BoolVar(&f.json, "json", false, "as one JSON object")
+	flags.BoolVar(&f.json, "json", false, "print one JSON object")
 	flags.StringVar(&f.match, "match", "", "`FILE` of people who have an account already; a line has their id, name or email in Slack, and the account's name")
 	flags.BoolVar(&f.download, "download-files", false, "fetch the files that the export only links to, from Slack's hosts")
 	flags.BoolVar(&f.noInvites, "no-invites", false, "make no personal invites, so that those of an earlier run stay good")

@@ -35,14 +35,14 @@ func newInit(io stdio) *cobra.Command {
 			"It takes the flags of serve too, and the server remembers the same ones. With --serve it runs the server, also\n" +
 			"one that is there already. So a container can give the same command at each start.\n\n" +
 			"With --name, several servers found the cluster together. The first prints a cluster token; the others\n" +
-			"are made with it. Whoever has that token can pose as a founder that has not run yet.\n\n" +
+			"are made with it. Anybody with that token can pose as a founder that has not run yet.\n\n" +
 			"  parleyd init --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056\n" +
 			"  parleyd init --name n2 --cluster -      (asks for the token, or reads standard input)",
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd, io) },
 	}
 	f.founder.add(cmd)
 	fl := cmd.Flags()
-	fl.StringVar(&f.cluster, "cluster-name", "home", "what to call the cluster")
+	fl.StringVar(&f.cluster, "cluster-name", "home", "the cluster's `NAME`")
 	fl.StringVar(&f.advertise, "advertise", "", "`host:port` at which servers and clients reach this one (default --listen, else 127.0.0.1:2056)")
 	fl.StringVar(&f.tokenFile, "token-file", "", "write the token to `FILE`, and print no secret")
 	fl.BoolVar(&f.thenServe, "serve", false, "run the server, after making it if it is not there")

@@ -33,7 +33,7 @@ func newInvite(io stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), io) },
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.data, "data", "", "a server's directory")
+	fl.StringVar(&f.data, "data", "", "`DIR` is the directory of any server of the cluster")
 	fl.IntVar(&f.uses, "uses", 1, "`N` people can sign up with it")
 	fl.Var(&f.life, "expires", "it ends after this time, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "whoever uses it becomes an administrator")
@@ -119,8 +119,8 @@ func newInviteList(io stdio) *cobra.Command {
 			return printInvites(io, open, asJSON, "invites", "")
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "as one JSON object")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
 	return cmd
 }
 
@@ -142,8 +142,8 @@ func newInviteRevoke(io stdio) *cobra.Command {
 			return printInvites(io, revoked, asJSON, "revoked", "revoked: ")
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "as one JSON object")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
 	return cmd
 }
 

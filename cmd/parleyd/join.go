@@ -48,7 +48,7 @@ func newInviteServer(io stdio) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "a server's directory")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
 	cmd.Flags().StringVar(&insteadOf, "instead-of", "", "the `member` that the new server replaces")
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "write the token to `FILE`, instead of printing it")
 	return cmd

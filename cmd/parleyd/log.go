@@ -24,16 +24,16 @@ func newLog(io stdio) *cobra.Command {
 	var limit int
 	inspect := &cobra.Command{
 		Use:   "inspect --data DIR",
-		Short: "List entries, and check chain and gaps",
+		Short: "List the entries of the log, and check it for damage and gaps",
 		Long: "inspect lists the log of a server that does not run: for each entry its index, term, cluster time,\n" +
 			"size and which command of which device it is. What people wrote is not shown.",
 		Args: noArgs,
 		RunE: func(*cobra.Command, []string) error { return inspectLog(io, data, from, limit) },
 	}
 	fl := inspect.Flags()
-	fl.StringVar(&data, "data", "", "the server's directory")
-	fl.Uint64Var(&from, "from", 0, "first index to list (0: the last ones)")
-	fl.IntVar(&limit, "limit", 50, "how many to list, 0: all")
+	fl.StringVar(&data, "data", "", "`DIR` is the server's directory")
+	fl.Uint64Var(&from, "from", 0, "begin at the entry with this `INDEX`; without it, list the last entries")
+	fl.IntVar(&limit, "limit", 50, "list at most `N` entries; 0 lists all")
 	cmd.AddCommand(inspect)
 	return cmd
 }

@@ -29,8 +29,8 @@ func newMembers(io stdio) *cobra.Command {
 		Args:  noArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return showMembers(cmd.Context(), io, data, asJSON) },
 	}
-	cmd.PersistentFlags().StringVar(&data, "data", "", "a server's directory")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "as one JSON object")
+	cmd.PersistentFlags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON object")
 	cmd.AddCommand(&cobra.Command{
 		Use:   "remove NAME...",
 		Short: "Remove servers for good",
@@ -66,7 +66,7 @@ func newLead(io stdio) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "a server's directory")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of any server of the cluster")
 	return cmd
 }
 

@@ -50,12 +50,12 @@ func newRecover(std stdio) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd.Context(), std) },
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&r.data, "data", "", "the server's directory")
-	fl.StringVar(&r.advertise, "advertise", "", "host:port at which others reach it (default as before)")
-	fl.StringVar(&r.listen, "listen", "", "host:port to listen on (default --advertise, or as before)")
+	fl.StringVar(&r.data, "data", "", "`DIR` is the server's directory")
+	fl.StringVar(&r.advertise, "advertise", "", "`host:port` at which servers and clients reach it (default as before)")
+	fl.StringVar(&r.listen, "listen", "", "`host:port` to listen on (default --advertise, or as before)")
 	fl.BoolVar(&r.force, "force", false, "go on although other servers answer")
 	fl.BoolVar(&r.trial, "trial", false, "DIR is a copy, and this is a drill: the new cluster never stops the old servers")
-	fl.BoolVar(&r.damaged, "damaged", false, "take what is sound and list what is not (default if the store is found damaged)")
+	fl.BoolVar(&r.damaged, "damaged", false, "keep the data that is intact, and list the rest (default if the store is found damaged)")
 	sourcesFlag(cmd, &r.sources)
 	return cmd
 }

@@ -48,9 +48,9 @@ func newRetention(io stdio) *cobra.Command {
 			return f.show(cmd.Context(), io)
 		},
 	}
-	cmd.Flags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	cmd.Flags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask")
-	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 	return cmd
 }

@@ -23,7 +23,7 @@ func newRoom(io stdio) *cobra.Command {
 		Use: "room", Short: "List, manage, clean up and delete rooms", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	room.PersistentFlags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	room.PersistentFlags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
 	clean := &cobra.Command{
 		Use:   "clean NAME|--abandoned --data DIR",
 		Short: "Archive all rooms that one account has created",

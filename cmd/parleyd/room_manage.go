@@ -35,7 +35,7 @@ func (f *roomFlags) newList(io stdio) *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
 	return cmd
 }
 

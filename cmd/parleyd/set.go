@@ -50,9 +50,9 @@ func newSet(io stdio) *cobra.Command {
 	for _, s := range chat.New(chat.DefaultSettings()).DescribeSettings() {
 		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
 	}
-	cmd.Flags().StringVar(&f.data, "data", "", "the directory of a server that runs")
+	cmd.Flags().StringVar(&f.data, "data", "", "`DIR` is the directory of a server that runs")
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
-	cmd.Flags().BoolVar(&f.json, "json", false, "as one JSON object")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print one JSON object")
 	return cmd
 }
 

@@ -39,11 +39,11 @@ func newStatus(io stdio) *cobra.Command {
 		},
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.data, "data", "", "ask the cluster of this server's directory")
-	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","), "ask the cluster of these servers")
-	fl.BoolVar(&f.json, "json", false, "as one JSON object")
+	fl.StringVar(&f.data, "data", "", "ask the cluster of the server whose directory is `DIR`")
+	fl.StringVar(&f.servers, "server", strings.Join(realnet.DefaultServers, ","), "ask the cluster of these servers, as `HOST:PORT` with commas")
+	fl.BoolVar(&f.json, "json", false, "print one JSON object")
 	fl.BoolVar(&f.only, "only", false, "ask only the one server that --server or --data names")
-	fl.BoolVar(&f.watch, "watch", false, "again every second, until Ctrl+C")
+	fl.BoolVar(&f.watch, "watch", false, "show it again every second, until Ctrl+C")
 	return cmd
 }
 

@@ -22,7 +22,7 @@ func newUpgrade(io stdio) *cobra.Command {
 			"There is no way back: afterwards versions that do not know the level cannot take part, or open the data.\n\n" + upgradeErases,
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data) },
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the directory of a server that runs")
+	cmd.Flags().StringVar(&data, "data", "", "`DIR` is the directory of a server that runs")
 	return cmd
 }
 

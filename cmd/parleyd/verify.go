@@ -28,18 +28,19 @@ func newVerify(io stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify --data DIR",
 		Short: "Check a server's data for damage",
-		Long: "verify opens the store of a server that does not run, as the server would: that reads every row and compares\n" +
-			"identity, order, sums and the log's chain. With --deep it also applies the rest of the log to a copy, reads\n" +
-			"that again, and tells whether the log, from the first entry on, makes these rows. Where the log is cut, --since takes a\n" +
-			"backup of this cluster that ends where the log is still there: then they must follow from that.\n" +
+		Long: "verify opens the store of a stopped server, as the server would. It reads every row, and checks the store's identity,\n" +
+			"the order of its rows, its checksums and the hash chain of its log.\n\n" +
+			"With --deep it also replays the log from the first entry, in a copy, and checks that this gives the stored rows.\n" +
+			"Servers drop old entries. If the first ones are gone, give --since a backup of this cluster that reaches into the\n" +
+			"entries that are left: the replay then begins with that backup.\n\n" +
 			"It also hashes each file that people have sent, and lists those that are damaged or missing. If the server runs,\n" +
-			"verify has it check only its files, and fetch the bad ones again.\n" +
-			"Without DIR ask parleyd status: it compares the digests of servers that run.",
+			"verify has it check only its files, and fetch the bad ones again.\n\n" +
+			"To compare the data of servers that run, use parleyd status.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return v.run(cmd.Context(), io) },
 	}
-	cmd.Flags().StringVar(&v.data, "data", "", "the server's directory")
+	cmd.Flags().StringVar(&v.data, "data", "", "`DIR` is the server's directory")
 	cmd.Flags().BoolVar(&v.deep, "deep", false, "also replay the log, and compare the result with the rows")
-	cmd.Flags().StringVar(&v.since, "since", "", "a backup that the log goes on from; implies --deep")
+	cmd.Flags().StringVar(&v.since, "since", "", "replay the log from the backup in `FILE`; implies --deep")
 	scratchFlag(cmd, &v.scratch, "the system's temporary directory")
 	return cmd
 }

@@ -77,7 +77,9 @@ func (p *page) command(c *cobra.Command) {
 	}
 	p.block("### " + c.CommandPath())
 	p.block("    " + c.Parent().CommandPath() + " " + c.Use)
-	p.block(refpage.Escape(c.Short) + ".")
+	if firstWord, _, _ := strings.Cut(c.Short, " "); !strings.HasPrefix(c.Long, firstWord+" ") { // else Long says the same
+		p.block(refpage.Escape(c.Short) + ".")
+	}
 	if c.Name() == "completion" { // cobra's texts for the shells depend on the version of cobra, and say little
 		p.block("Give the name of your shell: bash, fish, powershell or zsh. With `--help` behind it, the command says how to install the script.")
 		return

@@ -38,7 +38,7 @@ type Settings struct {
 // Flags defines the global flags.
 func (s *Settings) Flags(f *pflag.FlagSet) {
 	s.flags = f
-	f.StringSliceVar(&s.Servers, "server", client.DefaultServers, "servers, as `H:P[,H:P…]`")
+	f.StringSliceVar(&s.Servers, "server", client.DefaultServers, "the servers to ask, as `HOST:PORT` with commas")
 	f.StringVar(&s.Profile, "profile", "default", "the `NAME` of the profile; each has its own login")
 	f.DurationVar(&s.Timeout, "timeout", usualTimeout, "how long to wait for an answer")
 	f.BoolVar(&s.Stale, "stale", false, "read from any server, however old its answer")
@@ -48,7 +48,7 @@ func (s *Settings) Flags(f *pflag.FlagSet) {
 	f.StringVar(&s.color, "color", "auto", "`WHEN` to colour names: auto, always or never")
 	f.StringVar(&s.Notify, "notify", "", "`HOW` line mode tells of new messages: off, bell or desktop (default: as last time)")
 	f.StringVar(&s.Record, "record", "", "write a history of all calls and answers to a new `FILE`, for parley check")
-	f.BoolVar(&s.Insecure, "insecure", false, "take a server's first key without asking, and speak clear text to one that has none")
+	f.BoolVar(&s.Insecure, "insecure", false, "trust a server's key at first contact without asking, and use no encryption with a server that has no key")
 }
 
 // environment names the variables that stand for flags.

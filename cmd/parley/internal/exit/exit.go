@@ -23,27 +23,28 @@ const (
 
 // Help is the text of parley help exit-codes.
 const Help = `  0  done
-  1  the answer is no, or an error without a better number
- 10  check: illegal, no order explains the history
- 11  check: the order that the positions claim does not explain it
- 12  check: unknown, undecided or too little seen
+  1  the answer is no, or an error that has no code of its own
+ 10  for check: the history is not linearizable
+ 11  for check: the order of the log positions does not explain the history
+ 12  for check: undecided, because the budget is spent or too little was recorded
  64  wrong usage
- 65  bad data: a bad name, a bad, empty or too large text or file; check: a file is no history
+ 65  bad data: a name, a text or a file is invalid, empty or too large; for check: a file is no history
  66  a file could not be read
  67  no such user, room or file; or the file is lost
- 69  definitely not applied, safe to run again: no server, no leader, busy, full
- 70  a bug: a check of our own failed, such as a gap in the feed
- 73  the name is taken; download, export: the file to write exists
+ 69  not applied, so it is safe to run again: there is no server or no leader, or they are busy or full
+ 70  a bug: one of the program's own checks has failed, as when the feed has a gap
+ 73  the name is taken; for download and export: the file to write exists
  74  a file could not be written here, or arrived damaged
- 75  not known yet: parley outbox retry settles it; running send again would be a second message,
-     unless it has an --id
- 76  other protocol version, other cluster, or a changed key
+ 75  the outcome is not known yet: parley outbox retry settles it. Running send again would send a
+     second message, unless it has an --id
+ 76  the server has another protocol version, cluster or key; or a restore has interrupted the command
  77  not allowed: wrong password, not logged in, taken over, and every other refusal
- 78  configuration
- 79  logged in elsewhere
+ 78  wrong configuration, such as a global flag, a variable, the config file or the profile
+ 79  the account is logged in on another device
 130  Ctrl+C; 129 and 143: stopped by SIGHUP and SIGTERM before it was done
 
-A number tells what became of the command, not of this machine: if the cluster has acknowledged a
-message, it is 0, though the disk here is full; a warning says so. A dialogue in a pipe ends with the
-number of the first line that was not done. watch ends with 0 when SIGHUP or SIGTERM tells it to
-leave; so does a dialogue at a terminal, unless something waits in the outbox: then it is 75.`
+The exit code tells what became of the command in the cluster. If the cluster has acknowledged a
+message, the code is 0 even if the disk of this machine is full; a warning then says so.
+
+Line mode in a pipe exits with the code of the first line that was not done. After SIGHUP or SIGTERM,
+watch exits with 0. So does line mode at a terminal, or with 75 if something waits in the outbox.`

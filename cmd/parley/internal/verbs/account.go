@@ -35,7 +35,7 @@ also be your own name in any script: that becomes your display name, and signup 
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
 	return cmd
 }
 
@@ -52,8 +52,8 @@ func loginCommand(a *app.App) *cobra.Command {
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
-	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "end the login elsewhere")
+	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
+	cmd.Flags().BoolVar(&c.Takeover, "takeover", false, "if another device is using the account, end its login")
 	return cmd
 }
 

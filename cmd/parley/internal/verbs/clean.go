@@ -46,7 +46,7 @@ and its people invited again.`,
 	}
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "mean the deleted accounts called NAME, though somebody has taken the name again")
 	cmd.Flags().BoolVar(&abandoned, "abandoned", false, "instead of NAME: the rooms without members whose creator is deleted or not known")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do it, though it is hard to undo")
+	cmd.Flags().BoolVar(&yes, "yes", false, "confirm this, although it is hard to undo")
 	return cmd
 }
 

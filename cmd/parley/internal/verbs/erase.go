@@ -37,7 +37,7 @@ var erasureVerbs = []verb{
 		line: `\reports [HOW ID]`, help: "reported messages; HOW is remove or dismiss", section: linemode.ForAdministrators,
 		words: []string{"remove", "dismiss"}, typed: typedReports},
 	{use: "reports remove ID", short: "Remove the message of a report", command: settleCommand(true)},
-	{use: "reports dismiss ID", short: "Close the reports on a message, and leave it", command: settleCommand(false)},
+	{use: "reports dismiss ID", short: "Close the reports on a message, and keep the message", command: settleCommand(false)},
 	{use: "room delete ROOM", short: "For administrators: delete a room, and erase its messages and files", arguments: []argument{argRoom}, command: deleteRoomCommand,
 		line: `\delete-room #ROOM`, help: "delete a room, and erase all of it", section: linemode.ForAdministrators, typed: typedDeleteRoom},
 	{use: "user erase NAME", short: "Delete NAME, and erase its messages, reactions and files", arguments: []argument{argPerson}, command: eraseUserCommand,

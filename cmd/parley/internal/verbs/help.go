@@ -40,8 +40,8 @@ If the XDG variables are not set, they are ~/.config and ~/.local/state, where ~
 These variables seldom need your attention:
 
   LC_ALL, LC_CTYPE, LANG      the character set of the terminal
-  LC_TERMINAL, TERM_PROGRAM   which terminal this is, for desktop notifications and for redrawing
-  TMUX, STY, XTERM_VERSION    the same
+  LC_TERMINAL, TERM_PROGRAM   which terminal this is, for desktop notifications
+  TMUX, STY, XTERM_VERSION    whether it is tmux, screen or xterm, for notifications and redrawing
   XDG_RUNTIME_DIR             where versions 0.1 and 0.2 look for the locks of a profile
   GOGC, GOMEMLIMIT            if one is set, the command check leaves garbage collection to Go
   PARLEY_CHECKS_APART         the command check sets it for the process in which it judges large files`
@@ -50,5 +50,5 @@ These variables seldom need your attention:
 const lineModeHelp = `At the first prompt:
   1|NAME   sign up          2|NAME   log in          2|NAME!   log in, and end the login elsewhere
 
-Then (a / works for the \):
+After that, you can type these lines. A / works in place of the \.
 `

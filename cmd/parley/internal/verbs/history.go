@@ -48,7 +48,7 @@ its reactions. A pipe and --json get every message, with the replies.`,
 	cmd.Flags().Uint64Var(&before, "before", 0, "the messages before number `SEQ`")
 	cmd.Flags().IntVar(&limit, "limit", 50, "at most `N` messages (0: all)")
 	cmd.Flags().BoolVar(&with, "replies", false, "print the replies in threads too, even at a terminal")
-	cmd.Flags().BoolVar(&without, "no-replies", false, "leave them out, even in a pipe or with --json")
+	cmd.Flags().BoolVar(&without, "no-replies", false, "leave out the replies in threads, even in a pipe or with --json")
 	return cmd
 }
 

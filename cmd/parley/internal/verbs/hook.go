@@ -91,7 +91,7 @@ func (job hookJob) command(a *app.App, least, most int) *cobra.Command {
 func createHookCommand(a *app.App) *cobra.Command {
 	cmd := hookJob(createHook).command(a, 1, 2)
 	cmd.Long = `Make a webhook, and print its URL. Programs that can post to Slack or Mattermost can post there. Their messages
-come from "NAME (bot)"; without NAME, from "webhook (bot)". Only who manages the room may make one.
+come from "NAME (bot)"; without NAME, from "webhook (bot)". You must manage the room to make one.
 
 The URL is a secret, and is shown only now. After exit code 75 it is printed all the same, and works once
 parley outbox retry has succeeded.`

@@ -222,7 +222,7 @@ In a profile that is logged in, an invite without a code replaces addresses and 
 	pw.flags(cmd.Flags())
 	cmd.Flags().StringVar(&c.Name, "name", "", "the account's `NAME`, or at a terminal your own (default: ask)")
 	cmd.Flags().BoolVar(&login, "login", false, "log in to an account that exists")
-	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
 	return cmd
 }
 

@@ -34,7 +34,7 @@ func removeCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.ExactArgs(2)),
 		Long: `Remove anybody's message from a room, at any age. The room's owners may, and administrators who can read it.
 Its text, files and reactions are erased, and the room shows who removed it. It cannot be undone, so a
-terminal shows the message and asks. A script, which --quiet, --json or a pipe shows, is not asked for a NUMBER.
+terminal shows the message and asks. With --quiet, --json or a pipe, it does not ask if you give a NUMBER.
 NUMBER may be last, which can be a message that nobody has seen yet: that always needs an answer, or --yes.
 For a direct message or one in a group, see parley report.`,
 		Example: "  parley remove '#ops' 12",

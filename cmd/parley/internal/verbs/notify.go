@@ -31,7 +31,7 @@ var notifyVerbs = []verb{
 		line: `\notifications [WHAT]`, help: "all settings; or, for the prompt's conversation: everything, mentions, nothing or default", section: linemode.ForNotifications, typed: typedNotifications},
 	{use: "mute CONV", short: "Get no notifications from a conversation", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(mute),
 		line: `\mute [#ROOM|@NAME]`, help: "get none from the prompt's conversation, or that one", section: linemode.ForNotifications, typed: typedMute(mute)},
-	{use: "unmute CONV", short: "Get its notifications again", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(unmute),
+	{use: "unmute CONV", short: "Get notifications from a muted conversation again", group: groupNotifications, arguments: []argument{argConversation}, command: muteCommand(unmute),
 		line: `\unmute [#ROOM|@NAME]`, help: "get them again", section: linemode.ForNotifications, typed: typedMute(unmute)},
 	settingRow(parsePause, pauseHelp, verb{
 		use: "pause [TIME]", short: "Pause all notifications for a time such as 2h, or until you resume", words: []string{"30m", "1h", "2h", "1d"},

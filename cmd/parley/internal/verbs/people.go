@@ -32,7 +32,7 @@ var peopleVerbs = []verb{
 		use: "room unarchive ROOM", short: "For owners: open an archived room again, if its name is free", arguments: []argument{argNewRoom},
 		line: `\unarchive #ROOM`, help: "open an archived room again", section: linemode.Anywhere}),
 	configureRow(chat.FreeRoomName, verb{
-		use: "room free OLD", short: "For owners: let an old name lead to its room no longer", arguments: []argument{argNewRoom},
+		use: "room free OLD", short: "For owners: give up an old name of a renamed room", arguments: []argument{argNewRoom},
 		line: `\free #OLD`, help: "give up an old name of a room", section: linemode.Anywhere}),
 	configureRow(0, verb{
 		use: "room info ROOM", short: "Describe a room, with its old names and who reads its history", arguments: []argument{argRoom},
@@ -44,7 +44,7 @@ var peopleVerbs = []verb{
 		use: "room share ROOM", short: "For owners: let all members of a private room read all of its history", arguments: []argument{argRoom},
 		line: `\share`, help: "let newcomers read its history, if it is private", section: linemode.InRoom}),
 	configureRow(chat.HideHistory, verb{
-		use: "room unshare ROOM", short: "For owners: let them read only what was said since they joined", arguments: []argument{argRoom},
+		use: "room unshare ROOM", short: "For owners: let members of a private room read only what was said since they joined", arguments: []argument{argRoom},
 		line: `\unshare`, help: "hide from members what came before they joined", section: linemode.InRoom}),
 }
 

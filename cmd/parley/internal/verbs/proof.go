@@ -13,14 +13,14 @@ func checkCommand(a *app.App) *cobra.Command {
 	c := check.New(a)
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
-		Long: `Decide of each history whether a correct server, doing one thing at a time, could have shown it; if
-not, say why. - is standard input. A history holds everything that the clients of a cluster did
+		Long: `Decide whether each history is linearizable: whether one correct server, doing one thing at a time, could
+have given these answers. If not, say why. - is standard input. A history holds everything that the clients of a cluster did
 since it was empty (parley --record, parleybench --record, the simulator): see
 docs/programming/linearizability.md. If several recorded, --join makes one history of their files first.
 
-The certificate follows the positions that the servers gave, the search looks for any order without
-looking at them. With neither flag, the search is used where there are no positions, or where they
-explain nothing.
+There are two methods. --certificate checks the order given by the log positions in the servers' answers.
+--search looks for any order, and ignores the positions. With neither flag, the positions are tried first,
+and the search runs if there are none or they do not explain the history.
 
 The exit code is that of the worst file:
   0  pass: an order that explains everything was exhibited
@@ -51,7 +51,7 @@ held, else 1: then the line that broke is named, and directory and history stay.
 			return demo.Run(cmd.Context(), a, o)
 		},
 	}
-	cmd.Flags().IntVar(&o.Messages, "messages", 200, "how many messages ada writes: `N`")
+	cmd.Flags().IntVar(&o.Messages, "messages", 200, "ada writes `N` messages")
 	cmd.Flags().BoolVar(&o.Keep, "keep", false, "keep the directory, with data, logs and history")
 	return cmd
 }

@@ -27,7 +27,7 @@ func readCommand(a *app.App) *cobra.Command {
 	var unread bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Print the messages that have come and were not printed before: all, or those of one conversation
+		Long: `Print the messages that have arrived and were not printed before: all, or those of one conversation
 (alice, '#ops' or ada,bob). They then count as read on all your devices: see parley unread.
 With --since, those of the conversation after that number, printed before or not.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
@@ -53,7 +53,7 @@ With --since, those of the conversation after that number, printed before or not
 	cmd.Flags().BoolVar(&unread, "unread", false, "what was not printed before (the default)")
 	cmd.Flags().Uint64Var(&o.since, "since", 0, "messages after number `SEQ`")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "at most `N` messages (0: all)")
-	cmd.Flags().BoolVar(&o.peek, "peek", false, "leave them unread")
+	cmd.Flags().BoolVar(&o.peek, "peek", false, "do not mark the messages as read")
 	return cmd
 }
 

@@ -101,7 +101,7 @@ see a command line.`,
 		},
 	}
 	pw.flags(cmd.Flags())
-	cmd.Flags().StringVar(&c.Label, "label", "", "this device's name, shown to other devices: `TEXT` (default: the host's name)")
+	cmd.Flags().StringVar(&c.Label, "label", "", "show this device to your other devices as `TEXT` (default: the host's name)")
 	return cmd
 }
 

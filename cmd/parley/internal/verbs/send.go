@@ -119,7 +119,7 @@ does not know the later ones. A repeated run uploads nothing, and its files must
 	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "send this `FILE`; - is standard input")
 	cmd.Flags().StringVar(&o.name, "name", "", "the `NAME` that others see for standard input, or for the only file")
 	cmd.Flags().StringVar(&o.id, "id", "", "send it once, however often this is run with the same `KEY`")
-	cmd.Flags().StringVar(&o.wait, "wait", "applied", "wait until the message is applied")
+	cmd.Flags().StringVar(&o.wait, "wait", "applied", "`WHAT` to wait for; the only choice is applied")
 	return cmd
 }
 

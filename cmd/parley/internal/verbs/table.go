@@ -28,11 +28,11 @@ var mainVerbs = []verb{
 		line: `\list [PREFIX]`, help: "names that begin with PREFIX", section: linemode.InPipes, typed: (*linemode.Dialogue).List},
 	{use: "history CONV", short: "Print the last messages of a conversation", group: groupMessages, arguments: []argument{argConversation}, command: historyCommand,
 		line: `\history [NAME [N]]`, help: "the last messages with NAME", section: linemode.InPipes, typed: (*linemode.Dialogue).History},
-	{use: "outbox", short: "Commands whose outcome is not known", group: groupMessages, command: outboxCommand,
+	{use: "outbox", short: "Print the commands whose outcome is not known yet", group: groupMessages, command: outboxCommand,
 		line: `\outbox`, help: "what is not acknowledged yet", section: linemode.InPipes, typed: (*linemode.Dialogue).Outbox},
-	{use: "status", short: "The servers, as seen from here", group: groupServers, command: statusCommand,
+	{use: "status", short: "Print which servers answer, and which one leads", group: groupServers, command: statusCommand,
 		line: `\status`, help: "the servers", section: linemode.InPipes, typed: (*linemode.Dialogue).Status},
-	{use: "logout", short: "Close this device", group: groupAccount, command: logoutCommand,
+	{use: "logout", short: "Log this device out", group: groupAccount, command: logoutCommand,
 		line: `\logout`, help: "log out", section: linemode.InPipes, typed: (*linemode.Dialogue).Logout},
 	{use: "delete-account", short: "Delete the account, for good", group: groupAccount, command: deleteCommand,
 		line: `\delete`, help: "delete the account", section: linemode.InPipes, typed: typedDelete},
@@ -60,7 +60,7 @@ var mainVerbs = []verb{
 	roomRow(chat.ArchiveRoom, "archived", "{room} is archived.", verb{
 		use: "room archive ROOM", short: "For owners: close a room, and free its name", arguments: []argument{argRoom},
 		line: `\archive #ROOM`, help: "close a room", section: linemode.Anywhere}),
-	{use: "unread [CONV]", short: "Count what you have read on none of your devices", group: groupMessages, arguments: []argument{argConversation}, command: unreadCommand,
+	{use: "unread [CONV]", short: "Count your unread messages", group: groupMessages, arguments: []argument{argConversation}, command: unreadCommand,
 		line: `\unread`, help: "count what you have read on no device", section: linemode.Anywhere, typed: typedUnread},
 	{use: "search WORDS…", short: "Find messages, newest first", group: groupMessages, command: searchCommand,
 		line: `\search WORDS`, help: "find messages; knows from:, in:, before:, after:", section: linemode.Anywhere, typed: typedSearch},
@@ -128,8 +128,8 @@ var mainVerbs = []verb{
 	// Only as single commands.
 	{use: "read [CONV]", short: "Print new messages", group: groupMessages, arguments: []argument{argConversation}, command: readCommand},
 	{use: "watch [CONV…]", short: "Print messages as they arrive", group: groupMessages, arguments: []argument{argConversations}, command: watchCommand},
-	{use: "outbox retry", short: "Ask again until they are settled", command: retryCommand},
-	{use: "outbox void", short: "Cancel them, or print the result of those that were already applied", command: voidCommand},
+	{use: "outbox retry", short: "Send the waiting commands again, until their outcome is known", command: retryCommand},
+	{use: "outbox void", short: "Cancel the waiting commands, or print the result of those that were already applied", command: voidCommand},
 	{use: "audit", short: "Check that the cluster has each message that it acknowledged", group: groupMessages, command: auditCommand},
 	{use: "block [NAME]", short: "Block messages from NAME; without NAME, list who is blocked", group: groupMessages, command: blockCommand},
 	{use: "unblock NAME", short: "Stop blocking NAME", group: groupMessages, command: unblockCommand},
@@ -138,7 +138,7 @@ var mainVerbs = []verb{
 	{use: "room clean [NAME]", short: "For administrators: archive all rooms that NAME has created", command: cleanRoomsCommand},
 	{use: "mark read CONV [SEQ]", short: "Mark a conversation or a thread as read, to its end or up to SEQ",
 		arguments: []argument{argConversation}, command: markReadCommand},
-	{use: "mark unread CONV [SEQ]", short: "Mark it as unread, from SEQ or from the last message that you received",
+	{use: "mark unread CONV [SEQ]", short: "Mark a conversation as unread, from SEQ or from the last message that you received",
 		arguments: []argument{argConversation}, command: markCommand(markUnread)},
 	{use: "mark all-read", short: "Mark every conversation and thread as read", command: markAllCommand},
 
@@ -149,7 +149,7 @@ var mainVerbs = []verb{
 	{use: "login NAME", short: "Log in", group: groupAccount, command: loginCommand},
 	{use: "reset [LINK]", short: "Choose a new password with a reset link, and log in", group: groupAccount, command: useResetCommand},
 	{use: "device", short: "List your devices, and log them out", group: groupAccount, command: parentCommand},
-	{use: "whoami", short: "Who this device is logged in as", group: groupAccount, command: whoamiCommand},
+	{use: "whoami", short: "Print which account this device is logged in to", group: groupAccount, command: whoamiCommand},
 
 	{use: "invite", short: "Print a string with which somebody can join", group: groupAdministration, command: inviteCommand},
 	{use: "invite list", short: "Print the invites with which people can still sign up", command: listInvitesCommand},
@@ -161,8 +161,8 @@ var mainVerbs = []verb{
 	{use: "user passwd NAME", short: "Give NAME a new password, and log NAME out everywhere", command: resetPasswordCommand},
 	{use: "user role NAME admin|member|guest", short: "Make NAME an administrator, a member or a guest", command: roleCommand},
 
-	{use: "check FILE…", short: "Judge recorded histories", group: groupServers, arguments: []argument{argHistories}, command: checkCommand},
+	{use: "check FILE…", short: "Check that recorded histories are linearizable", group: groupServers, arguments: []argument{argHistories}, command: checkCommand},
 	{use: "demo", short: "Three servers, two people, kill -9, and a check of what they saw", group: groupServers, command: demoCommand},
 	{use: "demo-replica DIR", group: groupOther, command: replicaCommand},
-	{use: "version", short: "The version of parley", group: groupOther, command: versionCommand},
+	{use: "version", short: "Print the version", group: groupOther, command: versionCommand},
 }

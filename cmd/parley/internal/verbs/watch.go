@@ -80,7 +80,7 @@ her. A newline in a message is shown as \n.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&o.from, "from", "cursor", "where to begin: cursor or now")
+	cmd.Flags().StringVar(&o.from, "from", "cursor", "`WHERE` to begin: cursor (behind what was printed before) or now")
 	cmd.Flags().BoolVar(&o.text, "text", false, "print lines of text instead of JSON")
 	cmd.Flags().BoolVar(&o.others, "others", false, "leave out what this account wrote itself")
 	cmd.Flags().BoolVar(&o.live, "live", false, "also print changes of reactions, pins and threads, and who is typing")
