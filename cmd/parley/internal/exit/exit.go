@@ -35,7 +35,7 @@ const Help = `  0  done
  70  a bug: one of the program's own checks has failed, as when the feed has a gap
  73  the name is taken; for download and export: the file to write exists
  74  a file could not be written here, or arrived damaged
- 75  the outcome is not known yet: parley outbox retry settles it. Running send again would send a
+ 75  not known yet: parley outbox retry settles it. Running send again would send a
      second message, unless it has an --id
  76  the server has another protocol version, cluster or key; or a restore has interrupted the command
  77  not allowed: wrong password, not logged in, taken over, and every other refusal
