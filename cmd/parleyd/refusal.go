@@ -60,7 +60,7 @@ func refuse(dir string, err error) error {
 		return err
 	}
 	if errors.Is(err, realnet.ErrHung) {
-		return &exitError{exitDisk, err, "check the disk (see dmesg), then start the server again. If the disk is lost: docs/operating/backups.md"}
+		return &exitError{exitDisk, err, "check the disk (see dmesg), then start the server again. If the disk is lost: docs/operating/recovery.md"}
 	}
 	home, unknown := realnet.LoadHome(dir)
 	alone := unknown == nil && home.Alone()

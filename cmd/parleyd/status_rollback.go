@@ -44,5 +44,5 @@ func (v *view) printRollbacks(w io.Writer) {
 		list = append(list, fmt.Sprintf("%s (%v ago)", r.Account, (time.Duration(r.AgeMs)*time.Millisecond).Round(time.Second)))
 	}
 	fmt.Fprintf(w, "devices report that the cluster went back in time: %s\n", strings.Join(list, ", "))
-	fmt.Fprintln(w, "  If servers were put back to an older copy, what came after it is lost: see docs/operating/backups.md. One device alone may be wrong.")
+	fmt.Fprintln(w, "  If servers were put back to an older copy, what came after it is lost: see docs/operating/recovery.md. One device alone may be wrong.")
 }
