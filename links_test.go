@@ -1,6 +1,7 @@
 package parley_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +15,8 @@ var (
 	linkTarget  = regexp.MustCompile(`(?:\]\(|src=")([^)"\s]+)`)
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)`)
 	punctuation = regexp.MustCompile(`[^\w -]`)
+
+	indexPage = filepath.Join("docs", "README.md")
 )
 
 // hasAnchor reports whether a heading of the page has this anchor on GitHub.
@@ -24,22 +27,68 @@ func hasAnchor(page, anchor string) bool {
 	})
 }
 
-// brokenLinks lists the relative links in a page's text that lead nowhere.
-func brokenLinks(page, text string) (broken []string) {
+// link is a relative link as it is written, with the path and the anchor that it leads to.
+type link struct{ written, path, anchor string }
+
+// linksIn lists the relative links in a page's text.
+func linksIn(page, text string) (links []link) {
 	for _, m := range linkTarget.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
 		if strings.Contains(m[1], "://") {
 			continue
 		}
-		target := page
+		path := page
 		file, anchor, _ := strings.Cut(m[1], "#")
 		if file != "" {
-			target = filepath.Join(filepath.Dir(page), file)
+			path = filepath.Join(filepath.Dir(page), file)
 		}
-		if _, err := os.Stat(target); err != nil || anchor != "" && !hasAnchor(target, anchor) {
-			broken = append(broken, m[1])
+		links = append(links, link{m[1], path, anchor})
+	}
+	return links
+}
+
+// brokenLinks lists the relative links in a page's text that lead nowhere.
+func brokenLinks(page, text string) (broken []string) {
+	for _, l := range linksIn(page, text) {
+		if _, err := os.Stat(l.path); err != nil || l.anchor != "" && !hasAnchor(l.path, l.anchor) {
+			broken = append(broken, l.written)
 		}
 	}
 	return broken
+}
+
+// unlistedPages lists the pages under docs that the text of the index has no link to. A link to docs/adr stands for all decisions.
+func unlistedPages(t *testing.T, index string) (unlisted []string) {
+	listed := map[string]bool{indexPage: true}
+	for _, l := range linksIn(indexPage, index) {
+		listed[l.path] = true
+	}
+	err := filepath.WalkDir("docs", func(path string, _ fs.DirEntry, err error) error {
+		dir := filepath.Dir(path)
+		isListed := listed[path] || filepath.Base(dir) == "adr" && listed[dir]
+		if filepath.Ext(path) == ".md" && !isListed {
+			unlisted = append(unlisted, filepath.ToSlash(path))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return unlisted
+}
+
+// The manual's index leads to every page.
+func TestDocsIndexListsEveryPage(t *testing.T) {
+	index, err := os.ReadFile(indexPage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if unlisted := unlistedPages(t, string(index)); unlisted != nil {
+		t.Fatalf("add these pages to %s: %q", indexPage, unlisted)
+	}
+	planted := unlistedPages(t, strings.ReplaceAll(string(index), "(using/search.md)", ""))
+	if want := []string{"docs/using/search.md"}; !slices.Equal(planted, want) {
+		t.Errorf("without the link to %q, found %q unlisted", want, planted)
+	}
 }
 
 // Every link and image in the manual leads to a file, and every anchor to a heading.
