@@ -200,7 +200,8 @@ var rooms = []room{
 	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/pushmock"},
-	{name: "cmd/parleybench", ours: "cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
+	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
+	{name: "cmd/parleybench", ours: "cmd/internal/slacktest cmd/parleybench/gauge cmd/parleybench/internal/day cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
 	{name: "cmd/parleystorm", ours: machines + " linearizability linearizability/transcribe realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire"},

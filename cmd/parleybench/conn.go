@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
+	"parley/cmd/parleybench/internal/day"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
@@ -134,21 +133,8 @@ func (l *load) answered(k kind, due time.Duration, out *realnet.Outcome) {
 }
 
 // Bodies begin with when they were due, so that a reader knows how long they took.
-const stampSize = 12
-
-func stamp(due time.Duration) string {
-	s := strconv.FormatInt(int64(due), 36)
-	return strings.Repeat("0", stampSize-1-len(s)) + s + " "
-}
-
-// stamped reads that again.
-func stamped(body string) (due time.Duration, ok bool) {
-	if len(body) < stampSize {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(body[:stampSize-1], 36, 64)
-	return time.Duration(n), err == nil
-}
+func stamp(due time.Duration) string                   { return day.Stamp(due) }
+func stamped(body string) (due time.Duration, ok bool) { return day.Stamped(body) }
 
 // text is the next body: always another one where a judge will look at it.
 func (c *conn) text(due time.Duration) string {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parley/cmd/parleybench/internal/day"
 	"parley/core/session"
 	"parley/realnet"
 	"parley/realnet/recording"
@@ -47,10 +48,7 @@ func newLoad(o *options, servers []string) *load {
 	}
 }
 
-// clock is the time since the bench began: it never jumps.
-func clock() time.Duration { return time.Since(began) }
-
-var began = time.Now()
+func clock() time.Duration { return day.Clock() }
 
 // window is the part of a run that counts.
 type window struct{ from, to atomic.Int64 } // on the clock; 0: not yet

@@ -55,6 +55,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if o.ramp {
+		return printRamp(ctx, o, out)
+	}
 	s := o.sweep()
 	if o.table().run != nil {
 		return s.printTable(ctx, out)

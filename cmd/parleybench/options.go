@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"parley/cmd/parleybench/internal/day"
 )
 
 // options are the flags.
@@ -65,6 +67,7 @@ type options struct {
 	workday      bool // the subcommand people
 	messagesOnly bool
 	noKill       bool
+	ramp         bool
 
 	// Imports.
 	imports int // messages; 0: none
@@ -182,6 +185,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.list(f, &o.people, "people", 1, 9999, "`LIST` people are online; with --push they have two devices each, and are mentioned")
 	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types or scrolls")
 	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
+	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")
 
 	f.Func("erase", "with --start: fill a room with --messages, and print a table on erasing them by each of `KINDS`: room,retention,account", func(s string) error {
@@ -246,7 +250,7 @@ func (o *options) check() error {
 		{o.inflight < 1 || o.inflight > 64, "--inflight: 1 to 64"},
 		{o.share < 1, "--share: at least 1"},
 		{o.owners < 1, "--owners: at least 1"},
-		{o.size < stampSize || o.size > 64<<10, fmt.Sprintf("--size: %d to 65536 bytes", stampSize)},
+		{o.size < day.StampSize || o.size > 64<<10, fmt.Sprintf("--size: %d to 65536 bytes", day.StampSize)},
 		{o.page < 1 || o.page > 500, "--page: 1 to 500"},
 		{o.duration <= 0 || o.duration > time.Hour, "--duration: up to an hour"},
 		{o.warmup < 0 || o.warmup > time.Hour, "--warmup: up to an hour"},
@@ -269,7 +273,8 @@ func (o *options) check() error {
 		{o.imports > 0 && (erases || o.json || o.files+o.push+o.svg+o.record+o.latencies != "" || o.outages > 0), "--import only prints its table, and stops no leader"},
 		{o.workday && (o.start < 3 || o.people < 15), "people needs three servers and 15 people, or more"},
 		{o.workday && (erases || o.json || o.imports+o.outages > 0 || o.files+o.push+o.svg+o.record+o.latencies != ""), "people only prints its table"},
-		{!o.workday && (o.messagesOnly || o.noKill), "--messages-only and --no-kill are for people"},
+		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},
+		{o.ramp && (!o.messagesOnly || o.rate != 0 || several > 0), "--ramp needs --messages-only, and takes no --rate and no LIST"},
 		{o.retention < 0 || o.retention%time.Second != 0, "--retention: whole seconds"},
 		{o.retention != 0 && (o.keep != "" || o.busy > 0), "--retention starts two clusters, without --keep and --busy"},
 		{o.rounds < 1, "--rounds: at least 1"},

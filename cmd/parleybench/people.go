@@ -3,9 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
-	"math/rand/v2"
-	"os"
+	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -13,29 +14,29 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/gauge"
+	"parley/cmd/parleybench/internal/day"
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
 
-// The benchmark of a working day. People have the page open (people_page.go), and write, react, type and scroll at fixed rates.
+// The benchmark of a working day. People have the page open (people_page.go), and write, react, type and scroll at fixed rates (package day).
 // After the measurement the leader is killed, and they go on.
 
 var peopleBenchmark = tableBenchmark{"people | messages a second | deliveries a second | p50 | p99 | missing | servers' cores | load's cores | " +
 	"server time a delivery | a server's memory | back after a kill | others cut off | others' p99", timeWorkday}
 
-// Everybody is in one room of each size. percent says how much happens in rooms of that size: a message reaches 100 people on average.
-var roomSizes = [...]struct{ members, percent int }{{5, 40}, {20, 31}, {100, 22}, {1000, 7}}
+var roomSizes = day.RoomSizes
 
-// habits are what people do, and how often for every 100 messages. Writing is the first.
+// habits are what people do besides writing, and how often for every 100 messages.
 var habits = []struct {
-	percent int
+	percent float64
 	do      func(p *page, in *team, due time.Duration)
-}{{100, (*page).write}, {50, (*page).react}, {100, (*page).typeIn}, {50, (*page).scroll}}
+}{{50, (*page).react}, {100, (*page).typeIn}, {50, (*page).scroll}}
 
 const (
-	visibleEvery = 5  // one page in so many is visible, and only those people do anything
-	pastMessages = 50 // that each room has at the beginning: a page of history
+	visibleEvery = day.ActiveEvery // only people whose page is visible do anything
+	pastMessages = 50              // that each room has at the beginning: a page of history
 	afterKill    = 10 * time.Second
 )
 
@@ -53,20 +54,22 @@ type workday struct {
 	pages   []*page
 	running sync.WaitGroup
 
-	steady, outage phase
-	killed         atomic.Int32 // the server's place in origins; -1: none is
+	steady, outage atomic.Pointer[phase] // nil: not yet
+	killed         atomic.Int32          // the server's place in origins; -1: none is
 }
 
-// phase counts the deliveries of the messages that were due in it.
+// phase is a day.Phase, with the names by which pages count in it.
 type phase struct {
-	window
+	*day.Phase
 	latencies          *gauge.Latencies
-	messages, expected atomic.Int64
+	messages, expected *atomic.Int64
 }
+
+func newPhase(p *day.Phase) *phase { return &phase{p, p.Latencies, &p.Messages, &p.Expected} }
 
 func (d *workday) phaseOf(due time.Duration) *phase {
-	for _, p := range []*phase{&d.steady, &d.outage} {
-		if p.has(due) {
+	for _, p := range []*phase{d.steady.Load(), d.outage.Load()} {
+		if p != nil && p.Has(due) {
 			return p
 		}
 	}
@@ -75,12 +78,13 @@ func (d *workday) phaseOf(due time.Duration) *phase {
 
 // counts says whether a page's deliveries count in a phase. During the outage those of the killed server's people do not.
 func (d *workday) counts(in *phase, p *page) bool {
-	return in == &d.steady || in != nil && p.home != int(d.killed.Load())
+	return in != nil && (in != d.outage.Load() || p.home != int(d.killed.Load()))
 }
 
-func timeWorkday(ctx context.Context, o *options) (rows []string, err error) {
-	err = withCluster(ctx, o, func(own *cluster, _ *load) error {
-		d := &workday{o: o, steady: phase{latencies: gauge.NewLatencies()}, outage: phase{latencies: gauge.NewLatencies()}}
+// withWorkday calls do when everybody is online.
+func withWorkday(ctx context.Context, o *options, do func(context.Context, *workday, *cluster) error) error {
+	return withCluster(ctx, o, func(own *cluster, _ *load) error {
+		d := &workday{o: o}
 		d.killed.Store(-1)
 		ctx, cancel := context.WithCancel(ctx)
 		defer d.running.Wait()
@@ -88,6 +92,12 @@ func timeWorkday(ctx context.Context, o *options) (rows []string, err error) {
 		if err := d.gather(ctx, own); err != nil {
 			return err
 		}
+		return do(ctx, d, own)
+	})
+}
+
+func timeWorkday(ctx context.Context, o *options) (rows []string, err error) {
+	err = withWorkday(ctx, o, func(ctx context.Context, d *workday, own *cluster) error {
 		row, err := d.measure(ctx, own)
 		if err == nil {
 			rows = append(rows, row)
@@ -95,6 +105,13 @@ func timeWorkday(ctx context.Context, o *options) (rows []string, err error) {
 		return err
 	})
 	return rows, err
+}
+
+// printRamp is Parley's part of compare -deliveries.
+func printRamp(ctx context.Context, o *options, out io.Writer) error {
+	return withWorkday(ctx, o, func(ctx context.Context, d *workday, own *cluster) error {
+		return d.bench(own).Ramp(ctx, func(s day.Step) { _ = json.NewEncoder(out).Encode(s) })
+	})
 }
 
 // gather signs everybody up, makes the rooms, and waits until all pages are online.
@@ -129,8 +146,8 @@ func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
 	defer im.Close()
 	text := newProse(d.o.size)
 	for kind, size := range roomSizes {
-		for members := range slices.Chunk(d.pages, size.members) {
-			t := &team{name: fmt.Sprintf("#%s-%d", members[0].name, size.members), pages: members}
+		for members := range slices.Chunk(d.pages, size.Members) {
+			t := &team{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), pages: members}
 			if err := t.make(ctx, im, text); err != nil {
 				return err
 			}
@@ -167,72 +184,53 @@ func (d *workday) rate() float64 {
 	return cmp.Or(float64(d.o.rate), float64(len(d.pages))/50)
 }
 
-// pace lets a habit become due at fixed times, whatever became of the earlier ones.
-func (d *workday) pace(ctx context.Context, habit int) {
-	random := rand.New(rand.NewPCG(uint64(habit), 42))
-	every := time.Duration(float64(time.Second) * 100 / (float64(habits[habit].percent) * d.rate()))
-	for due := clock(); ctx.Err() == nil; due += every {
-		wait(ctx, due-clock(), nil)
-		p := d.someone(random)
-		kind := 0
-		for n := random.IntN(100); n >= roomSizes[kind].percent; kind++ {
-			n -= roomSizes[kind].percent
+// action lets a page do something. It passes over the killed server's pages, so that the others' latency is not that of an author who is away.
+func (d *workday) action(do func(*page, *team, time.Duration)) day.Action {
+	return func(person, kind int, due time.Duration) {
+		for d.pages[person].home == int(d.killed.Load()) {
+			if person += visibleEvery; person >= len(d.pages) {
+				person = 0
+			}
 		}
-		habits[habit].do(p, p.teams[kind], due)
+		do(d.pages[person], d.pages[person].teams[kind], due)
 	}
 }
 
-// someone draws a visible page. It leaves out the killed server's, so that the others' latency is not that of an author who is away.
-func (d *workday) someone(random *rand.Rand) *page {
-	for {
-		if p := d.pages[random.IntN(len(d.pages))]; p.visible && p.home != int(d.killed.Load()) {
-			return p
-		}
+func (d *workday) bench(own *cluster) *day.Bench {
+	b := &day.Bench{
+		People: len(d.pages), Write: d.action((*page).write), Count: func(p *day.Phase) { d.steady.Store(newPhase(p)) },
+		Warmup: d.o.warmup, Duration: d.o.duration, Patience: d.o.timeout,
 	}
+	for _, p := range own.replicas {
+		b.Servers = append(b.Servers, p.cmd.Process.Pid)
+	}
+	return b
+}
+
+// keepDoing starts a habit that lasts until ctx ends.
+func (d *workday) keepDoing(ctx context.Context, seed int, perSecond float64, do func(*page, *team, time.Duration)) {
+	h := day.Habit{People: len(d.pages), PerSecond: perSecond, Seed: uint64(seed), Do: d.action(do)}
+	d.running.Go(func() { h.Pace(ctx, clock(), math.MaxInt64) })
 }
 
 func (d *workday) measure(ctx context.Context, own *cluster) (row string, err error) {
-	working, stop := context.WithCancel(ctx)
-	defer stop()
-	for habit := range habits {
-		if habit == 0 || !d.o.messagesOnly {
-			d.running.Go(func() { d.pace(working, habit) })
+	for i, h := range habits {
+		if !d.o.messagesOnly {
+			d.keepDoing(ctx, i+1, d.rate()*h.percent/100, h.do)
 		}
 	}
-	spent := func() (servers, load float64) {
-		for _, p := range own.replicas {
-			servers += p.cpu()
-		}
-		return servers, gauge.CPU(os.Getpid())
+	s := d.bench(own).Measure(ctx, d.rate())
+	if s.Latency.Count == 0 {
+		return "", fmt.Errorf("none of %d messages was delivered", d.steady.Load().Messages.Load())
 	}
-	wait(ctx, d.o.warmup, nil)
-	servers, load := spent()
-	d.steady.open()
-	wait(ctx, d.o.duration, nil)
-	d.steady.close()
-	serversAfter, loadAfter := spent()
-	missing, memory, seconds := d.steady.await(ctx, d.o.timeout), 0.0, d.o.duration.Seconds()
+	memory := 0.0
 	for _, p := range own.replicas {
 		memory = max(memory, p.memory())
 	}
-	got := d.steady.latencies.Summary()
-	if got.Count == 0 {
-		return "", fmt.Errorf("none of %d messages was delivered", d.steady.messages.Load())
-	}
 	outage, err := d.kill(ctx, own)
 	return fmt.Sprintf("%s | %.0f | %s | %s ms | %s ms | %d | %.2f | %.2f | %.0f µs | %.0f MB | %s",
-		gauge.Thousands(float64(len(d.pages))), float64(d.steady.messages.Load())/seconds, gauge.Thousands(float64(got.Count)/seconds),
-		gauge.Digits(got.P50), gauge.Digits(got.P99), missing, (serversAfter-servers)/seconds, (loadAfter-load)/seconds,
-		(serversAfter-servers)*1e6/float64(got.Count), memory, outage), err
-}
-
-// await gives the deliveries some time to arrive, and says how many have not.
-func (p *phase) await(ctx context.Context, patience time.Duration) (missing int64) {
-	for end := clock() + patience; ; wait(ctx, 50*time.Millisecond, nil) {
-		if missing = p.expected.Load() - p.latencies.Count(); missing <= 0 || clock() > end || ctx.Err() != nil {
-			return max(missing, 0)
-		}
-	}
+		gauge.Thousands(float64(len(d.pages))), s.Messages, gauge.Thousands(s.Deliveries), gauge.Digits(s.Latency.P50), gauge.Digits(s.Latency.P99),
+		s.Missing, s.ServerCores, s.LoadCores, s.ServerCores*1e6/s.Deliveries, memory, outage), err
 }
 
 // kill kills the leader, and gives the last columns of the table.
@@ -248,14 +246,15 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 		return "", err
 	}
 	d.killed.Store(int32(leader))
-	d.outage.open()
 	begin := clock()
+	outage := day.NewPhase(begin, min(afterKill, d.o.duration))
+	d.outage.Store(newPhase(outage))
+	d.keepDoing(ctx, 0, d.rate(), (*page).write)
 	if err := own.replicas[leader].kill(); err != nil {
 		return "", err
 	}
-	wait(ctx, min(afterKill, d.o.duration), nil)
-	d.outage.close()
-	missing := d.outage.await(ctx, d.o.timeout)
+	wait(ctx, outage.To-clock(), nil)
+	missing := outage.Await(ctx, d.o.timeout)
 	var last time.Duration
 	away, cut := 0, 0
 	for _, p := range d.pages {
@@ -268,7 +267,7 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 			last = max(last, since-begin)
 		}
 	}
-	back, p99 := fmt.Sprintf("%.1f s", last.Seconds()), gauge.Digits(d.outage.latencies.Summary().P99)+" ms"
+	back, p99 := fmt.Sprintf("%.1f s", last.Seconds()), gauge.Digits(outage.Latencies.Summary().P99)+" ms"
 	if away > 0 {
 		back = fmt.Sprintf("%d are not", away)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/gauge"
+	"parley/cmd/parleybench/internal/day"
 	"parley/cmd/parleybench/internal/pushmock"
 	"parley/core/chat"
 	"parley/realnet"
@@ -154,7 +155,7 @@ func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, e
 	if err != nil {
 		return handover{}, err
 	}
-	return handover{sent, sent + pushDelay, round.First.Sub(began), round.Last.Sub(began), func() error { return round.Verify(mark) }}, nil
+	return handover{sent, sent + pushDelay, day.At(round.First), day.At(round.Last), func() error { return round.Verify(mark) }}, nil
 }
 
 // timeChannel is a usual run, in which the author mentions everybody once in each round.
