@@ -127,13 +127,17 @@ func (o *options) measureParley(ctx context.Context, c cell) (r result, err erro
 // bench has parleybench measure three servers that it starts, and decodes what it says.
 func (o *options) bench(ctx context.Context, into any, args ...string) error {
 	args = append([]string{"--start", "3", "--json", "--tls", "--share", strconv.Itoa(o.share), "--size", strconv.Itoa(o.size)}, args...)
-	cmd := exec.CommandContext(ctx, filepath.Join(o.bin, "parleybench"), args...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it has servers to end
-	cmd.WaitDelay = 10 * time.Second
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
+	out, err := o.parleybench(ctx, args...).Output()
 	if err != nil {
 		return fmt.Errorf("parleybench: %w", err)
 	}
 	return json.Unmarshal(out, into)
+}
+
+func (o *options) parleybench(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(o.bin, "parleybench"), args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it has servers to end
+	cmd.WaitDelay = 10 * time.Second
+	cmd.Stderr = os.Stderr
+	return cmd
 }

@@ -8,6 +8,8 @@
 //
 //	go -C cmd/parleybench/compare run .
 //
+// With -deliveries it measures chat in rooms instead, beside NATS JetStream and Debian's ejabberd (deliveries.go).
+//
 // It needs Linux, for what processes cost.
 package main
 
@@ -41,6 +43,7 @@ type options struct {
 	svg         string
 	into        string
 	kills       int
+	people      int               // of -deliveries; 0: it is not given
 	devices     int               // of -push
 	bin         string            // where the programs are
 	versions    map[string]string // of the others
@@ -79,6 +82,14 @@ func run(ctx context.Context) error {
 	if syncs {
 		return countSyncs(ctx, o, dir)
 	}
+	if o.people > 0 {
+		text, err := o.deliveries(ctx, dir)
+		if err != nil {
+			fmt.Fprint(os.Stderr, text) // what was measured until then
+			return err
+		}
+		return o.tell("comparison-deliveries", text)
+	}
 	if o.kills > 0 {
 		text, err := o.failovers(ctx, dir)
 		if err != nil {
@@ -115,7 +126,7 @@ func parse() (o *options, syncs bool, err error) {
 	o = &options{}
 	var connections, systems string
 	flag.StringVar(&connections, "connections", "1,64,256,1000", "numbers of connections")
-	flag.StringVar(&systems, "systems", "parley,etcd,nats", "who is measured; with -share 1 also page, for Parley's WebSocket")
+	flag.StringVar(&systems, "systems", "parley,etcd,nats", "who is measured; with -share 1 also page, for Parley's WebSocket; with -syncs also ejabberd")
 	flag.IntVar(&o.share, "share", 64, "`N` clients share a TCP connection; 1: each has its own")
 	flag.IntVar(&o.rounds, "rounds", 3, "how often; the table has medians")
 	flag.DurationVar(&o.warmup, "warmup", time.Second, "before each measurement")
@@ -126,7 +137,13 @@ func parse() (o *options, syncs bool, err error) {
 	flag.IntVar(&o.kills, "failover", 0, "instead, kill the leader of each `N` times, and measure the pauses")
 	flag.IntVar(&o.devices, "push", 0, "instead, send a notification to `N` devices with webpush-go")
 	flag.BoolVar(&syncs, "syncs", false, "measure nothing, but have strace count the syncs of each (needs strace)")
-	flag.Parse()
+	deliveries := flag.Bool("deliveries", false, "instead, find the most deliveries a second at a p99 below 100 ms;\n"+
+		"the defaults are then -size 100 -systems "+deliverySystems)
+	people := flag.Int("people", 5000, "with -deliveries: `N` people are online")
+	if flag.Parse(); *deliveries {
+		o.people, o.size, systems = *people, 100, deliverySystems
+		flag.Parse() // again, over these defaults
+	}
 	for _, text := range strings.Split(connections, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 || n > 5000 {
@@ -137,6 +154,9 @@ func parse() (o *options, syncs bool, err error) {
 	if o.systems = strings.Split(systems, ","); o.rounds < 1 || o.share < 1 || o.duration <= 0 || o.size < 16 {
 		return nil, false, errors.New("-rounds, -share, -duration or -size is too small")
 	}
+	if *deliveries {
+		return o, false, o.checkDeliveries(syncs)
+	}
 	for _, name := range o.systems {
 		if _, ok := peers[name]; !ok && name != "parley" {
 			return nil, false, fmt.Errorf("-systems: who is %q?", name)
@@ -145,7 +165,30 @@ func parse() (o *options, syncs bool, err error) {
 	if slices.Contains(o.systems, "page") && (o.share != 1 || o.kills > 0) {
 		return nil, false, errors.New("-systems: page needs -share 1, and does not go with -failover")
 	}
+	if slices.Contains(o.systems, "ejabberd") && !syncs {
+		return nil, false, errors.New("-systems: ejabberd needs -deliveries or -syncs")
+	}
 	return o, syncs, nil
+}
+
+const (
+	deliverySystems          = "parley,nats,nats-consumers,ejabberd"
+	fewestPeople, mostPeople = 15, 9999 // as parleybench people takes them
+)
+
+func (o *options) checkDeliveries(syncs bool) error {
+	for _, name := range o.systems {
+		if _, ok := chatSystems[name]; !ok {
+			return fmt.Errorf("-systems: %q is not one of %s", name, deliverySystems)
+		}
+	}
+	if o.people < fewestPeople || o.people > mostPeople {
+		return fmt.Errorf("-people: %d to %d", fewestPeople, mostPeople)
+	}
+	if syncs || o.kills > 0 || o.devices > 0 || o.svg != "" {
+		return errors.New("-deliveries does not go with -syncs, -failover, -push or -svg")
+	}
+	return nil
 }
 
 // modules are where the others come from; go.mod says in which version.
@@ -155,10 +198,19 @@ var modules = map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "nats": "gi
 func (o *options) build(ctx context.Context) error {
 	o.versions = map[string]string{}
 	for _, system := range o.systems {
+		if program := chatSystems[system].program; program != "" {
+			system = program
+		}
 		args := []string{"build", "-o", filepath.Join(o.bin, system), modules[system]}
 		switch system {
 		case "parley":
 			args = []string{"-C", "../../..", "build", "-o", filepath.Join(o.bin, "parleybench"), "./cmd/parleybench"}
+		case "ejabberd":
+			var err error
+			if _, o.versions[system], err = findEjabberd(); err != nil {
+				return err
+			}
+			continue
 		case "page":
 			args = []string{"-C", "../../..", "build", "-o", filepath.Join(o.bin, system), "./cmd/parleyd"}
 		default:

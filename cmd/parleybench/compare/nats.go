@@ -29,6 +29,7 @@ func startNATS(ctx context.Context, o *options, c *cluster) error {
 		return err
 	}
 	clients, members := free[:3], free[3:]
+	c.addresses = clients
 	routes := "nats://" + strings.Join(members, ", nats://")
 	for i := range clients {
 		file := filepath.Join(c.dir, fmt.Sprintf("%d.conf", i))

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/coder/websocket"
@@ -88,16 +90,23 @@ func (c *cluster) openPage(ctx context.Context, site string, account int) (*sess
 type page struct {
 	ws   *websocket.Conn
 	to   string
-	dseq int // of the next command; the signup had 1
+	dseq int64 // of the next command; the signup had 1
+
+	out []byte // the buffers are kept from one send to the next
+	in  bytes.Buffer
 }
 
-// send does less than a browser: it keeps no outbox, and parses no answer.
+// send does less than a browser, because the load shares the servers' cores: it keeps no outbox, and parses no answer.
 func (p *page) send(_ context.Context, _ string, body []byte) error {
-	text, _ := json.Marshal(body) // never fails
-	frame := fmt.Appendf(nil, `{"calls":[{"id":%d,"dseq":%[1]d,"through":%d,"send":{"to":%q,"body":%s}}]}`, p.dseq, p.dseq-1, p.to, text)
-	err := p.ws.Write(context.Background(), websocket.MessageText, frame)
+	p.out = strconv.AppendInt(append(p.out[:0], `{"calls":[{"id":`...), p.dseq, 10)
+	p.out = strconv.AppendInt(append(p.out, `,"dseq":`...), p.dseq, 10)
+	p.out = strconv.AppendInt(append(p.out, `,"through":`...), p.dseq-1, 10)
+	p.out = append(append(p.out, `,"send":{"to":"`...), p.to...)
+	p.out = append(base64.StdEncoding.AppendEncode(append(p.out, `","body":"`...), body), `"}}]}`...)
+	err := p.ws.Write(context.Background(), websocket.MessageText, p.out)
 	for err == nil {
-		_, frame, err = p.ws.Read(context.Background())
+		var frame []byte
+		frame, err = p.read()
 		switch {
 		case bytes.Contains(frame, []byte(`"CLASS_APPLIED"`)):
 			p.dseq++
@@ -107,4 +116,15 @@ func (p *page) send(_ context.Context, _ string, body []byte) error {
 		}
 	}
 	return err
+}
+
+// read gives the next frame, which is valid until the next call.
+func (p *page) read() ([]byte, error) {
+	_, r, err := p.ws.Reader(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	p.in.Reset()
+	_, err = p.in.ReadFrom(r)
+	return p.in.Bytes(), err
 }

@@ -18,18 +18,21 @@ import (
 	"parley/cmd/parleybench/gauge"
 )
 
-// peers are those that Parley is measured beside, its own page among them. Each starts three nodes.
+// peers are those that Parley is measured beside, its own page among them. Each starts three nodes, except ejabberd.
 var peers = map[string]func(ctx context.Context, o *options, c *cluster) error{
-	"etcd": startEtcd,
-	"nats": startNATS,
-	"page": startPage,
+	"ejabberd": startEjabberd,
+	"etcd":     startEtcd,
+	"nats":     startNATS,
+	"page":     startPage,
 }
 
-// cluster is three nodes of another system, and how to ask them.
+// cluster is the nodes of another system, and how to ask them.
 type cluster struct {
 	dir   string
 	nodes []*exec.Cmd
 	logs  []string
+
+	addresses []string // for clients of NATS and ejabberd
 
 	cert, key string      // files
 	tls       *tls.Config // of clients
@@ -53,7 +56,7 @@ func startPeer(ctx context.Context, o *options, name, dir string) (*cluster, err
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := c.makeCertificate(); err != nil {
+	if err := c.makeCertificate(newKey(name)); err != nil {
 		return nil, err
 	}
 	if err := peers[name](ctx, o, c); err != nil {

@@ -30,7 +30,11 @@ func countSyncs(ctx context.Context, o *options, dir string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", system, err)
 		}
-		fmt.Printf("| %s | %.0f | %.0f | %.0f |\n", o.title(system), counts[0], counts[1], counts[2])
+		cells := []string{"–", "–", "–"}
+		for i, n := range counts {
+			cells[i] = fmt.Sprintf("%.0f", n)
+		}
+		fmt.Printf("| %s | %s |\n", o.title(system), strings.Join(cells, " | "))
 	}
 	return nil
 }

@@ -21,22 +21,13 @@ func perSecond(r result) float64 { return r.PerSecond }
 func p50(r result) float64       { return r.P50 }
 func p99(r result) float64       { return r.P99 }
 func serverCPU(r result) float64 { return r.ServerCPU }
+func clientCPU(r result) float64 { return r.ClientCPU }
 
 // median is the one of all rounds.
 func (t *table) median(c cell, of func(result) float64) float64 {
 	var all []float64
 	for _, r := range t.results[c] {
 		all = append(all, of(r))
-	}
-	return median(all)
-}
-
-// ratio is the median of the rounds' ratios: two that were measured one after the other are comparable,
-// even if the machine was slower in one round than in the next. 0: one of them was not measured.
-func (t *table) ratio(a, b cell, of func(result) float64) float64 {
-	var all []float64
-	for i := range min(len(t.results[a]), len(t.results[b])) {
-		all = append(all, of(t.results[a][i])/of(t.results[b][i]))
 	}
 	return median(all)
 }
@@ -54,7 +45,7 @@ func (o *options) title(system string) string {
 	return strings.TrimSpace(titles[system] + " " + o.versions[system])
 }
 
-var titles = map[string]string{"parley": "Parley", "page": "Parley's page", "etcd": "etcd", "nats": "NATS JetStream"}
+var titles = map[string]string{"parley": "Parley", "page": "Parley's page", "etcd": "etcd", "nats": "NATS JetStream", "ejabberd": "ejabberd"}
 
 func (t *table) markdown() string {
 	var b strings.Builder
@@ -64,34 +55,27 @@ func (t *table) markdown() string {
 	for _, n := range t.o.connections {
 		fmt.Fprintf(&b, " %d |", n)
 	}
-	b.WriteString(" server CPU per 1,000, in s | largest server |\n| --- |" + strings.Repeat(" ---: |", len(t.o.connections)+2) + "\n")
+	b.WriteString(" server CPU per 1,000, in s | load CPU per 1,000, in s | largest server |\n| --- |" + strings.Repeat(" ---: |", len(t.o.connections)+3) + "\n")
 	for _, system := range t.o.systems {
 		t.row(&b, system)
 	}
 	t.others(&b)
-	b.WriteString("\nRatios are medians of the rounds' ratios:\n\n" +
-		"| measure | now | at least | goal | |\n| --- | ---: | ---: | ---: | --- |\n")
-	list := targets
-	if t.o.share == 1 {
-		list = ownTargets
-	}
-	for _, target := range list {
-		b.WriteString(target.row(t))
-	}
+	t.ratios(&b)
 	return b.String()
 }
 
 func (t *table) row(b *strings.Builder, system string) {
 	fmt.Fprintf(b, "| %s |", t.o.title(system))
-	var cpu []string
+	var cpu, loadCPU []string
 	mb := 0.0
 	for _, n := range t.o.connections {
 		c := cell{system, write, n}
 		fmt.Fprintf(b, " %s (%s, %s) |", gauge.Thousands(t.median(c, perSecond)), gauge.Digits(t.median(c, p50)), gauge.Digits(t.median(c, p99)))
 		cpu = append(cpu, fmt.Sprintf("%.3f", t.median(c, serverCPU)))
+		loadCPU = append(loadCPU, fmt.Sprintf("%.3f", t.median(c, clientCPU)))
 		mb = max(mb, t.median(c, func(r result) float64 { return r.ServerMB }))
 	}
-	fmt.Fprintf(b, " %s | %.0f MB |\n", strings.Join(cpu, " / "), mb)
+	fmt.Fprintf(b, " %s | %s | %.0f MB |\n", strings.Join(cpu, " / "), strings.Join(loadCPU, " / "), mb)
 }
 
 // others are the loads that have one cell each.

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"crypto"
+	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,21 +15,30 @@ import (
 	"time"
 )
 
-// makeCertificate gives a cluster one certificate for all its nodes, with a key of the kind that Parley has.
-func (c *cluster) makeCertificate() error {
-	public, private, _ := ed25519.GenerateKey(nil) // never fails
+// newKey makes a key of the kind that Parley has. ejabberd cannot load that kind. Handshakes are not measured.
+func newKey(system string) crypto.Signer {
+	if system == "ejabberd" {
+		key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
+		return key
+	}
+	_, key, _ := ed25519.GenerateKey(nil) // never fails
+	return key
+}
+
+// makeCertificate gives a cluster one certificate for all its nodes.
+func (c *cluster) makeCertificate(private crypto.Signer) error {
 	template := &x509.Certificate{
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		IsCA: true, BasicConstraintsValid: true,
+		DNSNames: []string{"localhost"}, IsCA: true, BasicConstraintsValid: true,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		return err
 	}
 	key, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	c.cert, c.key = filepath.Join(c.dir, "cert.pem"), filepath.Join(c.dir, "key.pem")
-	c.tls = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13}
+	c.tls = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS13, ServerName: "127.0.0.1"}
 	c.tls.RootCAs.AppendCertsFromPEM(cert)
 	if err := os.WriteFile(c.cert, cert, 0o600); err != nil {
 		return err
