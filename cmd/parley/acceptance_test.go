@@ -233,7 +233,7 @@ func TestWatchSignalsAndLock(t *testing.T) {
 	}
 }
 
-// The demo holds, says so in the lines of the manual, and leaves nothing behind.
+// The demo holds, says so in the lines of the manual, says what to try next, and leaves nothing behind.
 func TestDemo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: it kills processes; .ci/run runs it")
@@ -241,10 +241,11 @@ func TestDemo(t *testing.T) {
 	temp := t.TempDir()
 	cmd := parley(t, t.TempDir(), nil, "demo", "--messages", "40")
 	cmd.Env = append(cmd.Env, "TMPDIR="+temp)
-	cmd.Stderr = &logWriter{t}
+	var notes strings.Builder
+	cmd.Stderr = &notes
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("demo: %v\n%s", err, out)
+	if err != nil || !strings.Contains(notes.String(), "what to try next") {
+		t.Fatalf("demo: %v\n%s%s", err, out, &notes)
 	}
 	want := []string{"start      3 replica", "leader     n", "accounts   ada and bob signed up",
 		"messages   20 of 40 acknowledged; kill -9 n", "failover   n", "delivery   40 of 40, each once, in order",

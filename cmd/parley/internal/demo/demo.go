@@ -58,14 +58,24 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 		return &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the line %q broke: %s", broken, err), Hint: "data, logs and history are in " + dir}
 	}
 	took := time.Since(d.begun)
-	if err := d.say(render.DemoJSON{Line: "ok", Text: fmt.Sprintf("%.1f s", took.Seconds()), Ms: took.Milliseconds()}); err != nil || o.Keep {
-		if o.Keep {
-			a.Note("data, logs and history are in %s", dir)
-		}
-		return err
+	err = d.say(render.DemoJSON{Line: "ok", Text: fmt.Sprintf("%.1f s", took.Seconds()), Ms: took.Milliseconds()})
+	if o.Keep {
+		a.Note("data, logs and history are in %s", dir)
+	} else if err == nil {
+		err = os.RemoveAll(dir)
 	}
-	return os.RemoveAll(dir)
+	if err == nil && !a.Settings.JSON {
+		a.Note(whatNext)
+	}
+	return err
 }
+
+// whatNext goes to standard error, so that standard output has only the lines of the report.
+const whatNext = `what to try next:
+  chat in a browser:     parleyd dev --team
+  simulate failures:     go test ./sim -seed=4711
+  set it up for a team:  docs/tutorial.md
+In the source folder, "go run ./cmd/parleyd" runs the server without installing it.`
 
 func (d *demo) say(l render.DemoJSON) error {
 	l.V, l.T = 1, "demo"
