@@ -147,7 +147,7 @@ var rooms = []room{
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
-	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest " + examples + " " + chromedp + " " + websocket},
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "core/raft core/replica realnet/wire", modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
 	{name: "realnet/released", tests: "core/chat core/replica realnet realnet/diary realnet/realnettest " + websocket},
 
