@@ -144,22 +144,22 @@ func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
 		return err
 	}
 	defer im.Close()
-	text := newProse(d.o.size)
+	var teams []*team
 	for kind, size := range roomSizes {
 		for members := range slices.Chunk(d.pages, size.Members) {
 			t := &team{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), pages: members}
-			if err := t.make(ctx, im, text); err != nil {
-				return err
-			}
+			teams = append(teams, t)
 			for _, p := range members {
-				p.teams[kind], p.seen[t.id] = t, pastMessages
+				p.teams[kind] = t
 			}
 		}
 	}
-	return nil
+	text := newProse(d.o.size)
+	var filling sync.Mutex // one room at a time gets its past
+	return each(ctx, teams, func(t *team, ctx context.Context) error { return t.make(ctx, im, text, &filling) })
 }
 
-func (t *team) make(ctx context.Context, im *realnet.Import, text *prose) error {
+func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, filling *sync.Mutex) error {
 	begun, err := im.Operate(ctx, chat.BeginImport{Source: t.name, Name: t.name})
 	if err != nil {
 		return err
@@ -168,12 +168,16 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose) error 
 	finish := chat.FinishImport{Conversation: t.id, Name: t.name}
 	for _, p := range t.pages {
 		finish.Members = append(finish.Members, p.uid)
+		p.locked(func() { p.seen[t.id] = pastMessages })
 	}
+	filling.Lock()
 	past := make([]chat.ImportMessage, pastMessages)
 	for i := range past {
 		past[i] = chat.ImportMessage{Conversation: t.id, Seq: uint64(i + 1), Author: finish.Members[i%len(t.pages)], Body: text.next()}
 	}
-	if _, err = im.Messages(ctx, past); err == nil {
+	_, err = im.Messages(ctx, past)
+	filling.Unlock()
+	if err == nil {
 		_, err = im.Operate(ctx, finish)
 	}
 	return err
