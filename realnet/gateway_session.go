@@ -1,21 +1,19 @@
 package realnet
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/mem"
-	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -27,12 +25,16 @@ import (
 // server refuses with E_NOT_LEADER goes on to the leader. One goroutine may call Send while another calls Receive.
 type GatewaySession struct {
 	gateway *Gateway
-	conn    *GatewayConn
-	origin  string
-	stream  *localStream
+	session *chatSession
 	cancel  context.CancelFunc
+	leave   func() // nil: there is no room for the session …
+	noRoom  error  // … and this says why
 	running sync.WaitGroup
-	greeted bool
+	greeted bool // Send's
+
+	frames     []outFrame // Receive's: taken from the outbox, and not delivered yet
+	ended      error      // Receive's: what comes after them
+	delivering atomic.Bool
 
 	mu       sync.Mutex
 	commands map[uint64]*openCommand // not answered yet, by the call's id
@@ -49,25 +51,30 @@ const maxGatewayCommands = 16
 
 // Open begins a session for a client at the given address. It must be closed before ServerConfig.Web returns.
 func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) *GatewaySession {
-	addr := net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))
-	ctx, cancel := context.WithCancel(grpcpeer.NewContext(ctx, &grpcpeer.Peer{Addr: addr, AuthInfo: conn.guest}))
-	s := &GatewaySession{gateway: g, conn: conn, origin: networkOf(addr), stream: newLocalStream(ctx), cancel: cancel,
-		commands: map[uint64]*openCommand{}}
-	s.running.Go(func() {
-		defer cancel()
-		conn.Hold(streamCost) // as countStream does
-		defer conn.Hold(-streamCost)
-		err := g.server.Session(&grpc.GenericServerStream[wire.ClientFrame, wire.ServerFrame]{ServerStream: s.stream})
-		s.stream.end(errors.New(status.Convert(cmp.Or(err, io.EOF)).Message()))
-	})
+	ctx, cancel := context.WithCancel(ctx)
+	s := &GatewaySession{gateway: g, cancel: cancel, commands: map[uint64]*openCommand{}}
+	c := g.server.newSession(ctx, s, conn.guest, networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))))
+	s.session = c
+	context.AfterFunc(ctx, func() { c.finish(status.Error(codes.Canceled, context.Cause(ctx).Error())) })
+	if s.leave, s.noRoom = c.begin(); s.noRoom != nil {
+		time.AfterFunc(comeAgain, func() { c.finish(s.noRoom) })
+	}
 	return s
 }
 
+func (s *GatewaySession) sendNow() bool   { return false } // Receive does all
+func (s *GatewaySession) unwritten() bool { return s.delivering.Load() }
+
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
+// The session keeps the frame's calls until they are answered.
 // A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
+	c, size := s.session, proto.Size(f)
+	f = &wire.ClientFrame{Hello: f.GetHello(), Calls: slices.Clone(f.GetCalls()), Attaches: f.GetAttaches(), Acks: f.GetAcks(),
+		Detaches: f.GetDetaches(), Screen: f.GetScreen()} // the session takes parts out of it
+	handle := c.frame
 	if !s.greeted {
-		s.greeted, f.Hello = true, gatewayHello(nil)
+		s.greeted, f.Hello, handle = true, gatewayHello(nil), c.greet
 		f.Hello.FollowMembers = true // a later hello brings a new feature level
 	}
 	for i, call := range f.GetCalls() {
@@ -75,17 +82,20 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 			f.Calls[i] = transport.NewProbe(0)
 		}
 	}
-	data, err := wire.Codec{}.Marshal(f)
-	if err != nil {
+	if s.noRoom != nil {
+		c.out.whole(c.server.noRoom(f, s.noRoom))
+		c.finish(s.noRoom)
+	}
+	c.socket.hold(size)
+	defer c.handled(size)
+	if c.awaitRoom(); c.finished() {
+		return nil
+	}
+	if err := s.keepCommands(f.GetCalls(), size); err != nil {
 		return err
 	}
-	defer data.Free()
-	if err := s.keepCommands(f.GetCalls(), data.Len()); err != nil {
-		return err
-	}
-	select {
-	case s.stream.in <- data.Materialize():
-	case <-s.stream.ctx.Done():
+	if err := handle(f); err != nil {
+		c.finish(err)
 	}
 	return nil
 }
@@ -103,25 +113,49 @@ func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error 
 		default:
 			c := &openCommand{call: call, bytes: frameBytes}
 			s.commands[call.GetId()] = c
-			s.conn.Hold(c.bytes)
+			s.session.socket.hold(c.bytes)
 		}
 	}
 	return nil
 }
 
 // Receive waits for the next frame and hands it to deliver. Until that returns, the frame counts as not taken by the client.
+// Sessions share the messages in their frames, so deliver must not change one.
 func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
-	data, err := s.stream.next()
-	if err != nil {
-		return err
+	for len(s.frames) == 0 {
+		if s.ended != nil {
+			return s.ended
+		}
+		s.awaitFrames()
 	}
-	defer data.Free()
-	f := &wire.ServerFrame{}
-	if err := (wire.Codec{}).Unmarshal(data, f); err != nil {
-		return err
+	c, next := s.session, s.frames[0]
+	s.frames[0], s.frames = outFrame{}, s.frames[1:]
+	f := next.encoded()
+	if next.long != nil {
+		defer c.server.taken.add(replica.Taken{Conn: c.conn, ID: next.long.ID})
 	}
 	f.Replies = slices.DeleteFunc(f.Replies, s.forwards)
+	s.delivering.Store(true)
+	defer s.delivering.Store(false)
 	return deliver(f)
+}
+
+// awaitFrames takes what is in the outbox, as soon as it is to leave or the session ends.
+func (s *GatewaySession) awaitFrames() {
+	c := s.session
+	c.out.sent()
+	var why error
+	select {
+	case <-c.out.wake:
+	case <-c.end:
+		why = c.why
+	case <-c.server.ending:
+		why = c.server.stopping()
+	}
+	if why != nil {
+		s.ended = errors.New(status.Convert(why).Message())
+	}
+	s.frames = c.out.take()
 }
 
 // forwards says whether the command that r answers goes on to the leader. Then the leader's answer takes the place of r.
@@ -134,22 +168,23 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	}
 	if c.forwarded || r.GetCode() != string(replica.NotLeader) || r.GetLeader() == 0 {
 		delete(s.commands, r.GetId())
-		s.conn.Hold(-c.bytes)
+		s.session.socket.hold(-c.bytes)
 		return false
 	}
 	c.forwarded = true
 	s.running.Go(func() {
-		ctx, cancel := context.WithCancel(s.stream.ctx)
+		ctx, cancel := context.WithCancel(s.session.ctx)
 		defer cancel()
 		s.running.Go(func() {
 			defer cancel()
 			s.gateway.server.awaitOtherLeader(ctx, r.GetLeader())
 		})
-		answer, err := s.gateway.forward(ctx, r.GetLeader(), s.origin, c.call)
+		answer, err := s.gateway.forward(ctx, r.GetLeader(), s.session.origin, c.call)
 		if err != nil {
 			answer = &wire.Reply{Id: r.GetId(), Class: wire.Class_CLASS_UNKNOWN, Code: string(replica.Unavailable)}
 		}
-		_ = s.stream.SendMsg(&wire.ServerFrame{Replies: []*wire.Reply{answer}}) // or the client has gone
+		s.session.out.shortReply(answer)
+		s.session.send()
 	})
 	return true
 }
@@ -206,88 +241,12 @@ func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 func (s *GatewaySession) Close() {
 	s.cancel()
 	s.running.Wait()
-	for data, err := s.stream.next(); err == nil; data, err = s.stream.next() {
-		data.Free()
+	s.session.hangUp()
+	if s.leave != nil {
+		s.leave()
 	}
 	for _, c := range s.commands {
-		s.conn.Hold(-c.bytes)
+		s.session.socket.hold(-c.bytes)
 	}
-}
-
-// localStream is what Server.Session needs of a gRPC stream, without a network. Frames pass through wire.Codec, which meters them.
-type localStream struct {
-	grpc.ServerStream // nil: sessions have no headers or trailers
-	ctx               context.Context
-	in                chan []byte
-
-	mu      sync.Mutex
-	changed sync.Cond
-	out     []mem.BufferSlice
-	bytes   int   // in out
-	ended   error // nothing more is added to out
-}
-
-// localWindow is how many bytes SendMsg takes before it waits. It is gRPC's, on which wire.AtOnce relies.
-const localWindow = 64 << 10
-
-func newLocalStream(ctx context.Context) *localStream {
-	l := &localStream{ctx: ctx, in: make(chan []byte)}
-	l.changed.L = &l.mu
-	context.AfterFunc(ctx, func() { l.end(context.Cause(ctx)) })
-	return l
-}
-
-func (l *localStream) Context() context.Context { return l.ctx }
-
-func (l *localStream) RecvMsg(m any) error {
-	select {
-	case b := <-l.in:
-		return wire.Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, m)
-	case <-l.ctx.Done():
-		return status.FromContextError(l.ctx.Err()).Err()
-	}
-}
-
-func (l *localStream) SendMsg(m any) error {
-	data, err := wire.Codec{}.Marshal(m)
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for l.bytes >= localWindow && l.ended == nil {
-		l.changed.Wait()
-	}
-	if l.ended != nil {
-		data.Free()
-		return l.ended
-	}
-	l.out, l.bytes = append(l.out, data), l.bytes+data.Len()
-	l.changed.Broadcast()
-	return nil
-}
-
-// next gives what was sent, in order, and then why the stream has ended.
-func (l *localStream) next() (mem.BufferSlice, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for len(l.out) == 0 {
-		if l.ended != nil {
-			return nil, l.ended
-		}
-		l.changed.Wait()
-	}
-	data := l.out[0]
-	l.out, l.bytes = slices.Delete(l.out, 0, 1), l.bytes-data.Len()
-	l.changed.Broadcast()
-	return data, nil
-}
-
-func (l *localStream) end(why error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ended == nil {
-		l.ended = why
-	}
-	l.changed.Broadcast()
+	s.leave, s.commands = nil, nil
 }

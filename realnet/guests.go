@@ -174,8 +174,8 @@ func (g *guests) excess(why replica.Excess, origin string) error {
 func (g *guests) begin(c *chatSession) error {
 	g.mu.Lock()
 	goes, why := g.sessions.Arrive(&c.guest, c.origin)
-	if conn := connOf(c.stream.Context()); conn != nil {
-		conn.session = c
+	if c.socket != nil {
+		c.socket.session = c
 	}
 	if c.socket.exposed() && goes != &c.guest {
 		g.exposed[c.origin]++
@@ -214,8 +214,8 @@ func (g *guests) end(c *chatSession) {
 			delete(g.exposed, c.origin)
 		}
 	}
-	if conn := connOf(c.stream.Context()); conn != nil && conn.session == c {
-		conn.session = nil
+	if c.socket != nil && c.socket.session == c {
+		c.socket.session = nil
 	}
 }
 
@@ -224,7 +224,7 @@ func (g *guests) loggedIn(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.sessions.Known(&c.guest)
-	g.know(connOf(c.stream.Context()))
+	g.know(c.socket)
 }
 
 // connLoggedIn is loggedIn for a connection that has no session.

@@ -15,7 +15,7 @@ import (
 // would stand before something that came earlier begins a new frame, so a client that reads frames
 // part by part sees everything in the order in which it happened.
 type outbox struct {
-	wake chan struct{} // cap 1: the session's handler is to send
+	wake chan struct{} // cap 1: the session's line is to send
 
 	roomy     chan struct{} // cap 1: there may be room again
 	all       *atomic.Int64 // bytes of pushes and short replies that wait in all outboxes …
@@ -23,11 +23,12 @@ type outbox struct {
 
 	mu      sync.Mutex
 	frames  []outFrame
-	rank    int // of the latest part in the last frame
-	parts   int // in the last frame
-	pushed  int // bytes of pushes waiting, about
-	owed    int // bytes of short replies waiting, about
-	long    int // long replies waiting
+	rank    int  // of the latest part in the last frame
+	parts   int  // in the last frame
+	pushed  int  // bytes of pushes waiting, about
+	owed    int  // bytes of short replies waiting, about
+	long    int  // long replies waiting
+	urgent  bool // something waits that is to leave at once
 	hailed  bool
 	sending int64 // bytes of pushes and short replies that were taken, and have not left
 	over    bool  // the session has ended: nothing is kept any more
@@ -39,6 +40,13 @@ type outFrame struct {
 	*wire.ServerFrame
 	long   *replica.Reply
 	leader string
+}
+
+func (f outFrame) encoded() *wire.ServerFrame {
+	if f.long == nil {
+		return f.ServerFrame
+	}
+	return &wire.ServerFrame{Replies: []*wire.Reply{wire.EncodeReply(f.long, f.leader)}}
 }
 
 const (
@@ -64,7 +72,7 @@ func (o *outbox) frame(rank, size int) *wire.ServerFrame {
 		o.frames = append(o.frames, outFrame{ServerFrame: &wire.ServerFrame{}})
 		o.parts = 0
 	}
-	o.rank = rank
+	o.rank, o.urgent = rank, true
 	o.parts += 1 + size/longPart
 	return o.frames[len(o.frames)-1].ServerFrame
 }
@@ -79,6 +87,14 @@ func (o *outbox) signal() {
 	case o.wake <- struct{}{}:
 	default: // it is awake already
 	}
+}
+
+// takeUrgent says whether something has come since the last call that is to leave at once.
+func (o *outbox) takeUrgent() (urgent bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	urgent, o.urgent = o.urgent, false
+	return urgent
 }
 
 // takeShort gives what is waiting to who must not wait: at most one frame, as gRPC may have a second one wait, and no long
@@ -145,6 +161,13 @@ func (o *outbox) hello(h *wire.ServerHello) {
 	o.frame(helloRank, 0).Hello = h
 }
 
+// whole puts in the only frame of a session.
+func (o *outbox) whole(f *wire.ServerFrame) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.frames = []outFrame{{ServerFrame: f}}
+}
+
 func (o *outbox) greeted() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -158,8 +181,8 @@ func (o *outbox) attached(w *wire.Attached) {
 	f.Attached = append(f.Attached, w)
 }
 
-// push says whether there was room.
-func (o *outbox) push(w *wire.Push) bool {
+// push says whether there was room. A push that is not urgent may wait for others, until they come to a short frame.
+func (o *outbox) push(w *wire.Push, urgent bool) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.over {
@@ -171,25 +194,32 @@ func (o *outbox) push(w *wire.Push) bool {
 	size := partOverhead + len(w.GetMessage().GetBody()) + activitySize(w.GetActivity().GetActivity())
 	o.pushed += size
 	o.all.Add(int64(size))
+	urgent = urgent || o.urgent || o.pushed > wire.AtOnce/2
 	f := o.frame(pushRank, size)
-	f.Pushes = append(f.Pushes, w)
+	f.Pushes, o.urgent = append(f.Pushes, w), urgent
 	return true
 }
 
 // reply is never refused: whoever asks for too much is not heard any more, see hasRoom.
 func (o *outbox) reply(r *replica.Reply, leader string) {
+	if !r.Long {
+		o.shortReply(wire.EncodeReply(r, leader))
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.over { // the machine counts its bytes
+		o.frames = append(o.frames, outFrame{long: new(*r), leader: leader})
+		o.long, o.rank, o.parts, o.urgent = o.long+1, replyRank, frameParts, true
+	}
+}
+
+func (o *outbox) shortReply(w *wire.Reply) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.over {
 		return
 	}
-	if r.Long { // the machine counts it
-		long := *r
-		o.frames = append(o.frames, outFrame{long: &long, leader: leader})
-		o.long, o.rank, o.parts = o.long+1, replyRank, frameParts
-		return
-	}
-	w := wire.EncodeReply(r, leader)
 	size := replySize(w)
 	o.owed += size
 	o.all.Add(int64(size))

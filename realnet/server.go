@@ -451,7 +451,7 @@ func (s *Server) Status(ctx context.Context, r *wire.StatusRequest) (*wire.Statu
 	case reply := <-answer:
 		return s.statusFor(ctx, r, reply), nil
 	case <-s.over:
-		return nil, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+		return nil, s.stopping()
 	case <-ctx.Done():
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}

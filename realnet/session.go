@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
@@ -29,24 +27,23 @@ const (
 	comeAgain   = time.Second      // who is turned away may try again then, and has said by then what he wanted
 )
 
-// chatSession is the stream of one client, or of several that share it. The loop writes to it what gRPC takes at once; the rest, and the end, is left to the
-// handler that gRPC gave us, since a stream ends when its handler returns. The reader is ours. The fields below the line
-// are the loop's.
+// chatSession is the session of one client, or of several that share it. One goroutine hands it their frames, so the loop hears of
+// everything in order. The loop fills its outbox, and its line empties that. The fields below the dashes are the loop's.
 type chatSession struct {
 	server *Server
+	ctx    context.Context // ends when the client has gone
 	conn   replica.Conn
 	origin string // the client's network: see networkOf
-	stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
+	line   sessionLine
 	out    outbox
-	socket *guestConn // nil: the stream did not come through the server's listener
+	socket *guestConn // nil: the session did not come through one of the server's listeners
 
-	writing sync.Mutex // held by who sends
-	waiting wire.Meter
 	refused atomic.Int64 // calls of people who had too many open, since the reader looked last
 	probed  atomic.Bool  // a probe waits for its answer
+	screen  screen
 
 	once sync.Once
-	end  chan struct{} // closed by finish: the handler returns why
+	end  chan struct{} // closed by finish
 	why  error
 
 	guest sessionGuest
@@ -63,29 +60,44 @@ type chatSession struct {
 	largestTold int64         // the largest file, likewise
 }
 
-// Session serves one stream of clients.
-func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]) error {
+// sessionLine takes a session's frames to its client: a gRPC stream (session_stream.go), or a gateway (gateway_session.go).
+type sessionLine interface {
+	// sendNow sends what is in the outbox if that needs no waiting, and says whether all has left.
+	sendNow() bool
+	// unwritten says whether frames have left the outbox that the connection has not taken.
+	unwritten() bool
+}
+
+func (s *Server) newSession(ctx context.Context, line sessionLine, socket *guestConn, origin string) *chatSession {
 	c := &chatSession{
-		server: s, conn: replica.Conn(s.nextConn.Add(1)), stream: stream,
+		server: s, ctx: ctx, conn: replica.Conn(s.nextConn.Add(1)), origin: origin, line: line, socket: socket,
 		end: make(chan struct{}), subs: map[uint64]struct{}{}, secrets: map[uint64]wire.Secrets{},
 	}
 	c.out.wake, c.out.roomy, c.out.all = make(chan struct{}, 1), make(chan struct{}, 1), &s.unsent
-	c.out.mostInAll, c.socket = s.guests.limits.Buffers, connOf(stream.Context())
-	c.waiting.Holds = c.socket.hold
-	if p, ok := grpcpeer.FromContext(stream.Context()); ok {
-		c.origin = s.forwardedOrigin(stream.Context(), networkOf(p.Addr))
-	}
-	c.guest.Of = c
+	c.out.mostInAll, c.guest.Of = s.guests.limits.Buffers, c
+	return c
+}
+
+// begin counts the session in, or says why there is no room for it. Call leave when nothing more is sent.
+func (c *chatSession) begin() (leave func(), err error) {
+	s := c.server
 	if err := s.guests.begin(c); err != nil {
-		return c.turnAway(err)
+		return nil, err
 	}
-	defer s.guests.end(c)
-	c.socket.hold(-streamCost) // sessions have a limit of their own
-	defer c.socket.hold(streamCost)
 	s.sessions.Add(1)
-	defer s.sessions.Add(-1)
-	s.streams.Go(c.read)
-	return c.write()
+	noLogin := s.guests.showOut(c)
+	noHello := time.AfterFunc(helloWithin, func() {
+		if !c.out.greeted() {
+			c.finish(status.Error(codes.DeadlineExceeded, "no hello came"))
+		}
+	})
+	return func() {
+		noLogin.Stop()
+		noHello.Stop()
+		c.out.end()
+		s.sessions.Add(-1)
+		s.guests.end(c)
+	}, nil
 }
 
 func originOf(ctx context.Context) string {
@@ -100,26 +112,19 @@ func originOf(ctx context.Context) string {
 	return host
 }
 
-// turnAway answers the first frame of a client for whom there is no room: nothing in it was applied, and it may come again.
-func (c *chatSession) turnAway(why error) error {
-	first := make(chan *wire.ClientFrame, 1)
-	c.server.streams.Go(func() {
-		f, held, _ := c.socket.receive(c.stream) // ends with the handler
-		context.AfterFunc(c.stream.Context(), func() { c.socket.hold(-held) })
-		first <- f
-	})
-	select {
-	case f := <-first:
-		answer := &wire.ServerFrame{Hello: c.server.hello()}
-		for _, call := range f.GetCalls() {
-			answer.Replies = append(answer.Replies, &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
-				Code: string(replica.Busy), AfterMs: comeAgain.Milliseconds(), Why: status.Convert(why).Message()})
-		}
-		_ = c.stream.SendMsg(&wire.Metered{Frame: answer, Meter: &c.waiting}) // or the client has gone
-	case <-time.After(comeAgain):
-	case <-c.server.ending:
+// noRoom answers the first frame of a client for whom there is no room: nothing in it was applied, and it may come again.
+func (s *Server) noRoom(first *wire.ClientFrame, why error) *wire.ServerFrame {
+	answer := &wire.ServerFrame{Hello: s.hello()}
+	for _, call := range first.GetCalls() {
+		answer.Replies = append(answer.Replies, &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
+			Code: string(replica.Busy), AfterMs: comeAgain.Milliseconds(), Why: status.Convert(why).Message()})
 	}
-	return why
+	return answer
+}
+
+// stopping is what sessions end with when the server does.
+func (s *Server) stopping() error {
+	return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
 }
 
 // finish ends the session, from any goroutine. The first reason counts.
@@ -131,96 +136,31 @@ func (c *chatSession) finish(why error) {
 	})
 }
 
-// dropUnwritten closes the connection of a session that has ended, if its client does not read: until then gRPC keeps what is
-// not written, and the handler may wait for it.
+func (c *chatSession) finished() bool {
+	select {
+	case <-c.end:
+		return true
+	default:
+		return false
+	}
+}
+
+// dropUnwritten closes the connection of a session that has ended, if its client does not read: until then its line keeps what is
+// not written, and may wait for it.
 func (c *chatSession) dropUnwritten() {
-	if c.waiting.Unwritten() > 0 && c.socket != nil && status.Code(c.why) != codes.Canceled {
+	if c.line.unwritten() && c.socket != nil && status.Code(c.why) != codes.Canceled {
 		_ = c.socket.Close()
 	}
 }
 
-// write sends what is left in the outbox until the session ends. When the client goes, the reader says so.
-func (c *chatSession) write() error {
-	defer c.out.end()
-	defer c.writing.Lock() // for good: a stream is not to be touched when its handler has returned
-	late := time.AfterFunc(helloWithin, func() {
-		if !c.out.greeted() {
-			c.finish(status.Error(codes.DeadlineExceeded, "no hello came"))
-		}
-	})
-	defer late.Stop()
-	defer c.server.guests.showOut(c).Stop()
-	for {
-		select {
-		case <-c.out.wake:
-			if err := c.send(); err != nil {
-				return err
-			}
-		case <-c.end:
-			if status.Code(c.why) == codes.FailedPrecondition {
-				_ = c.send() // our hello says what would have matched
-			}
-			return c.why
-		case <-c.server.ending:
-			_ = c.send()
-			return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(c.server.home.ID))
-		}
-	}
-}
+// hangUp tells the loop that nothing more comes. That is harmless if the session never joined.
+func (c *chatSession) hangUp() { c.server.said(happening{input: replica.Hangup{Conn: c.conn}}) }
 
-func (c *chatSession) send() error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	return c.sendAll(c.out.take())
-}
-
-func (c *chatSession) sendAll(frames []outFrame) error {
-	if len(frames) > 0 {
-		defer c.out.sent()
-	}
-	for i := range frames {
-		f := &wire.Metered{Frame: frames[i].ServerFrame, Meter: &c.waiting}
-		if r := frames[i].long; r != nil {
-			taken := replica.Taken{Conn: c.conn, ID: r.ID}
-			f.Frame = &wire.ServerFrame{Replies: []*wire.Reply{wire.EncodeReply(r, frames[i].leader)}}
-			tell := func() { c.server.taken.add(taken) }
-			f.Written = &tell
-		}
-		frames[i] = outFrame{} // the bytes are in gRPC's hands from here on
-		if err := c.stream.SendMsg(f); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// read takes frames until there are no more, then hangs up. Only it speaks for this connection, so
-// the loop hears of everything in order.
-func (c *chatSession) read() {
-	err := c.next(c.greet)
-	for err == nil {
-		c.awaitRoom()
-		err = c.next(c.frame)
-	}
-	c.server.said(happening{input: replica.Hangup{Conn: c.conn}}) // harmless if it never joined
-	if errors.Is(err, io.EOF) {
-		err = nil // the client has gone, as it may
-	}
-	c.finish(err)
-}
-
-// next receives a frame, and has it handled.
-func (c *chatSession) next(handle func(*wire.ClientFrame) error) error {
-	f, held, err := c.socket.receive(c.stream)
-	if err != nil {
-		return err
-	}
-	err = handle(f)
-	// A large one counts while it waits for the loop, too.
+// handled gives back the bytes that a frame has held. A large one counts while it waits for the loop, too.
+func (c *chatSession) handled(held int) {
 	if held < wire.AtOnce || !c.server.said(happening{reached: func() { c.socket.hold(-held) }}) {
 		c.socket.hold(-held)
 	}
-	return err
 }
 
 // mostPause is how long nothing is read of a connection on which too much was asked: some clients ask again at once, and a
@@ -243,7 +183,7 @@ func (c *chatSession) awaitRoom() {
 		case <-c.out.roomy:
 		case <-c.end:
 			return
-		case <-c.stream.Context().Done():
+		case <-c.ctx.Done():
 			return
 		}
 	}
@@ -269,7 +209,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 	}
 	f.Hello = nil
 	if !c.server.said(happening{join: c}) {
-		return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+		return s.stopping()
 	}
 	return c.frame(f)
 }
@@ -302,7 +242,7 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 	if err := wire.CheckClientFrame(f); err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	c.socket.keepPace(c.stream.Context(), len(f.GetCalls())+len(f.GetAttaches())+len(f.GetAcks())+len(f.GetDetaches()))
+	c.socket.keepPace(c.ctx, len(f.GetCalls())+len(f.GetAttaches())+len(f.GetAcks())+len(f.GetDetaches()))
 	if c.socket != nil && c.socket.dismissed.Load() {
 		return status.Error(codes.ResourceExhausted, "the server closes this connection")
 	}
@@ -325,6 +265,9 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 		in.Conn = c.conn
 		c.server.said(happening{input: in})
 	}
+	if f.GetScreen() != nil {
+		c.screen.shows.Store(f.GetScreen())
+	}
 	for _, w := range f.GetDetaches() {
 		c.server.said(happening{input: replica.Detach{Conn: c.conn, Sub: w.GetSub()}})
 	}
@@ -344,9 +287,8 @@ func (c *chatSession) takeProbe(w *wire.Call) bool {
 			r.Code = string(session.NoSession)
 		}
 		c.probed.Store(false)
-		if c.out.reply(&r, ""); !c.sendNow() {
-			c.out.signal()
-		}
+		c.out.reply(&r, "")
+		c.send()
 	}
 	s.probe(answer)
 	return true
@@ -383,26 +325,21 @@ func (c *chatSession) calls(list []*wire.Call) error {
 	return nil
 }
 
-// ---- What follows is called by the loop.
-
-// flush sends what the loop has put into the outbox, if gRPC takes it at once; if not, the handler is to wait.
-func (c *chatSession) flush() {
-	c.touched = false
-	if !c.sendNow() {
+// send has the outbox emptied. It does not wait.
+func (c *chatSession) send() {
+	if !c.line.sendNow() {
 		c.out.signal()
 	}
 }
 
-func (c *chatSession) sendNow() bool {
-	if c.waiting.Unwritten() >= wire.AtOnce || !c.writing.TryLock() {
-		return false
+// ---- What follows is called by the loop.
+
+// flush sends what the loop has put into the outbox in this round.
+func (c *chatSession) flush() {
+	if c.touched = false; c.out.takeUrgent() {
+		c.screen.stopWaiting()
+		c.send()
 	}
-	defer c.writing.Unlock()
-	frames, all := c.out.takeShort()
-	if err := c.sendAll(frames); err != nil {
-		c.finish(err)
-	}
-	return all
 }
 
 // admit counts a call; false: there are too many unanswered ones, and the session ends.
@@ -447,7 +384,14 @@ func (c *chatSession) push(p *replica.Push) bool {
 	if _, open := c.subs[p.Sub]; !open {
 		return true // closed a moment ago: the machine does not know yet
 	}
-	if c.out.push(c.server.pushes.Encode(p)) {
+	need := c.screen.needs(p)
+	if need == needsNever {
+		return true
+	}
+	if c.out.push(c.server.pushes.Encode(p), need == needsNow) {
+		if need == needsLater {
+			c.screen.wait(&c.out)
+		}
 		return true
 	}
 	c.closing(&replica.Closing{Conn: c.conn, Sub: p.Sub, Why: replica.Resume, Pos: p.Pos})

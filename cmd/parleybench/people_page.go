@@ -22,6 +22,8 @@ import (
 const (
 	probeVisible = 2 * time.Second  // failover.js
 	probeHidden  = 30 * time.Second // the same
+	ackAfter     = 4 * time.Second  // connection.js
+	ackEvents    = 32
 	markAfter    = 400 * time.Millisecond
 	refreshEvery = 25 * time.Second // people.js: who of those in sight is online
 	peopleShown  = 20
@@ -49,6 +51,7 @@ type page struct {
 	dseq     uint64   // of the first
 	awaited  uint64   // the call that carries it
 	marking  bool
+	n, acked uint64 // the last event, and the last one that was acknowledged
 }
 
 func newPage(d *workday, i int) *page {
@@ -175,8 +178,10 @@ func (p *page) repeatCalls(ctx context.Context) {
 
 // frame is what a page needs of one.
 type frame struct {
-	Error    string     `json:"error"`
-	Attached []struct{} `json:"attached"`
+	Error    string `json:"error"`
+	Attached []struct {
+		After uint64 `json:"after"`
+	} `json:"attached"`
 	Closings []struct{} `json:"closings"`
 	Replies  []struct {
 		ID    uint64 `json:"id"`
@@ -201,22 +206,30 @@ func (p *page) take(f *frame) {
 	if len(f.Attached) > 0 {
 		p.onlineSince.Store(int64(clock()))
 		p.online.Store(true)
+		p.n, p.acked = f.Attached[0].After, f.Attached[0].After
+		if p.visible {
+			p.send(`{"screen":{"conversations":[%d]}}`, p.teams[p.open].id)
+		} else {
+			p.send(`{"screen":{"conversations":[]}}`)
+		}
 		for _, query := range []string{`"listConversations":{"groups":true}`, `"listErased":{}`, `"showNotify":{}`, historyOf(p.teams[p.open])} {
 			p.call("%s", query)
 		}
 		p.sendCommand()
 	}
-	last := uint64(0)
+	settled := p.n == p.acked
 	for _, push := range f.Pushes {
 		if push.Event != nil {
-			last = push.Event.N
+			p.n = push.Event.N
 		}
 		if m := push.Message; m != nil && m.Seq > p.seen[m.Conversation] { // a new socket begins at the last acknowledgement that was decided
 			p.show(m)
 		}
 	}
-	if last != 0 {
-		p.send(`{"acks":[{"sub":1,"n":%d,"marks":[]}]}`, last)
+	if p.n-p.acked >= ackEvents {
+		p.acknowledge()
+	} else if settled && p.n > p.acked {
+		time.AfterFunc(ackAfter, func() { p.locked(p.acknowledge) })
 	}
 	for _, r := range f.Replies {
 		switch {
@@ -227,6 +240,13 @@ func (p *page) take(f *frame) {
 		default:
 			time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
 		}
+	}
+}
+
+func (p *page) acknowledge() {
+	if p.online.Load() && p.n > p.acked {
+		p.acked = p.n
+		p.send(`{"acks":[{"sub":1,"n":%d,"marks":[]}]}`, p.n)
 	}
 }
 

@@ -7,13 +7,11 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"parley/realnet/wire"
 )
 
-// wire.d.ts describes the JSON of this file to the page's type checker.
+// wire.d.ts describes the JSON of this file and of frames_json.go to the page's type checker.
 //go:generate go run -C ../../tools ./protogen -types ../realnet/web/wire.d.ts -dir ../realnet/wire parley.proto
 
 const (
@@ -69,39 +67,4 @@ func prepareCall(c *wire.Call, d *device) error {
 	}
 	_, _, err := wire.DecodeCall(c)
 	return err
-}
-
-// jsonOf is a message as scripts want it. Unlike in protobuf's JSON form, all numbers are numbers, a body is text, and zeros and
-// empty lists are there. Nothing that the page uses exceeds 2^53.
-func jsonOf(message proto.Message) object {
-	m, o := message.ProtoReflect(), object{}
-	fields := m.Descriptor().Fields()
-	for i := range fields.Len() {
-		switch f := fields.Get(i); {
-		case f.IsList():
-			list := m.Get(f).List()
-			values := make([]any, list.Len())
-			for j := range values {
-				values[j] = jsonValue(f, list.Get(j))
-			}
-			o[f.JSONName()] = values
-		case m.Has(f) || !f.HasPresence():
-			o[f.JSONName()] = jsonValue(f, m.Get(f))
-		}
-	}
-	return o
-}
-
-func jsonValue(f protoreflect.FieldDescriptor, v protoreflect.Value) any {
-	switch {
-	case f.Kind() == protoreflect.MessageKind:
-		return jsonOf(v.Message().Interface())
-	case f.Kind() == protoreflect.BytesKind && f.Name() == "body":
-		return string(v.Bytes())
-	case f.Kind() == protoreflect.EnumKind:
-		if named := f.Enum().Values().ByNumber(v.Enum()); named != nil {
-			return named.Name()
-		}
-	}
-	return v.Interface()
 }

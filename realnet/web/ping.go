@@ -9,7 +9,7 @@ import (
 
 // An open feed renews its device's lease, so a socket must end when its browser is gone. TCP takes a quarter of an hour to notice,
 // and behind a proxy it never does. A browser answers the pings of RFC 6455 without the page's scripts, so hidden and throttled
-// tabs and pages of any version answer.
+// tabs and pages of any version answer. A page that has just sent a frame needs no ping.
 const (
 	pingEvery  = 5 * time.Second
 	pongWithin = 10 * time.Second
@@ -21,10 +21,31 @@ const (
 
 var errNoPong = errors.New("the browser has not answered a ping in time")
 
-// pingUntilSilent returns when a ping gets no answer, or when ctx ends. It takes the count of bytes that were written from written.
-func pingUntilSilent(ctx context.Context, ping func(context.Context) error, written *atomic.Int64) error {
-	for pause(ctx, pingEvery) {
-		backlog := min(time.Duration(written.Swap(0))*time.Second/slowestLine, mostBacklog)
+// traffic is what has passed through a socket.
+type traffic struct {
+	bytes        atomic.Int64 // of frames that were written since the last ping
+	heard, wrote moment       // the last frame in each direction
+}
+
+// moment is when something has last happened. It is safe for concurrent use.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) set() { m.at.Store(new(time.Now())) }
+
+// awaitQuiet waits until nothing has happened for so long; false: ctx has ended. The moment must have been set.
+func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
+	for {
+		left := quiet - time.Since(*m.at.Load())
+		if left <= 0 || !pause(ctx, left) {
+			return ctx.Err() == nil
+		}
+	}
+}
+
+// pingUntilSilent returns when a ping gets no answer, or when ctx ends.
+func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic) error {
+	for t.heard.set(); t.heard.awaitQuiet(ctx, pingEvery); t.heard.set() {
+		backlog := min(time.Duration(min(t.bytes.Swap(0), 1<<30))*time.Second/slowestLine, mostBacklog)
 		if !answered(ctx, ping, pongWithin+backlog) {
 			return errNoPong
 		}

@@ -3,24 +3,25 @@ package web
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
-// A socket ends 15 s after its last pong, or later by the time that its backlog may take. The clock is virtual.
+// A socket ends 15 s after its last pong or frame, or later by the time that its backlog may take. The clock is virtual.
 func TestSocketEndsWithoutPongs(t *testing.T) {
 	const never, stays = 2 * time.Hour, time.Hour
 	for name, c := range map[string]struct {
 		backlog int64
-		blocked int // pings that give up behind a long frame
+		blocked int           // pings that give up behind a long frame
+		talks   time.Duration // so long it sends a frame every 4 s
 		pong    time.Duration
 		want    time.Duration
 	}{
 		"a browser":                {pong: time.Millisecond, want: stays},
 		"a very slow one":          {pong: 9 * time.Second, want: stays},
 		"gone":                     {pong: never, want: 15 * time.Second},
+		"gone after a minute":      {talks: time.Minute, pong: never, want: 75 * time.Second},
 		"gone, with a backlog":     {backlog: 80 << 10, pong: never, want: 25 * time.Second},
 		"gone, with a long one":    {backlog: 4 << 20, pong: never, want: 55 * time.Second},
 		"there, behind a long one": {backlog: 4 << 20, blocked: 6, pong: time.Second, want: stays},
@@ -28,8 +29,11 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), stays)
 			defer cancel()
-			var written atomic.Int64
-			written.Store(c.backlog)
+			var passed traffic
+			passed.bytes.Store(c.backlog)
+			for at := 4 * time.Second; at <= c.talks; at += 4 * time.Second {
+				time.AfterFunc(at, passed.heard.set)
+			}
 			begin := time.Now()
 			err := pingUntilSilent(ctx, func(ctx context.Context) error {
 				if c.blocked--; c.blocked >= 0 {
@@ -38,7 +42,7 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 				}
 				pause(ctx, c.pong)
 				return ctx.Err()
-			}, &written)
+			}, &passed)
 			if took := time.Since(begin); took != c.want || c.want != stays && err != errNoPong {
 				t.Errorf("%s: ended after %v with %v, want after %v", name, took, err, c.want)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -118,7 +119,8 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reply := h.decide(r, call)
-	answer := jsonOf(reply)
+	answer := object{}
+	_ = json.Unmarshal(jsonOf(reply), &answer) // it is an object
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
 		answer["device"] = hex.EncodeToString(d.id())
 		h.setCookie(w, r, &d)

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -18,9 +18,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// beatEvery is how often a page gets an empty frame. It keeps proxies from closing the connection,
+// beatEvery is how long a page waits for a frame at most: then it gets an empty one. That keeps proxies from closing the connection,
 // and a page of version 0.2 notices silence.
 const beatEvery = 20 * time.Second
+
+// frameBuffers hold a frame while it is read or written. A socket has none of its own, because most are idle.
+var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func recycle(b *bytes.Buffer) {
+	if b.Reset(); b.Cap() <= 64<<10 {
+		frameBuffers.Put(b)
+	}
+}
 
 // relay joins the WebSocket of one page to its session.
 type relay struct {
@@ -28,7 +37,7 @@ type relay struct {
 	conn    *realnet.GatewayConn
 	session *realnet.GatewaySession
 	device  *device
-	written atomic.Int64 // bytes of frames since the last ping
+	traffic traffic
 }
 
 // socket serves an open page.
@@ -46,16 +55,16 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	ctx, end := context.WithCancelCause(r.Context())
 	p := &relay{ws: ws, conn: connOf(r), session: h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), device: d}
 	defer p.session.Close()
+	p.traffic.wrote.set()
 	// Reads and writes end with the connection: at once if the server stops, else after the frame that says why.
 	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
 	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(requestWithin)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
-	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.written)) })
+	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic)) })
 	tellServers := sync.OnceFunc(func() { running.Go(func() { h.tellServers(ctx, r, p.write) }) })
 	running.Go(func() {
-		for pause(ctx, beatEvery) {
-			_ = p.write(object{}) // the reader notices an end, too
+		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil { // the reader notices an end, too
 		}
 	})
 	for err == nil {
@@ -63,7 +72,7 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 			if len(f.GetAttached()) > 0 {
 				defer tellServers()
 			}
-			if err := p.write(jsonOf(f)); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
+			if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
 				return err
 			}
 			return errors.New("this device was signed out")
@@ -82,7 +91,19 @@ func (p *relay) write(frame object) error {
 	if err != nil {
 		return err
 	}
-	p.written.Add(int64(len(text)))
+	return p.writeText(text)
+}
+
+func (p *relay) writeFrame(f *wire.ServerFrame) error {
+	b := frameBuffers.Get().(*bytes.Buffer)
+	defer recycle(b)
+	b.Write(appendJSON(b.AvailableBuffer(), f))
+	return p.writeText(b.Bytes())
+}
+
+func (p *relay) writeText(text []byte) error {
+	p.traffic.bytes.Add(int64(len(text)))
+	p.traffic.wrote.set()
 	p.conn.Hold(len(text))
 	defer p.conn.Hold(-len(text))
 	return p.ws.Write(context.Background(), websocket.MessageText, text)
@@ -103,13 +124,15 @@ func (p *relay) read() error {
 	}
 	held := &heldBytes{conn: p.conn}
 	defer held.release()
-	text, err := io.ReadAll(io.TeeReader(r, held))
-	if err != nil {
+	b := frameBuffers.Get().(*bytes.Buffer)
+	if _, err := b.ReadFrom(io.TeeReader(r, held)); err != nil {
 		return err
 	}
-	f, refused, err := decodeFrame(text, p.device)
+	p.traffic.heard.set()
+	f, refused, err := decodeFrame(b.Bytes(), p.device)
+	recycle(b)
 	if err == nil && len(refused) > 0 {
-		err = p.write(jsonOf(&wire.ServerFrame{Replies: refused}))
+		err = p.writeFrame(&wire.ServerFrame{Replies: refused})
 	}
 	if err != nil {
 		return err

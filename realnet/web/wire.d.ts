@@ -13,6 +13,7 @@ declare namespace Sent {
     attaches?: Array<Attach>;
     acks?: Array<Ack>;
     detaches?: Array<Detach>;
+    screen?: Screen;
   };
 
   type ClientHello = {
@@ -560,9 +561,13 @@ declare namespace Sent {
   type Detach = {
     sub?: number | `${bigint}`;
   };
+
+  type Screen = {
+    conversations?: Array<number | `${bigint}`>;
+  };
 }
 
-// Received is what jsonOf in frames.go writes. An enum value that has no name there is a number.
+// Received is what frames_json.go writes. An enum value that has no name there is a number.
 declare namespace Received {
   type ServerFrame = {
     hello?: ServerHello;

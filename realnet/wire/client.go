@@ -165,10 +165,13 @@ func DecodeAck(w *Ack) (replica.Ack, error) {
 	return replica.Ack{Sub: w.GetSub(), N: w.GetN(), Marks: marks, Now: w.GetNow()}, nil
 }
 
+const maxOnScreen = 16
+
 // CheckClientFrame refuses a frame of absurd size.
 func CheckClientFrame(f *ClientFrame) error {
 	return errors.Join(
 		atMost("calls", len(f.GetCalls()), MaxItems), atMost("attaches", len(f.GetAttaches()), MaxItems),
 		atMost("acks", len(f.GetAcks()), MaxItems), atMost("detaches", len(f.GetDetaches()), MaxItems),
+		atMost("conversations on the screen", len(f.GetScreen().GetConversations()), maxOnScreen),
 	)
 }

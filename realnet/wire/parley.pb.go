@@ -3365,6 +3365,7 @@ type ClientFrame struct {
 	Attaches      []*Attach              `protobuf:"bytes,3,rep,name=attaches,proto3" json:"attaches,omitempty"`
 	Acks          []*Ack                 `protobuf:"bytes,4,rep,name=acks,proto3" json:"acks,omitempty"`
 	Detaches      []*Detach              `protobuf:"bytes,5,rep,name=detaches,proto3" json:"detaches,omitempty"`
+	Screen        *Screen                `protobuf:"bytes,300,opt,name=screen,proto3" json:"screen,omitempty"` // replaces the one before
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3434,6 +3435,59 @@ func (x *ClientFrame) GetDetaches() []*Detach {
 	return nil
 }
 
+func (x *ClientFrame) GetScreen() *Screen {
+	if x != nil {
+		return x.Screen
+	}
+	return nil
+}
+
+// Screen is what a person can see at the moment. With it a session gets typists only of these conversations, and the activity of
+// others up to two seconds later, in one frame with other pushes. Events never wait. Servers of 0.1 and 0.2 ignore it.
+type Screen struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversations []uint64               `protobuf:"varint,1,rep,packed,name=conversations,proto3" json:"conversations,omitempty"` // at most 16; none: the window is hidden
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Screen) Reset() {
+	*x = Screen{}
+	mi := &file_parley_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Screen) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Screen) ProtoMessage() {}
+
+func (x *Screen) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Screen.ProtoReflect.Descriptor instead.
+func (*Screen) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Screen) GetConversations() []uint64 {
+	if x != nil {
+		return x.Conversations
+	}
+	return nil
+}
+
 // ClientHello opens a session.
 type ClientHello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3447,7 +3501,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3459,7 +3513,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[35]
+	mi := &file_parley_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3526,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{35}
+	return file_parley_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClientHello) GetProtocol() uint32 {
@@ -3599,7 +3653,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3611,7 +3665,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[36]
+	mi := &file_parley_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3624,7 +3678,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{36}
+	return file_parley_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Call) GetId() uint64 {
@@ -4813,7 +4867,7 @@ type Signup struct {
 
 func (x *Signup) Reset() {
 	*x = Signup{}
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4825,7 +4879,7 @@ func (x *Signup) String() string {
 func (*Signup) ProtoMessage() {}
 
 func (x *Signup) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[37]
+	mi := &file_parley_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4838,7 +4892,7 @@ func (x *Signup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signup.ProtoReflect.Descriptor instead.
 func (*Signup) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{37}
+	return file_parley_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Signup) GetName() string {
@@ -4873,7 +4927,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4885,7 +4939,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[38]
+	mi := &file_parley_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4898,7 +4952,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{38}
+	return file_parley_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Login) GetName() string {
@@ -4930,7 +4984,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4942,7 +4996,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[39]
+	mi := &file_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4955,7 +5009,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{39}
+	return file_parley_proto_rawDescGZIP(), []int{40}
 }
 
 type Passwd struct {
@@ -4967,7 +5021,7 @@ type Passwd struct {
 
 func (x *Passwd) Reset() {
 	*x = Passwd{}
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4979,7 +5033,7 @@ func (x *Passwd) String() string {
 func (*Passwd) ProtoMessage() {}
 
 func (x *Passwd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[40]
+	mi := &file_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4992,7 +5046,7 @@ func (x *Passwd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passwd.ProtoReflect.Descriptor instead.
 func (*Passwd) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{40}
+	return file_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Passwd) GetCloseOthers() bool {
@@ -5010,7 +5064,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5022,7 +5076,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[41]
+	mi := &file_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5035,7 +5089,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{41}
+	return file_parley_proto_rawDescGZIP(), []int{42}
 }
 
 type Send struct {
@@ -5052,7 +5106,7 @@ type Send struct {
 
 func (x *Send) Reset() {
 	*x = Send{}
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5064,7 +5118,7 @@ func (x *Send) String() string {
 func (*Send) ProtoMessage() {}
 
 func (x *Send) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[42]
+	mi := &file_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5077,7 +5131,7 @@ func (x *Send) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Send.ProtoReflect.Descriptor instead.
 func (*Send) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{42}
+	return file_parley_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Send) GetTo() string {
@@ -5130,7 +5184,7 @@ type Void struct {
 
 func (x *Void) Reset() {
 	*x = Void{}
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5142,7 +5196,7 @@ func (x *Void) String() string {
 func (*Void) ProtoMessage() {}
 
 func (x *Void) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[43]
+	mi := &file_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5155,7 +5209,7 @@ func (x *Void) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Void.ProtoReflect.Descriptor instead.
 func (*Void) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{43}
+	return file_parley_proto_rawDescGZIP(), []int{44}
 }
 
 type List struct {
@@ -5169,7 +5223,7 @@ type List struct {
 
 func (x *List) Reset() {
 	*x = List{}
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5181,7 +5235,7 @@ func (x *List) String() string {
 func (*List) ProtoMessage() {}
 
 func (x *List) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[44]
+	mi := &file_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5194,7 +5248,7 @@ func (x *List) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use List.ProtoReflect.Descriptor instead.
 func (*List) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{44}
+	return file_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *List) GetPrefix() string {
@@ -5236,7 +5290,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +5302,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[45]
+	mi := &file_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,7 +5315,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{45}
+	return file_parley_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *History) GetWith() string {
@@ -5342,7 +5396,7 @@ type Whoami struct {
 
 func (x *Whoami) Reset() {
 	*x = Whoami{}
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5354,7 +5408,7 @@ func (x *Whoami) String() string {
 func (*Whoami) ProtoMessage() {}
 
 func (x *Whoami) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[46]
+	mi := &file_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5367,7 +5421,7 @@ func (x *Whoami) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Whoami.ProtoReflect.Descriptor instead.
 func (*Whoami) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{46}
+	return file_parley_proto_rawDescGZIP(), []int{47}
 }
 
 // Set changes a setting. It is for administrators, from feature level 5 on.
@@ -5381,7 +5435,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5393,7 +5447,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[47]
+	mi := &file_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5406,7 +5460,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{47}
+	return file_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Set) GetName() string {
@@ -5440,7 +5494,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5452,7 +5506,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[48]
+	mi := &file_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5465,7 +5519,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{48}
+	return file_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Search) GetWords() string {
@@ -5529,7 +5583,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5541,7 +5595,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[49]
+	mi := &file_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5554,7 +5608,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{49}
+	return file_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Found) GetHits() []*Hit {
@@ -5589,7 +5643,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5601,7 +5655,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[50]
+	mi := &file_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5614,7 +5668,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{50}
+	return file_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Hit) GetMessage() *Message {
@@ -5648,7 +5702,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +5714,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[51]
+	mi := &file_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +5727,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{51}
+	return file_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Block) GetName() string {
@@ -5692,7 +5746,7 @@ type Unblock struct {
 
 func (x *Unblock) Reset() {
 	*x = Unblock{}
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5704,7 +5758,7 @@ func (x *Unblock) String() string {
 func (*Unblock) ProtoMessage() {}
 
 func (x *Unblock) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[52]
+	mi := &file_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5717,7 +5771,7 @@ func (x *Unblock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unblock.ProtoReflect.Descriptor instead.
 func (*Unblock) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{52}
+	return file_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Unblock) GetName() string {
@@ -5735,7 +5789,7 @@ type ListBlocked struct {
 
 func (x *ListBlocked) Reset() {
 	*x = ListBlocked{}
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5747,7 +5801,7 @@ func (x *ListBlocked) String() string {
 func (*ListBlocked) ProtoMessage() {}
 
 func (x *ListBlocked) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[53]
+	mi := &file_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5760,7 +5814,7 @@ func (x *ListBlocked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBlocked.ProtoReflect.Descriptor instead.
 func (*ListBlocked) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{53}
+	return file_parley_proto_rawDescGZIP(), []int{54}
 }
 
 // CreateInvite and the other commands of administrators came with feature level 4.
@@ -5777,7 +5831,7 @@ type CreateInvite struct {
 
 func (x *CreateInvite) Reset() {
 	*x = CreateInvite{}
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5789,7 +5843,7 @@ func (x *CreateInvite) String() string {
 func (*CreateInvite) ProtoMessage() {}
 
 func (x *CreateInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[54]
+	mi := &file_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5802,7 +5856,7 @@ func (x *CreateInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateInvite.ProtoReflect.Descriptor instead.
 func (*CreateInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{54}
+	return file_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CreateInvite) GetHash() []byte {
@@ -5851,7 +5905,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5863,7 +5917,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[55]
+	mi := &file_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5876,7 +5930,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{55}
+	return file_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetRole) GetName() string {
@@ -5909,7 +5963,7 @@ type Suspend struct {
 
 func (x *Suspend) Reset() {
 	*x = Suspend{}
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5921,7 +5975,7 @@ func (x *Suspend) String() string {
 func (*Suspend) ProtoMessage() {}
 
 func (x *Suspend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[56]
+	mi := &file_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5934,7 +5988,7 @@ func (x *Suspend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suspend.ProtoReflect.Descriptor instead.
 func (*Suspend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{56}
+	return file_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Suspend) GetName() string {
@@ -5953,7 +6007,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5965,7 +6019,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[57]
+	mi := &file_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5978,7 +6032,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{57}
+	return file_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Resume) GetName() string {
@@ -5997,7 +6051,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6009,7 +6063,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[58]
+	mi := &file_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6022,7 +6076,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{58}
+	return file_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -6043,7 +6097,7 @@ type CleanRooms struct {
 
 func (x *CleanRooms) Reset() {
 	*x = CleanRooms{}
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6055,7 +6109,7 @@ func (x *CleanRooms) String() string {
 func (*CleanRooms) ProtoMessage() {}
 
 func (x *CleanRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[59]
+	mi := &file_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6068,7 +6122,7 @@ func (x *CleanRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRooms.ProtoReflect.Descriptor instead.
 func (*CleanRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{59}
+	return file_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *CleanRooms) GetName() string {
@@ -6094,7 +6148,7 @@ type LeaveRooms struct {
 
 func (x *LeaveRooms) Reset() {
 	*x = LeaveRooms{}
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6106,7 +6160,7 @@ func (x *LeaveRooms) String() string {
 func (*LeaveRooms) ProtoMessage() {}
 
 func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[60]
+	mi := &file_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6119,7 +6173,7 @@ func (x *LeaveRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRooms.ProtoReflect.Descriptor instead.
 func (*LeaveRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{60}
+	return file_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LeaveRooms) GetInvitedBy() string {
@@ -6139,7 +6193,7 @@ type RevokeInvite struct {
 
 func (x *RevokeInvite) Reset() {
 	*x = RevokeInvite{}
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6151,7 +6205,7 @@ func (x *RevokeInvite) String() string {
 func (*RevokeInvite) ProtoMessage() {}
 
 func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[61]
+	mi := &file_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6164,7 +6218,7 @@ func (x *RevokeInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeInvite.ProtoReflect.Descriptor instead.
 func (*RevokeInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{61}
+	return file_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RevokeInvite) GetHash() []byte {
@@ -6182,7 +6236,7 @@ type ListInvites struct {
 
 func (x *ListInvites) Reset() {
 	*x = ListInvites{}
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6194,7 +6248,7 @@ func (x *ListInvites) String() string {
 func (*ListInvites) ProtoMessage() {}
 
 func (x *ListInvites) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[62]
+	mi := &file_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6207,7 +6261,7 @@ func (x *ListInvites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInvites.ProtoReflect.Descriptor instead.
 func (*ListInvites) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{62}
+	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
 type InviteList struct {
@@ -6219,7 +6273,7 @@ type InviteList struct {
 
 func (x *InviteList) Reset() {
 	*x = InviteList{}
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6231,7 +6285,7 @@ func (x *InviteList) String() string {
 func (*InviteList) ProtoMessage() {}
 
 func (x *InviteList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[63]
+	mi := &file_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6244,7 +6298,7 @@ func (x *InviteList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteList.ProtoReflect.Descriptor instead.
 func (*InviteList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{63}
+	return file_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *InviteList) GetOpen() []*OpenInvite {
@@ -6268,7 +6322,7 @@ type OpenInvite struct {
 
 func (x *OpenInvite) Reset() {
 	*x = OpenInvite{}
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6280,7 +6334,7 @@ func (x *OpenInvite) String() string {
 func (*OpenInvite) ProtoMessage() {}
 
 func (x *OpenInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[64]
+	mi := &file_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6293,7 +6347,7 @@ func (x *OpenInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenInvite.ProtoReflect.Descriptor instead.
 func (*OpenInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{64}
+	return file_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *OpenInvite) GetHash() []byte {
@@ -6349,7 +6403,7 @@ type ListDevices struct {
 
 func (x *ListDevices) Reset() {
 	*x = ListDevices{}
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6361,7 +6415,7 @@ func (x *ListDevices) String() string {
 func (*ListDevices) ProtoMessage() {}
 
 func (x *ListDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[65]
+	mi := &file_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6374,7 +6428,7 @@ func (x *ListDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevices.ProtoReflect.Descriptor instead.
 func (*ListDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{65}
+	return file_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListDevices) GetName() string {
@@ -6394,7 +6448,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6406,7 +6460,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[66]
+	mi := &file_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6419,7 +6473,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{66}
+	return file_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DeviceList) GetName() string {
@@ -6450,7 +6504,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6462,7 +6516,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[67]
+	mi := &file_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6475,7 +6529,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{67}
+	return file_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Device) GetId() []byte {
@@ -6531,7 +6585,7 @@ type EndDevices struct {
 
 func (x *EndDevices) Reset() {
 	*x = EndDevices{}
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6543,7 +6597,7 @@ func (x *EndDevices) String() string {
 func (*EndDevices) ProtoMessage() {}
 
 func (x *EndDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[68]
+	mi := &file_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6556,7 +6610,7 @@ func (x *EndDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndDevices.ProtoReflect.Descriptor instead.
 func (*EndDevices) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{68}
+	return file_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *EndDevices) GetName() string {
@@ -6591,7 +6645,7 @@ type CreateReset struct {
 
 func (x *CreateReset) Reset() {
 	*x = CreateReset{}
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6603,7 +6657,7 @@ func (x *CreateReset) String() string {
 func (*CreateReset) ProtoMessage() {}
 
 func (x *CreateReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[69]
+	mi := &file_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6616,7 +6670,7 @@ func (x *CreateReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateReset.ProtoReflect.Descriptor instead.
 func (*CreateReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{69}
+	return file_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CreateReset) GetName() string {
@@ -6651,7 +6705,7 @@ type UseReset struct {
 
 func (x *UseReset) Reset() {
 	*x = UseReset{}
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6663,7 +6717,7 @@ func (x *UseReset) String() string {
 func (*UseReset) ProtoMessage() {}
 
 func (x *UseReset) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[70]
+	mi := &file_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6676,7 +6730,7 @@ func (x *UseReset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseReset.ProtoReflect.Descriptor instead.
 func (*UseReset) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{70}
+	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *UseReset) GetName() string {
@@ -6709,7 +6763,7 @@ type ListAllRooms struct {
 
 func (x *ListAllRooms) Reset() {
 	*x = ListAllRooms{}
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6721,7 +6775,7 @@ func (x *ListAllRooms) String() string {
 func (*ListAllRooms) ProtoMessage() {}
 
 func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[71]
+	mi := &file_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6734,7 +6788,7 @@ func (x *ListAllRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRooms.ProtoReflect.Descriptor instead.
 func (*ListAllRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{71}
+	return file_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListAllRooms) GetAfter() uint64 {
@@ -6754,7 +6808,7 @@ type RoomList struct {
 
 func (x *RoomList) Reset() {
 	*x = RoomList{}
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6766,7 +6820,7 @@ func (x *RoomList) String() string {
 func (*RoomList) ProtoMessage() {}
 
 func (x *RoomList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[72]
+	mi := &file_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6779,7 +6833,7 @@ func (x *RoomList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomList.ProtoReflect.Descriptor instead.
 func (*RoomList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{72}
+	return file_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RoomList) GetRooms() []*RoomOverview {
@@ -6812,7 +6866,7 @@ type RoomOverview struct {
 
 func (x *RoomOverview) Reset() {
 	*x = RoomOverview{}
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6824,7 +6878,7 @@ func (x *RoomOverview) String() string {
 func (*RoomOverview) ProtoMessage() {}
 
 func (x *RoomOverview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[73]
+	mi := &file_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6837,7 +6891,7 @@ func (x *RoomOverview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomOverview.ProtoReflect.Descriptor instead.
 func (*RoomOverview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{73}
+	return file_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RoomOverview) GetId() uint64 {
@@ -6908,7 +6962,7 @@ type Where struct {
 
 func (x *Where) Reset() {
 	*x = Where{}
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6920,7 +6974,7 @@ func (x *Where) String() string {
 func (*Where) ProtoMessage() {}
 
 func (x *Where) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[74]
+	mi := &file_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6933,7 +6987,7 @@ func (x *Where) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Where.ProtoReflect.Descriptor instead.
 func (*Where) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{74}
+	return file_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Where) GetName() string {
@@ -6964,7 +7018,7 @@ type ChangeRoom struct {
 
 func (x *ChangeRoom) Reset() {
 	*x = ChangeRoom{}
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6976,7 +7030,7 @@ func (x *ChangeRoom) String() string {
 func (*ChangeRoom) ProtoMessage() {}
 
 func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[75]
+	mi := &file_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6989,7 +7043,7 @@ func (x *ChangeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRoom.ProtoReflect.Descriptor instead.
 func (*ChangeRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{75}
+	return file_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ChangeRoom) GetOp() RoomOp {
@@ -7045,7 +7099,7 @@ type Edit struct {
 
 func (x *Edit) Reset() {
 	*x = Edit{}
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7057,7 +7111,7 @@ func (x *Edit) String() string {
 func (*Edit) ProtoMessage() {}
 
 func (x *Edit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[76]
+	mi := &file_parley_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7070,7 +7124,7 @@ func (x *Edit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edit.ProtoReflect.Descriptor instead.
 func (*Edit) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{76}
+	return file_parley_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Edit) GetIn() *Where {
@@ -7104,7 +7158,7 @@ type Unsend struct {
 
 func (x *Unsend) Reset() {
 	*x = Unsend{}
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7116,7 +7170,7 @@ func (x *Unsend) String() string {
 func (*Unsend) ProtoMessage() {}
 
 func (x *Unsend) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[77]
+	mi := &file_parley_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7129,7 +7183,7 @@ func (x *Unsend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsend.ProtoReflect.Descriptor instead.
 func (*Unsend) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{77}
+	return file_parley_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Unsend) GetIn() *Where {
@@ -7157,7 +7211,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7169,7 +7223,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[78]
+	mi := &file_parley_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7182,7 +7236,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{78}
+	return file_parley_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *MarkRead) GetIn() *Where {
@@ -7218,7 +7272,7 @@ type ListConversations struct {
 
 func (x *ListConversations) Reset() {
 	*x = ListConversations{}
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7230,7 +7284,7 @@ func (x *ListConversations) String() string {
 func (*ListConversations) ProtoMessage() {}
 
 func (x *ListConversations) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[79]
+	mi := &file_parley_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7243,7 +7297,7 @@ func (x *ListConversations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListConversations.ProtoReflect.Descriptor instead.
 func (*ListConversations) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{79}
+	return file_parley_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListConversations) GetOnly() *Where {
@@ -7284,7 +7338,7 @@ type ListRooms struct {
 
 func (x *ListRooms) Reset() {
 	*x = ListRooms{}
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7296,7 +7350,7 @@ func (x *ListRooms) String() string {
 func (*ListRooms) ProtoMessage() {}
 
 func (x *ListRooms) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[80]
+	mi := &file_parley_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7309,7 +7363,7 @@ func (x *ListRooms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRooms.ProtoReflect.Descriptor instead.
 func (*ListRooms) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{80}
+	return file_parley_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ListRooms) GetAfter() string {
@@ -7335,7 +7389,7 @@ type ListMembers struct {
 
 func (x *ListMembers) Reset() {
 	*x = ListMembers{}
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7347,7 +7401,7 @@ func (x *ListMembers) String() string {
 func (*ListMembers) ProtoMessage() {}
 
 func (x *ListMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[81]
+	mi := &file_parley_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7360,7 +7414,7 @@ func (x *ListMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembers.ProtoReflect.Descriptor instead.
 func (*ListMembers) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{81}
+	return file_parley_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ListMembers) GetRoom() *Where {
@@ -7398,7 +7452,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7410,7 +7464,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[82]
+	mi := &file_parley_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7423,7 +7477,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{82}
+	return file_parley_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Summary) GetId() uint64 {
@@ -7577,7 +7631,7 @@ type RoomMember struct {
 
 func (x *RoomMember) Reset() {
 	*x = RoomMember{}
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7589,7 +7643,7 @@ func (x *RoomMember) String() string {
 func (*RoomMember) ProtoMessage() {}
 
 func (x *RoomMember) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[83]
+	mi := &file_parley_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7602,7 +7656,7 @@ func (x *RoomMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomMember.ProtoReflect.Descriptor instead.
 func (*RoomMember) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{83}
+	return file_parley_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RoomMember) GetUid() uint64 {
@@ -7638,7 +7692,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7650,7 +7704,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[84]
+	mi := &file_parley_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7663,7 +7717,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{84}
+	return file_parley_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Listing) GetConversations() []*Summary {
@@ -7708,7 +7762,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7720,7 +7774,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[85]
+	mi := &file_parley_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7733,7 +7787,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{85}
+	return file_parley_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *React) GetIn() *Where {
@@ -7775,7 +7829,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7787,7 +7841,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[86]
+	mi := &file_parley_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7800,7 +7854,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{86}
+	return file_parley_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Pin) GetIn() *Where {
@@ -7835,7 +7889,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7847,7 +7901,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[87]
+	mi := &file_parley_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7860,7 +7914,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{87}
+	return file_parley_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Follow) GetIn() *Where {
@@ -7895,7 +7949,7 @@ type MarkThread struct {
 
 func (x *MarkThread) Reset() {
 	*x = MarkThread{}
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7907,7 +7961,7 @@ func (x *MarkThread) String() string {
 func (*MarkThread) ProtoMessage() {}
 
 func (x *MarkThread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[88]
+	mi := &file_parley_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7920,7 +7974,7 @@ func (x *MarkThread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkThread.ProtoReflect.Descriptor instead.
 func (*MarkThread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{88}
+	return file_parley_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *MarkThread) GetIn() *Where {
@@ -7956,7 +8010,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7968,7 +8022,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[89]
+	mi := &file_parley_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7981,7 +8035,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{89}
+	return file_parley_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SetProfile) GetParts() uint32 {
@@ -8023,7 +8077,7 @@ type ConfigureRoom struct {
 
 func (x *ConfigureRoom) Reset() {
 	*x = ConfigureRoom{}
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8035,7 +8089,7 @@ func (x *ConfigureRoom) String() string {
 func (*ConfigureRoom) ProtoMessage() {}
 
 func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[90]
+	mi := &file_parley_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8048,7 +8102,7 @@ func (x *ConfigureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigureRoom.ProtoReflect.Descriptor instead.
 func (*ConfigureRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{90}
+	return file_parley_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ConfigureRoom) GetOp() ConfigureOp {
@@ -8085,7 +8139,7 @@ type ListMessages struct {
 
 func (x *ListMessages) Reset() {
 	*x = ListMessages{}
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8097,7 +8151,7 @@ func (x *ListMessages) String() string {
 func (*ListMessages) ProtoMessage() {}
 
 func (x *ListMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[91]
+	mi := &file_parley_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8110,7 +8164,7 @@ func (x *ListMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMessages.ProtoReflect.Descriptor instead.
 func (*ListMessages) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{91}
+	return file_parley_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListMessages) GetKind() ListKind {
@@ -8152,7 +8206,7 @@ type ListPeople struct {
 
 func (x *ListPeople) Reset() {
 	*x = ListPeople{}
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8164,7 +8218,7 @@ func (x *ListPeople) String() string {
 func (*ListPeople) ProtoMessage() {}
 
 func (x *ListPeople) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[92]
+	mi := &file_parley_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8177,7 +8231,7 @@ func (x *ListPeople) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeople.ProtoReflect.Descriptor instead.
 func (*ListPeople) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{92}
+	return file_parley_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ListPeople) GetAfter() string {
@@ -8211,7 +8265,7 @@ type People struct {
 
 func (x *People) Reset() {
 	*x = People{}
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8223,7 +8277,7 @@ func (x *People) String() string {
 func (*People) ProtoMessage() {}
 
 func (x *People) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[93]
+	mi := &file_parley_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8236,7 +8290,7 @@ func (x *People) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use People.ProtoReflect.Descriptor instead.
 func (*People) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{93}
+	return file_parley_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *People) GetList() []*Person {
@@ -8271,7 +8325,7 @@ type Person struct {
 
 func (x *Person) Reset() {
 	*x = Person{}
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8283,7 +8337,7 @@ func (x *Person) String() string {
 func (*Person) ProtoMessage() {}
 
 func (x *Person) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[94]
+	mi := &file_parley_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8296,7 +8350,7 @@ func (x *Person) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Person.ProtoReflect.Descriptor instead.
 func (*Person) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{94}
+	return file_parley_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Person) GetUid() uint64 {
@@ -8379,7 +8433,7 @@ type Typing struct {
 
 func (x *Typing) Reset() {
 	*x = Typing{}
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8391,7 +8445,7 @@ func (x *Typing) String() string {
 func (*Typing) ProtoMessage() {}
 
 func (x *Typing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[95]
+	mi := &file_parley_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8404,7 +8458,7 @@ func (x *Typing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typing.ProtoReflect.Descriptor instead.
 func (*Typing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{95}
+	return file_parley_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Typing) GetIn() *Where {
@@ -8433,7 +8487,7 @@ type Typist struct {
 
 func (x *Typist) Reset() {
 	*x = Typist{}
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8445,7 +8499,7 @@ func (x *Typist) String() string {
 func (*Typist) ProtoMessage() {}
 
 func (x *Typist) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[96]
+	mi := &file_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8458,7 +8512,7 @@ func (x *Typist) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Typist.ProtoReflect.Descriptor instead.
 func (*Typist) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{96}
+	return file_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Typist) GetConversation() uint64 {
@@ -8508,7 +8562,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8520,7 +8574,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[97]
+	mi := &file_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8533,7 +8587,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{97}
+	return file_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Activity) GetChanged() uint64 {
@@ -8618,7 +8672,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8630,7 +8684,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[98]
+	mi := &file_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8643,7 +8697,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{98}
+	return file_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -8685,7 +8739,7 @@ type ActivityChange struct {
 
 func (x *ActivityChange) Reset() {
 	*x = ActivityChange{}
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8697,7 +8751,7 @@ func (x *ActivityChange) String() string {
 func (*ActivityChange) ProtoMessage() {}
 
 func (x *ActivityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[99]
+	mi := &file_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8710,7 +8764,7 @@ func (x *ActivityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityChange.ProtoReflect.Descriptor instead.
 func (*ActivityChange) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{99}
+	return file_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ActivityChange) GetConversation() uint64 {
@@ -8756,7 +8810,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8768,7 +8822,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[100]
+	mi := &file_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8781,7 +8835,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{100}
+	return file_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Attach) GetSub() uint64 {
@@ -8888,7 +8942,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8900,7 +8954,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[101]
+	mi := &file_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8913,7 +8967,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{101}
+	return file_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Ack) GetSub() uint64 {
@@ -8953,7 +9007,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8965,7 +9019,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[102]
+	mi := &file_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8978,7 +9032,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{102}
+	return file_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Detach) GetSub() uint64 {
@@ -9002,7 +9056,7 @@ type ServerFrame struct {
 
 func (x *ServerFrame) Reset() {
 	*x = ServerFrame{}
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9014,7 +9068,7 @@ func (x *ServerFrame) String() string {
 func (*ServerFrame) ProtoMessage() {}
 
 func (x *ServerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[103]
+	mi := &file_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9027,7 +9081,7 @@ func (x *ServerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerFrame.ProtoReflect.Descriptor instead.
 func (*ServerFrame) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{103}
+	return file_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ServerFrame) GetHello() *ServerHello {
@@ -9089,7 +9143,7 @@ type ServerHello struct {
 
 func (x *ServerHello) Reset() {
 	*x = ServerHello{}
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9101,7 +9155,7 @@ func (x *ServerHello) String() string {
 func (*ServerHello) ProtoMessage() {}
 
 func (x *ServerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[104]
+	mi := &file_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9114,7 +9168,7 @@ func (x *ServerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerHello.ProtoReflect.Descriptor instead.
 func (*ServerHello) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{104}
+	return file_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ServerHello) GetProtocol() uint32 {
@@ -9226,7 +9280,7 @@ type Ancestor struct {
 
 func (x *Ancestor) Reset() {
 	*x = Ancestor{}
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9238,7 +9292,7 @@ func (x *Ancestor) String() string {
 func (*Ancestor) ProtoMessage() {}
 
 func (x *Ancestor) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[105]
+	mi := &file_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9251,7 +9305,7 @@ func (x *Ancestor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestor.ProtoReflect.Descriptor instead.
 func (*Ancestor) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{105}
+	return file_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Ancestor) GetEpoch() uint64 {
@@ -9280,7 +9334,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9292,7 +9346,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[106]
+	mi := &file_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9305,7 +9359,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{106}
+	return file_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Member) GetId() uint64 {
@@ -9345,7 +9399,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9357,7 +9411,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[107]
+	mi := &file_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9370,7 +9424,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{107}
+	return file_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Policy) GetOpenAuth() bool {
@@ -9462,7 +9516,7 @@ type Reply struct {
 
 func (x *Reply) Reset() {
 	*x = Reply{}
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9474,7 +9528,7 @@ func (x *Reply) String() string {
 func (*Reply) ProtoMessage() {}
 
 func (x *Reply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[108]
+	mi := &file_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9487,7 +9541,7 @@ func (x *Reply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reply.ProtoReflect.Descriptor instead.
 func (*Reply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{108}
+	return file_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Reply) GetId() uint64 {
@@ -9732,7 +9786,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9744,7 +9798,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[109]
+	mi := &file_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9757,7 +9811,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{109}
+	return file_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Result) GetCode() string {
@@ -9883,7 +9937,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9895,7 +9949,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[110]
+	mi := &file_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9908,7 +9962,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{110}
+	return file_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Page) GetNames() []string {
@@ -9946,7 +10000,7 @@ type Thread struct {
 
 func (x *Thread) Reset() {
 	*x = Thread{}
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9958,7 +10012,7 @@ func (x *Thread) String() string {
 func (*Thread) ProtoMessage() {}
 
 func (x *Thread) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[111]
+	mi := &file_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9971,7 +10025,7 @@ func (x *Thread) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Thread.ProtoReflect.Descriptor instead.
 func (*Thread) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{111}
+	return file_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Thread) GetConversation() uint64 {
@@ -10075,7 +10129,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10087,7 +10141,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[112]
+	mi := &file_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10100,7 +10154,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{112}
+	return file_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Identity) GetUid() uint64 {
@@ -10193,7 +10247,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10205,7 +10259,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[113]
+	mi := &file_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10218,7 +10272,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{113}
+	return file_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Message) GetIndex() uint64 {
@@ -10364,7 +10418,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10376,7 +10430,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[114]
+	mi := &file_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10389,7 +10443,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{114}
+	return file_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Event) GetAccount() uint64 {
@@ -10464,7 +10518,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10476,7 +10530,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[115]
+	mi := &file_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10489,7 +10543,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{115}
+	return file_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Attached) GetSub() uint64 {
@@ -10568,7 +10622,7 @@ type Push struct {
 
 func (x *Push) Reset() {
 	*x = Push{}
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10580,7 +10634,7 @@ func (x *Push) String() string {
 func (*Push) ProtoMessage() {}
 
 func (x *Push) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[116]
+	mi := &file_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10593,7 +10647,7 @@ func (x *Push) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Push.ProtoReflect.Descriptor instead.
 func (*Push) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{116}
+	return file_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Push) GetSub() uint64 {
@@ -10737,7 +10791,7 @@ type Closing struct {
 
 func (x *Closing) Reset() {
 	*x = Closing{}
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10749,7 +10803,7 @@ func (x *Closing) String() string {
 func (*Closing) ProtoMessage() {}
 
 func (x *Closing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[117]
+	mi := &file_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10762,7 +10816,7 @@ func (x *Closing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Closing.ProtoReflect.Descriptor instead.
 func (*Closing) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{117}
+	return file_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Closing) GetSub() uint64 {
@@ -10816,7 +10870,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10828,7 +10882,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[118]
+	mi := &file_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10841,7 +10895,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{118}
+	return file_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *StatusRequest) GetProof() []byte {
@@ -10913,7 +10967,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10925,7 +10979,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[119]
+	mi := &file_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10938,7 +10992,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{119}
+	return file_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *StatusReply) GetClusterName() string {
@@ -11323,7 +11377,7 @@ type DomainStatus struct {
 
 func (x *DomainStatus) Reset() {
 	*x = DomainStatus{}
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11335,7 +11389,7 @@ func (x *DomainStatus) String() string {
 func (*DomainStatus) ProtoMessage() {}
 
 func (x *DomainStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[120]
+	mi := &file_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11348,7 +11402,7 @@ func (x *DomainStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DomainStatus.ProtoReflect.Descriptor instead.
 func (*DomainStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{120}
+	return file_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DomainStatus) GetName() string {
@@ -11385,7 +11439,7 @@ type DNSRecord struct {
 
 func (x *DNSRecord) Reset() {
 	*x = DNSRecord{}
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11397,7 +11451,7 @@ func (x *DNSRecord) String() string {
 func (*DNSRecord) ProtoMessage() {}
 
 func (x *DNSRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[121]
+	mi := &file_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11410,7 +11464,7 @@ func (x *DNSRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DNSRecord.ProtoReflect.Descriptor instead.
 func (*DNSRecord) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{121}
+	return file_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DNSRecord) GetName() string {
@@ -11464,7 +11518,7 @@ type CertificateStatus struct {
 
 func (x *CertificateStatus) Reset() {
 	*x = CertificateStatus{}
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11476,7 +11530,7 @@ func (x *CertificateStatus) String() string {
 func (*CertificateStatus) ProtoMessage() {}
 
 func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[122]
+	mi := &file_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11489,7 +11543,7 @@ func (x *CertificateStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateStatus.ProtoReflect.Descriptor instead.
 func (*CertificateStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{122}
+	return file_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CertificateStatus) GetName() string {
@@ -11552,7 +11606,7 @@ type RollbackReport struct {
 
 func (x *RollbackReport) Reset() {
 	*x = RollbackReport{}
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11564,7 +11618,7 @@ func (x *RollbackReport) String() string {
 func (*RollbackReport) ProtoMessage() {}
 
 func (x *RollbackReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[123]
+	mi := &file_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11577,7 +11631,7 @@ func (x *RollbackReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReport.ProtoReflect.Descriptor instead.
 func (*RollbackReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{123}
+	return file_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RollbackReport) GetAccount() string {
@@ -11616,7 +11670,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11628,7 +11682,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[124]
+	mi := &file_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11641,7 +11695,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{124}
+	return file_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *MemberStatus) GetId() uint64 {
@@ -11748,7 +11802,7 @@ type BackupStatus struct {
 
 func (x *BackupStatus) Reset() {
 	*x = BackupStatus{}
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11760,7 +11814,7 @@ func (x *BackupStatus) String() string {
 func (*BackupStatus) ProtoMessage() {}
 
 func (x *BackupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[125]
+	mi := &file_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11773,7 +11827,7 @@ func (x *BackupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupStatus.ProtoReflect.Descriptor instead.
 func (*BackupStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{125}
+	return file_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *BackupStatus) GetEveryMs() int64 {
@@ -11812,7 +11866,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11824,7 +11878,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[126]
+	mi := &file_parley_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11837,7 +11891,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{126}
+	return file_parley_proto_rawDescGZIP(), []int{127}
 }
 
 type UpgradeRequest struct {
@@ -11848,7 +11902,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11860,7 +11914,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[127]
+	mi := &file_parley_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11873,7 +11927,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{127}
+	return file_parley_proto_rawDescGZIP(), []int{128}
 }
 
 type UpgradeReply struct {
@@ -11885,7 +11939,7 @@ type UpgradeReply struct {
 
 func (x *UpgradeReply) Reset() {
 	*x = UpgradeReply{}
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11897,7 +11951,7 @@ func (x *UpgradeReply) String() string {
 func (*UpgradeReply) ProtoMessage() {}
 
 func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[128]
+	mi := &file_parley_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11910,7 +11964,7 @@ func (x *UpgradeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeReply.ProtoReflect.Descriptor instead.
 func (*UpgradeReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{128}
+	return file_parley_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *UpgradeReply) GetLevel() uint32 {
@@ -11931,7 +11985,7 @@ type BackupPart struct {
 
 func (x *BackupPart) Reset() {
 	*x = BackupPart{}
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11943,7 +11997,7 @@ func (x *BackupPart) String() string {
 func (*BackupPart) ProtoMessage() {}
 
 func (x *BackupPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[129]
+	mi := &file_parley_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11956,7 +12010,7 @@ func (x *BackupPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupPart.ProtoReflect.Descriptor instead.
 func (*BackupPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{129}
+	return file_parley_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *BackupPart) GetHead() *BackupHead {
@@ -11986,7 +12040,7 @@ type BackupHead struct {
 
 func (x *BackupHead) Reset() {
 	*x = BackupHead{}
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11998,7 +12052,7 @@ func (x *BackupHead) String() string {
 func (*BackupHead) ProtoMessage() {}
 
 func (x *BackupHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[130]
+	mi := &file_parley_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12011,7 +12065,7 @@ func (x *BackupHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHead.ProtoReflect.Descriptor instead.
 func (*BackupHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{130}
+	return file_parley_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BackupHead) GetMark() *RaftMark {
@@ -12057,7 +12111,7 @@ type File struct {
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12069,7 +12123,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[131]
+	mi := &file_parley_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12082,7 +12136,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{131}
+	return file_parley_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *File) GetKey() string {
@@ -12143,7 +12197,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12155,7 +12209,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[132]
+	mi := &file_parley_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12168,7 +12222,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{132}
+	return file_parley_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -12187,7 +12241,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12199,7 +12253,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[133]
+	mi := &file_parley_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12212,7 +12266,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{133}
+	return file_parley_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -12235,7 +12289,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12247,7 +12301,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[134]
+	mi := &file_parley_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12260,7 +12314,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{134}
+	return file_parley_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -12309,7 +12363,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12321,7 +12375,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[135]
+	mi := &file_parley_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12334,7 +12388,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{135}
+	return file_parley_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -12369,7 +12423,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12381,7 +12435,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[136]
+	mi := &file_parley_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12394,7 +12448,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{136}
+	return file_parley_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -12423,7 +12477,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12435,7 +12489,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[137]
+	mi := &file_parley_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12448,7 +12502,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{137}
+	return file_parley_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -12491,7 +12545,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12503,7 +12557,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[138]
+	mi := &file_parley_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12516,7 +12570,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{138}
+	return file_parley_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -12550,7 +12604,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12562,7 +12616,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[139]
+	mi := &file_parley_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12575,7 +12629,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{139}
+	return file_parley_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -12601,7 +12655,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12613,7 +12667,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[140]
+	mi := &file_parley_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12626,7 +12680,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{140}
+	return file_parley_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -12654,7 +12708,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12666,7 +12720,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[141]
+	mi := &file_parley_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12679,7 +12733,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{141}
+	return file_parley_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -12755,7 +12809,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12767,7 +12821,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[142]
+	mi := &file_parley_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12780,7 +12834,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{142}
+	return file_parley_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -12822,7 +12876,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12834,7 +12888,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[143]
+	mi := &file_parley_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12847,7 +12901,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{143}
+	return file_parley_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -12966,7 +13020,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12978,7 +13032,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[144]
+	mi := &file_parley_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12991,7 +13045,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{144}
+	return file_parley_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -13019,7 +13073,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13031,7 +13085,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[145]
+	mi := &file_parley_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13044,7 +13098,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{145}
+	return file_parley_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -13077,7 +13131,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13089,7 +13143,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[146]
+	mi := &file_parley_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13102,7 +13156,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{146}
+	return file_parley_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -13121,7 +13175,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13133,7 +13187,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[147]
+	mi := &file_parley_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13146,7 +13200,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{147}
+	return file_parley_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -13167,7 +13221,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13179,7 +13233,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[148]
+	mi := &file_parley_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13192,7 +13246,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{148}
+	return file_parley_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -13226,7 +13280,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13238,7 +13292,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[149]
+	mi := &file_parley_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13251,7 +13305,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{149}
+	return file_parley_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -13277,7 +13331,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13289,7 +13343,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[150]
+	mi := &file_parley_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13302,7 +13356,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{150}
+	return file_parley_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -13320,7 +13374,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13332,7 +13386,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[151]
+	mi := &file_parley_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13345,7 +13399,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{151}
+	return file_parley_proto_rawDescGZIP(), []int{152}
 }
 
 type OutsideReply struct {
@@ -13362,7 +13416,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13374,7 +13428,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[152]
+	mi := &file_parley_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13387,7 +13441,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{152}
+	return file_parley_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -13446,7 +13500,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13458,7 +13512,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[153]
+	mi := &file_parley_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13471,7 +13525,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{153}
+	return file_parley_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -13526,7 +13580,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13538,7 +13592,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[154]
+	mi := &file_parley_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13551,7 +13605,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{154}
+	return file_parley_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -13578,7 +13632,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13590,7 +13644,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[155]
+	mi := &file_parley_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13603,7 +13657,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{155}
+	return file_parley_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -13629,7 +13683,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13641,7 +13695,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[156]
+	mi := &file_parley_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13654,7 +13708,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{156}
+	return file_parley_proto_rawDescGZIP(), []int{157}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -13671,7 +13725,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13683,7 +13737,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[157]
+	mi := &file_parley_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13696,7 +13750,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{157}
+	return file_parley_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -13742,7 +13796,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13754,7 +13808,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[158]
+	mi := &file_parley_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13767,7 +13821,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{158}
+	return file_parley_proto_rawDescGZIP(), []int{159}
 }
 
 type ShowNotify struct {
@@ -13778,7 +13832,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13790,7 +13844,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[159]
+	mi := &file_parley_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13803,7 +13857,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{159}
+	return file_parley_proto_rawDescGZIP(), []int{160}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -13815,7 +13869,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13827,7 +13881,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[160]
+	mi := &file_parley_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13840,7 +13894,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{160}
+	return file_parley_proto_rawDescGZIP(), []int{161}
 }
 
 type NotifyState struct {
@@ -13858,7 +13912,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13870,7 +13924,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[161]
+	mi := &file_parley_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13883,7 +13937,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{161}
+	return file_parley_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -13945,7 +13999,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13957,7 +14011,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[162]
+	mi := &file_parley_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13970,7 +14024,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{162}
+	return file_parley_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -13999,7 +14053,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14011,7 +14065,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[163]
+	mi := &file_parley_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14024,7 +14078,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{163}
+	return file_parley_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -14071,7 +14125,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14083,7 +14137,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[164]
+	mi := &file_parley_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14096,7 +14150,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{164}
+	return file_parley_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -14158,7 +14212,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14170,7 +14224,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[165]
+	mi := &file_parley_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14183,7 +14237,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{165}
+	return file_parley_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -14211,7 +14265,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14223,7 +14277,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[166]
+	mi := &file_parley_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14236,7 +14290,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{166}
+	return file_parley_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -14270,7 +14324,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14282,7 +14336,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[167]
+	mi := &file_parley_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14295,7 +14349,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{167}
+	return file_parley_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -14322,7 +14376,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14334,7 +14388,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[168]
+	mi := &file_parley_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14347,7 +14401,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{168}
+	return file_parley_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -14374,7 +14428,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14386,7 +14440,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[169]
+	mi := &file_parley_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14399,7 +14453,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{169}
+	return file_parley_proto_rawDescGZIP(), []int{170}
 }
 
 type EraseUser struct {
@@ -14412,7 +14466,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14424,7 +14478,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[170]
+	mi := &file_parley_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14437,7 +14491,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{170}
+	return file_parley_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *EraseUser) GetName() string {
@@ -14465,7 +14519,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14477,7 +14531,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[171]
+	mi := &file_parley_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14490,7 +14544,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{171}
+	return file_parley_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -14523,7 +14577,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14535,7 +14589,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[172]
+	mi := &file_parley_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14548,7 +14602,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{172}
+	return file_parley_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -14571,7 +14625,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14583,7 +14637,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[173]
+	mi := &file_parley_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14596,7 +14650,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{173}
+	return file_parley_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -14644,7 +14698,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14656,7 +14710,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[174]
+	mi := &file_parley_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14669,7 +14723,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{174}
+	return file_parley_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -14698,7 +14752,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14710,7 +14764,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[175]
+	mi := &file_parley_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14723,7 +14777,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{175}
+	return file_parley_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -14770,7 +14824,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14782,7 +14836,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[176]
+	mi := &file_parley_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14795,7 +14849,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{176}
+	return file_parley_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -14863,7 +14917,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14875,7 +14929,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[177]
+	mi := &file_parley_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14888,7 +14942,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{177}
+	return file_parley_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -14909,7 +14963,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14921,7 +14975,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14934,7 +14988,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -14971,7 +15025,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14983,7 +15037,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14996,7 +15050,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -15044,7 +15098,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15056,7 +15110,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15069,7 +15123,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -15096,7 +15150,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15108,7 +15162,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15121,7 +15175,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -15151,7 +15205,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15163,7 +15217,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15176,7 +15230,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -15236,7 +15290,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15248,7 +15302,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15261,7 +15315,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -15360,7 +15414,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15372,7 +15426,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15385,7 +15439,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -15418,7 +15472,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15430,7 +15484,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15443,7 +15497,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -15462,7 +15516,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15474,7 +15528,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15487,7 +15541,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -15506,7 +15560,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15518,7 +15572,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15531,7 +15585,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -15556,7 +15610,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15568,7 +15622,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15581,7 +15635,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -15644,7 +15698,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15656,7 +15710,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15669,7 +15723,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *CreateBot) GetName() string {
@@ -15696,7 +15750,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15708,7 +15762,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15721,7 +15775,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -15749,7 +15803,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15761,7 +15815,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15774,7 +15828,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -15799,7 +15853,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15811,7 +15865,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15824,7 +15878,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 type ImportSiteReply struct {
@@ -15836,7 +15890,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15848,7 +15902,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15861,7 +15915,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -15880,7 +15934,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15892,7 +15946,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15905,7 +15959,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -15928,7 +15982,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15940,7 +15994,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15953,7 +16007,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -16191,13 +16245,16 @@ const file_parley_proto_rawDesc = "" +
 	"\x04next\x18\x03 \x01(\x04R\x04next\x12\x12\n" +
 	"\x04done\x18\x04 \x01(\bR\x04done\x12\x18\n" +
 	"\arefused\x18\x05 \x01(\bR\arefused\x12\x0e\n" +
-	"\x02by\x18\x06 \x01(\x04R\x02by\"\xe4\x01\n" +
+	"\x02by\x18\x06 \x01(\x04R\x02by\"\x90\x02\n" +
 	"\vClientFrame\x12,\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.parley.v1.ClientHelloR\x05hello\x12%\n" +
 	"\x05calls\x18\x02 \x03(\v2\x0f.parley.v1.CallR\x05calls\x12-\n" +
 	"\battaches\x18\x03 \x03(\v2\x11.parley.v1.AttachR\battaches\x12\"\n" +
 	"\x04acks\x18\x04 \x03(\v2\x0e.parley.v1.AckR\x04acks\x12-\n" +
-	"\bdetaches\x18\x05 \x03(\v2\x11.parley.v1.DetachR\bdetaches\"\x80\x01\n" +
+	"\bdetaches\x18\x05 \x03(\v2\x11.parley.v1.DetachR\bdetaches\x12*\n" +
+	"\x06screen\x18\xac\x02 \x01(\v2\x11.parley.v1.ScreenR\x06screen\".\n" +
+	"\x06Screen\x12$\n" +
+	"\rconversations\x18\x01 \x03(\x04R\rconversations\"\x80\x01\n" +
 	"\vClientHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
@@ -17338,7 +17395,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 196)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 197)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),              // 0: parley.v1.RaftKind
 	(Placement)(0),             // 1: parley.v1.Placement
@@ -17386,167 +17443,168 @@ var file_parley_proto_goTypes = []any{
 	(*Chunk)(nil),              // 43: parley.v1.Chunk
 	(*ChunkAck)(nil),           // 44: parley.v1.ChunkAck
 	(*ClientFrame)(nil),        // 45: parley.v1.ClientFrame
-	(*ClientHello)(nil),        // 46: parley.v1.ClientHello
-	(*Call)(nil),               // 47: parley.v1.Call
-	(*Signup)(nil),             // 48: parley.v1.Signup
-	(*Login)(nil),              // 49: parley.v1.Login
-	(*Logout)(nil),             // 50: parley.v1.Logout
-	(*Passwd)(nil),             // 51: parley.v1.Passwd
-	(*DeleteAccount)(nil),      // 52: parley.v1.DeleteAccount
-	(*Send)(nil),               // 53: parley.v1.Send
-	(*Void)(nil),               // 54: parley.v1.Void
-	(*List)(nil),               // 55: parley.v1.List
-	(*History)(nil),            // 56: parley.v1.History
-	(*Whoami)(nil),             // 57: parley.v1.Whoami
-	(*Set)(nil),                // 58: parley.v1.Set
-	(*Search)(nil),             // 59: parley.v1.Search
-	(*Found)(nil),              // 60: parley.v1.Found
-	(*Hit)(nil),                // 61: parley.v1.Hit
-	(*Block)(nil),              // 62: parley.v1.Block
-	(*Unblock)(nil),            // 63: parley.v1.Unblock
-	(*ListBlocked)(nil),        // 64: parley.v1.ListBlocked
-	(*CreateInvite)(nil),       // 65: parley.v1.CreateInvite
-	(*SetRole)(nil),            // 66: parley.v1.SetRole
-	(*Suspend)(nil),            // 67: parley.v1.Suspend
-	(*Resume)(nil),             // 68: parley.v1.Resume
-	(*ResetPassword)(nil),      // 69: parley.v1.ResetPassword
-	(*CleanRooms)(nil),         // 70: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),         // 71: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),       // 72: parley.v1.RevokeInvite
-	(*ListInvites)(nil),        // 73: parley.v1.ListInvites
-	(*InviteList)(nil),         // 74: parley.v1.InviteList
-	(*OpenInvite)(nil),         // 75: parley.v1.OpenInvite
-	(*ListDevices)(nil),        // 76: parley.v1.ListDevices
-	(*DeviceList)(nil),         // 77: parley.v1.DeviceList
-	(*Device)(nil),             // 78: parley.v1.Device
-	(*EndDevices)(nil),         // 79: parley.v1.EndDevices
-	(*CreateReset)(nil),        // 80: parley.v1.CreateReset
-	(*UseReset)(nil),           // 81: parley.v1.UseReset
-	(*ListAllRooms)(nil),       // 82: parley.v1.ListAllRooms
-	(*RoomList)(nil),           // 83: parley.v1.RoomList
-	(*RoomOverview)(nil),       // 84: parley.v1.RoomOverview
-	(*Where)(nil),              // 85: parley.v1.Where
-	(*ChangeRoom)(nil),         // 86: parley.v1.ChangeRoom
-	(*Edit)(nil),               // 87: parley.v1.Edit
-	(*Unsend)(nil),             // 88: parley.v1.Unsend
-	(*MarkRead)(nil),           // 89: parley.v1.MarkRead
-	(*ListConversations)(nil),  // 90: parley.v1.ListConversations
-	(*ListRooms)(nil),          // 91: parley.v1.ListRooms
-	(*ListMembers)(nil),        // 92: parley.v1.ListMembers
-	(*Summary)(nil),            // 93: parley.v1.Summary
-	(*RoomMember)(nil),         // 94: parley.v1.RoomMember
-	(*Listing)(nil),            // 95: parley.v1.Listing
-	(*React)(nil),              // 96: parley.v1.React
-	(*Pin)(nil),                // 97: parley.v1.Pin
-	(*Follow)(nil),             // 98: parley.v1.Follow
-	(*MarkThread)(nil),         // 99: parley.v1.MarkThread
-	(*SetProfile)(nil),         // 100: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),      // 101: parley.v1.ConfigureRoom
-	(*ListMessages)(nil),       // 102: parley.v1.ListMessages
-	(*ListPeople)(nil),         // 103: parley.v1.ListPeople
-	(*People)(nil),             // 104: parley.v1.People
-	(*Person)(nil),             // 105: parley.v1.Person
-	(*Typing)(nil),             // 106: parley.v1.Typing
-	(*Typist)(nil),             // 107: parley.v1.Typist
-	(*Activity)(nil),           // 108: parley.v1.Activity
-	(*Reaction)(nil),           // 109: parley.v1.Reaction
-	(*ActivityChange)(nil),     // 110: parley.v1.ActivityChange
-	(*Attach)(nil),             // 111: parley.v1.Attach
-	(*Ack)(nil),                // 112: parley.v1.Ack
-	(*Detach)(nil),             // 113: parley.v1.Detach
-	(*ServerFrame)(nil),        // 114: parley.v1.ServerFrame
-	(*ServerHello)(nil),        // 115: parley.v1.ServerHello
-	(*Ancestor)(nil),           // 116: parley.v1.Ancestor
-	(*Member)(nil),             // 117: parley.v1.Member
-	(*Policy)(nil),             // 118: parley.v1.Policy
-	(*Reply)(nil),              // 119: parley.v1.Reply
-	(*Result)(nil),             // 120: parley.v1.Result
-	(*Page)(nil),               // 121: parley.v1.Page
-	(*Thread)(nil),             // 122: parley.v1.Thread
-	(*Identity)(nil),           // 123: parley.v1.Identity
-	(*Message)(nil),            // 124: parley.v1.Message
-	(*Event)(nil),              // 125: parley.v1.Event
-	(*Attached)(nil),           // 126: parley.v1.Attached
-	(*Push)(nil),               // 127: parley.v1.Push
-	(*Closing)(nil),            // 128: parley.v1.Closing
-	(*StatusRequest)(nil),      // 129: parley.v1.StatusRequest
-	(*StatusReply)(nil),        // 130: parley.v1.StatusReply
-	(*DomainStatus)(nil),       // 131: parley.v1.DomainStatus
-	(*DNSRecord)(nil),          // 132: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),  // 133: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),     // 134: parley.v1.RollbackReport
-	(*MemberStatus)(nil),       // 135: parley.v1.MemberStatus
-	(*BackupStatus)(nil),       // 136: parley.v1.BackupStatus
-	(*BackupRequest)(nil),      // 137: parley.v1.BackupRequest
-	(*UpgradeRequest)(nil),     // 138: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),       // 139: parley.v1.UpgradeReply
-	(*BackupPart)(nil),         // 140: parley.v1.BackupPart
-	(*BackupHead)(nil),         // 141: parley.v1.BackupHead
-	(*File)(nil),               // 142: parley.v1.File
-	(*DropFile)(nil),           // 143: parley.v1.DropFile
-	(*SetPhoto)(nil),           // 144: parley.v1.SetPhoto
-	(*UploadHead)(nil),         // 145: parley.v1.UploadHead
-	(*UploadPart)(nil),         // 146: parley.v1.UploadPart
-	(*UploadReply)(nil),        // 147: parley.v1.UploadReply
-	(*DownloadRequest)(nil),    // 148: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),       // 149: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),   // 150: parley.v1.FetchFileRequest
-	(*FilePart)(nil),           // 151: parley.v1.FilePart
-	(*FileReport)(nil),         // 152: parley.v1.FileReport
-	(*FileCount)(nil),          // 153: parley.v1.FileCount
-	(*FileStatus)(nil),         // 154: parley.v1.FileStatus
-	(*FileSurvey)(nil),         // 155: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),       // 156: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil), // 157: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),  // 158: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),        // 159: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),   // 160: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),     // 161: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),     // 162: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),       // 163: parley.v1.OutsideReply
-	(*NotifySettings)(nil),     // 164: parley.v1.NotifySettings
-	(*SetNotify)(nil),          // 165: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),     // 166: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),         // 167: parley.v1.AskPushKey
-	(*Subscribe)(nil),          // 168: parley.v1.Subscribe
-	(*Unsubscribe)(nil),        // 169: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),         // 170: parley.v1.ShowNotify
-	(*TryNotify)(nil),          // 171: parley.v1.TryNotify
-	(*NotifyState)(nil),        // 172: parley.v1.NotifyState
-	(*ConversationLevel)(nil),  // 173: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),      // 174: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),  // 175: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),      // 176: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),      // 177: parley.v1.ReportMessage
-	(*DismissReport)(nil),      // 178: parley.v1.DismissReport
-	(*DeleteRoom)(nil),         // 179: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),       // 180: parley.v1.EraseAccount
-	(*EraseUser)(nil),          // 181: parley.v1.EraseUser
-	(*SetRetention)(nil),       // 182: parley.v1.SetRetention
-	(*ListErased)(nil),         // 183: parley.v1.ListErased
-	(*ErasedList)(nil),         // 184: parley.v1.ErasedList
-	(*ErasedSpan)(nil),         // 185: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),     // 186: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),     // 187: parley.v1.ErasurePreview
-	(*ListReports)(nil),        // 188: parley.v1.ListReports
-	(*ReportList)(nil),         // 189: parley.v1.ReportList
-	(*Report)(nil),             // 190: parley.v1.Report
-	(*ListActions)(nil),        // 191: parley.v1.ListActions
-	(*ActionList)(nil),         // 192: parley.v1.ActionList
-	(*Action)(nil),             // 193: parley.v1.Action
-	(*ErasureStatus)(nil),      // 194: parley.v1.ErasureStatus
-	(*CreateHook)(nil),         // 195: parley.v1.CreateHook
-	(*RevokeHook)(nil),         // 196: parley.v1.RevokeHook
-	(*ListHooks)(nil),          // 197: parley.v1.ListHooks
-	(*HookList)(nil),           // 198: parley.v1.HookList
-	(*Hook)(nil),               // 199: parley.v1.Hook
-	(*CreateBot)(nil),          // 200: parley.v1.CreateBot
-	(*SetBotToken)(nil),        // 201: parley.v1.SetBotToken
-	(*Relay)(nil),              // 202: parley.v1.Relay
-	(*ImportSiteRequest)(nil),  // 203: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),    // 204: parley.v1.ImportSiteReply
-	(*ImportBatch)(nil),        // 205: parley.v1.ImportBatch
-	(*PostCounts)(nil),         // 206: parley.v1.PostCounts
+	(*Screen)(nil),             // 46: parley.v1.Screen
+	(*ClientHello)(nil),        // 47: parley.v1.ClientHello
+	(*Call)(nil),               // 48: parley.v1.Call
+	(*Signup)(nil),             // 49: parley.v1.Signup
+	(*Login)(nil),              // 50: parley.v1.Login
+	(*Logout)(nil),             // 51: parley.v1.Logout
+	(*Passwd)(nil),             // 52: parley.v1.Passwd
+	(*DeleteAccount)(nil),      // 53: parley.v1.DeleteAccount
+	(*Send)(nil),               // 54: parley.v1.Send
+	(*Void)(nil),               // 55: parley.v1.Void
+	(*List)(nil),               // 56: parley.v1.List
+	(*History)(nil),            // 57: parley.v1.History
+	(*Whoami)(nil),             // 58: parley.v1.Whoami
+	(*Set)(nil),                // 59: parley.v1.Set
+	(*Search)(nil),             // 60: parley.v1.Search
+	(*Found)(nil),              // 61: parley.v1.Found
+	(*Hit)(nil),                // 62: parley.v1.Hit
+	(*Block)(nil),              // 63: parley.v1.Block
+	(*Unblock)(nil),            // 64: parley.v1.Unblock
+	(*ListBlocked)(nil),        // 65: parley.v1.ListBlocked
+	(*CreateInvite)(nil),       // 66: parley.v1.CreateInvite
+	(*SetRole)(nil),            // 67: parley.v1.SetRole
+	(*Suspend)(nil),            // 68: parley.v1.Suspend
+	(*Resume)(nil),             // 69: parley.v1.Resume
+	(*ResetPassword)(nil),      // 70: parley.v1.ResetPassword
+	(*CleanRooms)(nil),         // 71: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),         // 72: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),       // 73: parley.v1.RevokeInvite
+	(*ListInvites)(nil),        // 74: parley.v1.ListInvites
+	(*InviteList)(nil),         // 75: parley.v1.InviteList
+	(*OpenInvite)(nil),         // 76: parley.v1.OpenInvite
+	(*ListDevices)(nil),        // 77: parley.v1.ListDevices
+	(*DeviceList)(nil),         // 78: parley.v1.DeviceList
+	(*Device)(nil),             // 79: parley.v1.Device
+	(*EndDevices)(nil),         // 80: parley.v1.EndDevices
+	(*CreateReset)(nil),        // 81: parley.v1.CreateReset
+	(*UseReset)(nil),           // 82: parley.v1.UseReset
+	(*ListAllRooms)(nil),       // 83: parley.v1.ListAllRooms
+	(*RoomList)(nil),           // 84: parley.v1.RoomList
+	(*RoomOverview)(nil),       // 85: parley.v1.RoomOverview
+	(*Where)(nil),              // 86: parley.v1.Where
+	(*ChangeRoom)(nil),         // 87: parley.v1.ChangeRoom
+	(*Edit)(nil),               // 88: parley.v1.Edit
+	(*Unsend)(nil),             // 89: parley.v1.Unsend
+	(*MarkRead)(nil),           // 90: parley.v1.MarkRead
+	(*ListConversations)(nil),  // 91: parley.v1.ListConversations
+	(*ListRooms)(nil),          // 92: parley.v1.ListRooms
+	(*ListMembers)(nil),        // 93: parley.v1.ListMembers
+	(*Summary)(nil),            // 94: parley.v1.Summary
+	(*RoomMember)(nil),         // 95: parley.v1.RoomMember
+	(*Listing)(nil),            // 96: parley.v1.Listing
+	(*React)(nil),              // 97: parley.v1.React
+	(*Pin)(nil),                // 98: parley.v1.Pin
+	(*Follow)(nil),             // 99: parley.v1.Follow
+	(*MarkThread)(nil),         // 100: parley.v1.MarkThread
+	(*SetProfile)(nil),         // 101: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),      // 102: parley.v1.ConfigureRoom
+	(*ListMessages)(nil),       // 103: parley.v1.ListMessages
+	(*ListPeople)(nil),         // 104: parley.v1.ListPeople
+	(*People)(nil),             // 105: parley.v1.People
+	(*Person)(nil),             // 106: parley.v1.Person
+	(*Typing)(nil),             // 107: parley.v1.Typing
+	(*Typist)(nil),             // 108: parley.v1.Typist
+	(*Activity)(nil),           // 109: parley.v1.Activity
+	(*Reaction)(nil),           // 110: parley.v1.Reaction
+	(*ActivityChange)(nil),     // 111: parley.v1.ActivityChange
+	(*Attach)(nil),             // 112: parley.v1.Attach
+	(*Ack)(nil),                // 113: parley.v1.Ack
+	(*Detach)(nil),             // 114: parley.v1.Detach
+	(*ServerFrame)(nil),        // 115: parley.v1.ServerFrame
+	(*ServerHello)(nil),        // 116: parley.v1.ServerHello
+	(*Ancestor)(nil),           // 117: parley.v1.Ancestor
+	(*Member)(nil),             // 118: parley.v1.Member
+	(*Policy)(nil),             // 119: parley.v1.Policy
+	(*Reply)(nil),              // 120: parley.v1.Reply
+	(*Result)(nil),             // 121: parley.v1.Result
+	(*Page)(nil),               // 122: parley.v1.Page
+	(*Thread)(nil),             // 123: parley.v1.Thread
+	(*Identity)(nil),           // 124: parley.v1.Identity
+	(*Message)(nil),            // 125: parley.v1.Message
+	(*Event)(nil),              // 126: parley.v1.Event
+	(*Attached)(nil),           // 127: parley.v1.Attached
+	(*Push)(nil),               // 128: parley.v1.Push
+	(*Closing)(nil),            // 129: parley.v1.Closing
+	(*StatusRequest)(nil),      // 130: parley.v1.StatusRequest
+	(*StatusReply)(nil),        // 131: parley.v1.StatusReply
+	(*DomainStatus)(nil),       // 132: parley.v1.DomainStatus
+	(*DNSRecord)(nil),          // 133: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),  // 134: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),     // 135: parley.v1.RollbackReport
+	(*MemberStatus)(nil),       // 136: parley.v1.MemberStatus
+	(*BackupStatus)(nil),       // 137: parley.v1.BackupStatus
+	(*BackupRequest)(nil),      // 138: parley.v1.BackupRequest
+	(*UpgradeRequest)(nil),     // 139: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),       // 140: parley.v1.UpgradeReply
+	(*BackupPart)(nil),         // 141: parley.v1.BackupPart
+	(*BackupHead)(nil),         // 142: parley.v1.BackupHead
+	(*File)(nil),               // 143: parley.v1.File
+	(*DropFile)(nil),           // 144: parley.v1.DropFile
+	(*SetPhoto)(nil),           // 145: parley.v1.SetPhoto
+	(*UploadHead)(nil),         // 146: parley.v1.UploadHead
+	(*UploadPart)(nil),         // 147: parley.v1.UploadPart
+	(*UploadReply)(nil),        // 148: parley.v1.UploadReply
+	(*DownloadRequest)(nil),    // 149: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),       // 150: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),   // 151: parley.v1.FetchFileRequest
+	(*FilePart)(nil),           // 152: parley.v1.FilePart
+	(*FileReport)(nil),         // 153: parley.v1.FileReport
+	(*FileCount)(nil),          // 154: parley.v1.FileCount
+	(*FileStatus)(nil),         // 155: parley.v1.FileStatus
+	(*FileSurvey)(nil),         // 156: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),       // 157: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil), // 158: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),  // 159: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),        // 160: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),   // 161: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),     // 162: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),     // 163: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),       // 164: parley.v1.OutsideReply
+	(*NotifySettings)(nil),     // 165: parley.v1.NotifySettings
+	(*SetNotify)(nil),          // 166: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),     // 167: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),         // 168: parley.v1.AskPushKey
+	(*Subscribe)(nil),          // 169: parley.v1.Subscribe
+	(*Unsubscribe)(nil),        // 170: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),         // 171: parley.v1.ShowNotify
+	(*TryNotify)(nil),          // 172: parley.v1.TryNotify
+	(*NotifyState)(nil),        // 173: parley.v1.NotifyState
+	(*ConversationLevel)(nil),  // 174: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),      // 175: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),  // 176: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),      // 177: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),      // 178: parley.v1.ReportMessage
+	(*DismissReport)(nil),      // 179: parley.v1.DismissReport
+	(*DeleteRoom)(nil),         // 180: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),       // 181: parley.v1.EraseAccount
+	(*EraseUser)(nil),          // 182: parley.v1.EraseUser
+	(*SetRetention)(nil),       // 183: parley.v1.SetRetention
+	(*ListErased)(nil),         // 184: parley.v1.ListErased
+	(*ErasedList)(nil),         // 185: parley.v1.ErasedList
+	(*ErasedSpan)(nil),         // 186: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),     // 187: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),     // 188: parley.v1.ErasurePreview
+	(*ListReports)(nil),        // 189: parley.v1.ListReports
+	(*ReportList)(nil),         // 190: parley.v1.ReportList
+	(*Report)(nil),             // 191: parley.v1.Report
+	(*ListActions)(nil),        // 192: parley.v1.ListActions
+	(*ActionList)(nil),         // 193: parley.v1.ActionList
+	(*Action)(nil),             // 194: parley.v1.Action
+	(*ErasureStatus)(nil),      // 195: parley.v1.ErasureStatus
+	(*CreateHook)(nil),         // 196: parley.v1.CreateHook
+	(*RevokeHook)(nil),         // 197: parley.v1.RevokeHook
+	(*ListHooks)(nil),          // 198: parley.v1.ListHooks
+	(*HookList)(nil),           // 199: parley.v1.HookList
+	(*Hook)(nil),               // 200: parley.v1.Hook
+	(*CreateBot)(nil),          // 201: parley.v1.CreateBot
+	(*SetBotToken)(nil),        // 202: parley.v1.SetBotToken
+	(*Relay)(nil),              // 203: parley.v1.Relay
+	(*ImportSiteRequest)(nil),  // 204: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),    // 205: parley.v1.ImportSiteReply
+	(*ImportBatch)(nil),        // 206: parley.v1.ImportBatch
+	(*PostCounts)(nil),         // 207: parley.v1.PostCounts
 }
 var file_parley_proto_depIdxs = []int32{
 	15,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -17573,9 +17631,9 @@ var file_parley_proto_depIdxs = []int32{
 	26,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
 	20,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	21,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	107, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	152, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	202, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	108, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	153, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	203, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	29,  // 27: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	32,  // 28: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
 	36,  // 29: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
@@ -17584,253 +17642,254 @@ var file_parley_proto_depIdxs = []int32{
 	42,  // 32: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
 	39,  // 33: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
 	39,  // 34: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	46,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	47,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	111, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	112, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	113, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	48,  // 40: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	49,  // 41: parley.v1.Call.login:type_name -> parley.v1.Login
-	50,  // 42: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	51,  // 43: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	52,  // 44: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	53,  // 45: parley.v1.Call.send:type_name -> parley.v1.Send
-	54,  // 46: parley.v1.Call.void:type_name -> parley.v1.Void
-	62,  // 47: parley.v1.Call.block:type_name -> parley.v1.Block
-	63,  // 48: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	65,  // 49: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	66,  // 50: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	67,  // 51: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	68,  // 52: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	69,  // 53: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	86,  // 54: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	87,  // 55: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	88,  // 56: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	89,  // 57: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	90,  // 58: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	91,  // 59: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	92,  // 60: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	70,  // 61: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	71,  // 62: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	55,  // 63: parley.v1.Call.list:type_name -> parley.v1.List
-	56,  // 64: parley.v1.Call.history:type_name -> parley.v1.History
-	57,  // 65: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	64,  // 66: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	58,  // 67: parley.v1.Call.set:type_name -> parley.v1.Set
-	59,  // 68: parley.v1.Call.search:type_name -> parley.v1.Search
-	72,  // 69: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	73,  // 70: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	76,  // 71: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	79,  // 72: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	80,  // 73: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	81,  // 74: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	30,  // 75: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	82,  // 76: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	27,  // 77: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	96,  // 78: parley.v1.Call.react:type_name -> parley.v1.React
-	97,  // 79: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	98,  // 80: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	99,  // 81: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	100, // 82: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	101, // 83: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	102, // 84: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	103, // 85: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	106, // 86: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	143, // 87: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	144, // 88: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	165, // 89: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	166, // 90: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	167, // 91: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	168, // 92: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	169, // 93: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	170, // 94: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	171, // 95: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	176, // 96: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	177, // 97: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	178, // 98: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	179, // 99: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	181, // 100: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	182, // 101: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	183, // 102: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	186, // 103: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	188, // 104: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	191, // 105: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	180, // 106: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	195, // 107: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	196, // 108: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	197, // 109: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	200, // 110: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	201, // 111: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	1,   // 112: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	61,  // 113: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	124, // 114: parley.v1.Hit.message:type_name -> parley.v1.Message
-	75,  // 115: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	78,  // 116: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	84,  // 117: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	2,   // 118: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	85,  // 119: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	85,  // 120: parley.v1.Edit.in:type_name -> parley.v1.Where
-	85,  // 121: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	85,  // 122: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	85,  // 123: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	85,  // 124: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	93,  // 125: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	94,  // 126: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	85,  // 127: parley.v1.React.in:type_name -> parley.v1.Where
-	85,  // 128: parley.v1.Pin.in:type_name -> parley.v1.Where
-	85,  // 129: parley.v1.Follow.in:type_name -> parley.v1.Where
-	85,  // 130: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	3,   // 131: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	85,  // 132: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	4,   // 133: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	85,  // 134: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	105, // 135: parley.v1.People.list:type_name -> parley.v1.Person
-	85,  // 136: parley.v1.Typing.in:type_name -> parley.v1.Where
-	109, // 137: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	108, // 138: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	42,  // 139: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	115, // 140: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	126, // 141: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	127, // 142: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	119, // 143: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	128, // 144: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	117, // 145: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	118, // 146: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	116, // 147: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	5,   // 148: parley.v1.Reply.class:type_name -> parley.v1.Class
-	120, // 149: parley.v1.Reply.result:type_name -> parley.v1.Result
-	121, // 150: parley.v1.Reply.page:type_name -> parley.v1.Page
-	122, // 151: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	123, // 152: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	60,  // 153: parley.v1.Reply.found:type_name -> parley.v1.Found
-	95,  // 154: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	74,  // 155: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	77,  // 156: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	31,  // 157: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	83,  // 158: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	28,  // 159: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	104, // 160: parley.v1.Reply.people:type_name -> parley.v1.People
-	172, // 161: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	184, // 162: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	187, // 163: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	189, // 164: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	192, // 165: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	198, // 166: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	124, // 167: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	1,   // 168: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	108, // 169: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	142, // 170: parley.v1.Message.files:type_name -> parley.v1.File
-	6,   // 171: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	125, // 172: parley.v1.Push.event:type_name -> parley.v1.Event
-	124, // 173: parley.v1.Push.message:type_name -> parley.v1.Message
-	93,  // 174: parley.v1.Push.read:type_name -> parley.v1.Summary
-	110, // 175: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	107, // 176: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	7,   // 177: parley.v1.Closing.why:type_name -> parley.v1.Why
-	8,   // 178: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	135, // 179: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	118, // 180: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	136, // 181: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	134, // 182: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	131, // 183: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	133, // 184: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	154, // 185: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	174, // 186: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	194, // 187: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	206, // 188: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	132, // 189: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	141, // 190: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	39,  // 191: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	145, // 192: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	119, // 193: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	142, // 194: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	119, // 195: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	142, // 196: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	153, // 197: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	153, // 198: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	153, // 199: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	153, // 200: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	153, // 201: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	153, // 202: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	153, // 203: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	156, // 204: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	142, // 205: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	164, // 206: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	85,  // 207: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	9,   // 208: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	164, // 209: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	173, // 210: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	9,   // 211: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	175, // 212: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	85,  // 213: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	85,  // 214: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	85,  // 215: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	185, // 216: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	10,  // 217: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	153, // 218: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	190, // 219: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	61,  // 220: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	193, // 221: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	85,  // 222: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	85,  // 223: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	199, // 224: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	13,  // 225: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	18,  // 226: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	150, // 227: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	11,  // 228: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	45,  // 229: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	129, // 230: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	146, // 231: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	148, // 232: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	137, // 233: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	27,  // 234: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	30,  // 235: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	73,  // 236: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	76,  // 237: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	82,  // 238: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	138, // 239: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	26,  // 240: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	20,  // 241: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	157, // 242: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	158, // 243: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	160, // 244: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	162, // 245: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	186, // 246: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	203, // 247: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	205, // 248: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	146, // 249: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	148, // 250: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	13,  // 251: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	19,  // 252: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	151, // 253: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	12,  // 254: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	114, // 255: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	130, // 256: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	147, // 257: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	149, // 258: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	140, // 259: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	28,  // 260: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	31,  // 261: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	74,  // 262: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	119, // 263: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	83,  // 264: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	139, // 265: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	119, // 266: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	17,  // 267: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	155, // 268: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	159, // 269: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	161, // 270: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	163, // 271: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	119, // 272: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	204, // 273: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	119, // 274: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	147, // 275: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	149, // 276: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	251, // [251:277] is the sub-list for method output_type
-	225, // [225:251] is the sub-list for method input_type
-	225, // [225:225] is the sub-list for extension type_name
-	225, // [225:225] is the sub-list for extension extendee
-	0,   // [0:225] is the sub-list for field type_name
+	47,  // 35: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	48,  // 36: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	112, // 37: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	113, // 38: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	114, // 39: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	46,  // 40: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	49,  // 41: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	50,  // 42: parley.v1.Call.login:type_name -> parley.v1.Login
+	51,  // 43: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	52,  // 44: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	53,  // 45: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	54,  // 46: parley.v1.Call.send:type_name -> parley.v1.Send
+	55,  // 47: parley.v1.Call.void:type_name -> parley.v1.Void
+	63,  // 48: parley.v1.Call.block:type_name -> parley.v1.Block
+	64,  // 49: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	66,  // 50: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	67,  // 51: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	68,  // 52: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	69,  // 53: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	70,  // 54: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	87,  // 55: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	88,  // 56: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	89,  // 57: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	90,  // 58: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	91,  // 59: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	92,  // 60: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	93,  // 61: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	71,  // 62: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	72,  // 63: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	56,  // 64: parley.v1.Call.list:type_name -> parley.v1.List
+	57,  // 65: parley.v1.Call.history:type_name -> parley.v1.History
+	58,  // 66: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	65,  // 67: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	59,  // 68: parley.v1.Call.set:type_name -> parley.v1.Set
+	60,  // 69: parley.v1.Call.search:type_name -> parley.v1.Search
+	73,  // 70: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	74,  // 71: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	77,  // 72: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	80,  // 73: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	81,  // 74: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	82,  // 75: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	30,  // 76: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	83,  // 77: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	27,  // 78: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	97,  // 79: parley.v1.Call.react:type_name -> parley.v1.React
+	98,  // 80: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	99,  // 81: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	100, // 82: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	101, // 83: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	102, // 84: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	103, // 85: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	104, // 86: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	107, // 87: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	144, // 88: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	145, // 89: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	166, // 90: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	167, // 91: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	168, // 92: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	169, // 93: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	170, // 94: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	171, // 95: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	172, // 96: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	177, // 97: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	178, // 98: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	179, // 99: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	180, // 100: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	182, // 101: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	183, // 102: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	184, // 103: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	187, // 104: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	189, // 105: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	192, // 106: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	181, // 107: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	196, // 108: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	197, // 109: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	198, // 110: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	201, // 111: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	202, // 112: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	1,   // 113: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	62,  // 114: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	125, // 115: parley.v1.Hit.message:type_name -> parley.v1.Message
+	76,  // 116: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	79,  // 117: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	85,  // 118: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	2,   // 119: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	86,  // 120: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	86,  // 121: parley.v1.Edit.in:type_name -> parley.v1.Where
+	86,  // 122: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	86,  // 123: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	86,  // 124: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	86,  // 125: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	94,  // 126: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	95,  // 127: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	86,  // 128: parley.v1.React.in:type_name -> parley.v1.Where
+	86,  // 129: parley.v1.Pin.in:type_name -> parley.v1.Where
+	86,  // 130: parley.v1.Follow.in:type_name -> parley.v1.Where
+	86,  // 131: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	3,   // 132: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	86,  // 133: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	4,   // 134: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	86,  // 135: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	106, // 136: parley.v1.People.list:type_name -> parley.v1.Person
+	86,  // 137: parley.v1.Typing.in:type_name -> parley.v1.Where
+	110, // 138: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	109, // 139: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	42,  // 140: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	116, // 141: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	127, // 142: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	128, // 143: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	120, // 144: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	129, // 145: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	118, // 146: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	119, // 147: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	117, // 148: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	5,   // 149: parley.v1.Reply.class:type_name -> parley.v1.Class
+	121, // 150: parley.v1.Reply.result:type_name -> parley.v1.Result
+	122, // 151: parley.v1.Reply.page:type_name -> parley.v1.Page
+	123, // 152: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	124, // 153: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	61,  // 154: parley.v1.Reply.found:type_name -> parley.v1.Found
+	96,  // 155: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	75,  // 156: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	78,  // 157: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	31,  // 158: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	84,  // 159: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	28,  // 160: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	105, // 161: parley.v1.Reply.people:type_name -> parley.v1.People
+	173, // 162: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	185, // 163: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	188, // 164: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	190, // 165: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	193, // 166: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	199, // 167: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	125, // 168: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	1,   // 169: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	109, // 170: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	143, // 171: parley.v1.Message.files:type_name -> parley.v1.File
+	6,   // 172: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	126, // 173: parley.v1.Push.event:type_name -> parley.v1.Event
+	125, // 174: parley.v1.Push.message:type_name -> parley.v1.Message
+	94,  // 175: parley.v1.Push.read:type_name -> parley.v1.Summary
+	111, // 176: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	108, // 177: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	7,   // 178: parley.v1.Closing.why:type_name -> parley.v1.Why
+	8,   // 179: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	136, // 180: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	119, // 181: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	137, // 182: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	135, // 183: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	132, // 184: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	134, // 185: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	155, // 186: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	175, // 187: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	195, // 188: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	207, // 189: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	133, // 190: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	142, // 191: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	39,  // 192: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	146, // 193: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	120, // 194: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	143, // 195: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	120, // 196: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	143, // 197: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	154, // 198: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	154, // 199: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	154, // 200: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	154, // 201: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	154, // 202: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	154, // 203: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	154, // 204: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	157, // 205: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	143, // 206: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	165, // 207: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	86,  // 208: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	9,   // 209: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	165, // 210: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	174, // 211: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	9,   // 212: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	176, // 213: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	86,  // 214: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	86,  // 215: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	86,  // 216: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	186, // 217: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	10,  // 218: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	154, // 219: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	191, // 220: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	62,  // 221: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	194, // 222: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	86,  // 223: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	86,  // 224: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	200, // 225: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	13,  // 226: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	18,  // 227: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	151, // 228: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	11,  // 229: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	45,  // 230: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	130, // 231: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	147, // 232: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	149, // 233: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	138, // 234: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	27,  // 235: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	30,  // 236: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	74,  // 237: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	77,  // 238: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	83,  // 239: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	139, // 240: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	26,  // 241: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	20,  // 242: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	158, // 243: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	159, // 244: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	161, // 245: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	163, // 246: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	187, // 247: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	204, // 248: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	206, // 249: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	147, // 250: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	149, // 251: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	13,  // 252: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	19,  // 253: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	152, // 254: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	12,  // 255: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	115, // 256: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	131, // 257: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	148, // 258: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	150, // 259: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	141, // 260: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	28,  // 261: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	31,  // 262: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	75,  // 263: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	120, // 264: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	84,  // 265: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	140, // 266: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	120, // 267: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	17,  // 268: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	156, // 269: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	160, // 270: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	162, // 271: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	164, // 272: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	120, // 273: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	205, // 274: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	120, // 275: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	148, // 276: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	150, // 277: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	252, // [252:278] is the sub-list for method output_type
+	226, // [226:252] is the sub-list for method input_type
+	226, // [226:226] is the sub-list for extension type_name
+	226, // [226:226] is the sub-list for extension extendee
+	0,   // [0:226] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -17855,7 +17914,7 @@ func file_parley_proto_init() {
 		(*PeerMessage_Reserve)(nil),
 		(*PeerMessage_Relay)(nil),
 	}
-	file_parley_proto_msgTypes[36].OneofWrappers = []any{
+	file_parley_proto_msgTypes[37].OneofWrappers = []any{
 		(*Call_Signup)(nil),
 		(*Call_Login)(nil),
 		(*Call_Logout)(nil),
@@ -17935,7 +17994,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   196,
+			NumMessages:   197,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -49,6 +49,7 @@ func (w *writer) clientFrame(f *ClientFrame) {
 	for _, m := range f.Detaches {
 		w.rare(5, m)
 	}
+	w.odd = w.odd || f.Screen != nil
 }
 
 func (w *writer) peerFrame(f *PeerFrame) {

@@ -35,7 +35,7 @@ var directions = []direction{
 		int64: "number | `${bigint}`", bytes: "Base64",
 	},
 	{
-		namespace: "Received", frame: "ServerFrame", comment: "Received is what jsonOf in frames.go writes. An enum value that has no name there is a number.",
+		namespace: "Received", frame: "ServerFrame", comment: "Received is what frames_json.go writes. An enum value that has no name there is a number.",
 		complete: true, texts: map[protoreflect.Name]bool{"body": true},
 		int64: "number", bytes: "Base64 | null", unknownEnum: " | number",
 	},

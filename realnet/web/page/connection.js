@@ -42,6 +42,9 @@ export { request } from './servers.js';
 const ANSWER_MS = 20000;
 // so long askNow repeats a query that a server cannot answer yet
 const ACTION_MS = 3000;
+// Events of rooms are acknowledged after so long, or when there are so many: an acknowledgement costs a server as much as an event.
+const ACK_MS = 4000;
+const ACK_EVENTS = 32;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
@@ -73,8 +76,8 @@ let search = null;
 // the last server was silent or of no use, so the others are asked first
 let leaving = false;
 let lastID = 0;
-// the last event, and the position at which the feed was attached
-let feed = { n: 0, since: 0 };
+// the last event, the last one that was acknowledged, and the position at which the feed was attached
+let feed = { n: 0, acked: 0, since: 0 };
 /** @type {Map<number, {since: number, answer(reply: Received.Reply): void}>} the open calls by id, oldest first */
 const calls = new Map();
 
@@ -197,7 +200,7 @@ async function attach() {
  * send writes protobuf's JSON form. Servers count braces to bound a frame, so those in strings are escaped.
  * @param {Sent.ClientFrame} frame
  */
-function send(frame) {
+export function send(frame) {
   const text = JSON.stringify(frame, (key, value) => {
     if (typeof value !== 'string') return value;
     return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.replace(/\p{Surrogate}/gu, '\ufffd'); // servers refuse half a pair
@@ -220,7 +223,7 @@ function receive({ error, hello, servers, attached = [], pushes = [], replies = 
     if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
   }
   for (const a of attached) {
-    feed = { n: a.after, since: a.index };
+    feed = { n: a.after, acked: a.after, since: a.index };
     failures = 0;
     leaving = false;
     state.online = true;
@@ -241,10 +244,13 @@ function receive({ error, hello, servers, attached = [], pushes = [], replies = 
 
 /** @param {Received.Push[]} pushes */
 function takePushes(pushes) {
-  const before = feed.n;
+  const mine = feed;
+  const settled = feed.n === feed.acked;
   /** @type {Map<number, number>} */
   const marks = new Map();
   const acknowledge = () => {
+    if (feed !== mine || !state.online || feed.acked === feed.n) return;
+    feed.acked = feed.n;
     send({ acks: [{ sub: 1, n: feed.n, marks: [...marks].map(([conversation, seq]) => ({ conversation, seq })) }] });
     marks.clear();
   };
@@ -261,7 +267,8 @@ function takePushes(pushes) {
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
     if (marks.size === 100) acknowledge(); // more do not fit into a frame
   }
-  if (feed.n !== before) acknowledge();
+  if (marks.size > 0 || feed.n - feed.acked >= ACK_EVENTS) acknowledge(); // marks tell the author that a message has arrived
+  else if (settled && feed.n > feed.acked) setTimeout(acknowledge, ACK_MS);
 }
 
 /**

@@ -1,6 +1,6 @@
 // Who is typing. That never enters the log and may be lost, so it does not go through the outbox.
 
-import { call } from './connection.js';
+import { call, send } from './connection.js';
 import { pushedMessage } from './conversations.js';
 import { el, fill } from './dom.js';
 import { hasProfiles, nameOf } from './people.js';
@@ -35,7 +35,15 @@ on('composing', (line, c, root) => {
   if (lines.get(line) === placeOf(c.id, root)) return;
   lines.set(line, placeOf(c.id, root));
   render();
+  tellScreen();
 });
+
+// The server sends typists only of the conversations in sight, and lets the reactions of others wait for the next frame.
+function tellScreen() {
+  if (state.online) send({ screen: { conversations: document.hidden ? [] : [...lines.values()].map((place) => parseInt(place)) } });
+}
+on('online', tellScreen);
+document.addEventListener('visibilitychange', tellScreen);
 
 on('typed', (c, root) => {
   const [place, at] = [placeOf(c.id, root), performance.now()];
