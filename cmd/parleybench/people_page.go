@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -139,14 +140,29 @@ func (p *page) connect(ctx context.Context, origin string) {
 	})
 	defer p.locked(func() { p.ws = nil })
 	p.repeatCalls(ctx)
-	for {
-		var f frame
-		_, text, err := ws.Read(context.Background())
-		if err != nil || json.Unmarshal(text, &f) != nil || f.Error != "" || len(f.Closings) > 0 {
-			return
-		}
-		p.locked(func() { p.take(&f) })
+	for p.receive(ws) {
 	}
+}
+
+var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// receive takes a frame, and says whether the socket is still of use.
+func (p *page) receive(ws *websocket.Conn) bool {
+	_, r, err := ws.Reader(context.Background())
+	if err != nil {
+		return false
+	}
+	b := frameBuffers.Get().(*bytes.Buffer)
+	defer frameBuffers.Put(b)
+	b.Reset()
+	if _, err := b.ReadFrom(r); err != nil {
+		return false
+	}
+	f := skimFrame(b.Bytes())
+	if !f.ends {
+		p.locked(func() { p.take(f) })
+	}
+	return !f.ends
 }
 
 // repeatCalls sends what a page sends by itself, until ctx ends.
@@ -176,37 +192,12 @@ func (p *page) repeatCalls(ctx context.Context) {
 	})
 }
 
-// frame is what a page needs of one.
-type frame struct {
-	Error    string `json:"error"`
-	Attached []struct {
-		After uint64 `json:"after"`
-	} `json:"attached"`
-	Closings []struct{} `json:"closings"`
-	Replies  []struct {
-		ID    uint64 `json:"id"`
-		Class string `json:"class"`
-	} `json:"replies"`
-	Pushes []struct {
-		Event *struct {
-			N uint64 `json:"n"`
-		} `json:"event"`
-		Message *message `json:"message"`
-	} `json:"pushes"`
-}
-
-type message struct {
-	Conversation chat.ConversationID `json:"conversation"`
-	Seq          uint64              `json:"seq"`
-	Author       chat.UID            `json:"author"`
-	Body         string              `json:"body"`
-}
-
-func (p *page) take(f *frame) {
-	if len(f.Attached) > 0 {
+func (p *page) take(f frame) {
+	if len(f.attached) > 0 {
 		p.onlineSince.Store(int64(clock()))
 		p.online.Store(true)
-		p.n, p.acked = f.Attached[0].After, f.Attached[0].After
+		p.n = f.attached.number(`"after":`)
+		p.acked = p.n
 		if p.visible {
 			p.send(`{"screen":{"conversations":[%d]}}`, p.teams[p.open].id)
 		} else {
@@ -218,11 +209,9 @@ func (p *page) take(f *frame) {
 		p.sendCommand()
 	}
 	settled := p.n == p.acked
-	for _, push := range f.Pushes {
-		if push.Event != nil {
-			p.n = push.Event.N
-		}
-		if m := push.Message; m != nil && m.Seq > p.seen[m.Conversation] { // a new socket begins at the last acknowledgement that was decided
+	for event := range f.pushes.each(`"event":{`) {
+		p.n = event.number(`"n":`)
+		if m, ok := skimMessage(event); ok && m.seq > p.seen[m.conversation] { // a new socket begins at the last acknowledgement that was decided
 			p.show(m)
 		}
 	}
@@ -231,15 +220,13 @@ func (p *page) take(f *frame) {
 	} else if settled && p.n > p.acked {
 		time.AfterFunc(ackAfter, func() { p.locked(p.acknowledge) })
 	}
-	for _, r := range f.Replies {
-		switch {
-		case r.ID == 0 || r.ID != p.awaited:
-		case r.Class == "CLASS_APPLIED" || r.Class == "CLASS_REJECTED":
-			p.commands, p.dseq = p.commands[1:], p.dseq+1
-			p.sendCommand()
-		default:
-			time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
-		}
+	switch class := f.classOf(p.awaited); {
+	case class == "":
+	case class == "CLASS_APPLIED" || class == "CLASS_REJECTED":
+		p.commands, p.dseq = p.commands[1:], p.dseq+1
+		p.sendCommand()
+	default:
+		time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
 	}
 }
 
@@ -250,21 +237,21 @@ func (p *page) acknowledge() {
 	}
 }
 
-func (p *page) show(m *message) {
-	p.seen[m.Conversation] = m.Seq
-	if due, ok := stamped(m.Body); ok {
+func (p *page) show(m message) {
+	p.seen[m.conversation] = m.seq
+	if due, ok := stamped(m.body); ok {
 		if in := p.day.phaseOf(due); p.day.counts(in, p) {
 			in.latencies.Add(clock() - due)
 		}
 	}
-	if !p.visible || p.marking || m.Conversation != p.teams[p.open].id || m.Author == p.uid {
+	if !p.visible || p.marking || m.conversation != p.teams[p.open].id || m.author == p.uid {
 		return
 	}
 	p.marking = true
 	time.AfterFunc(markAfter, func() {
 		p.locked(func() {
 			p.marking = false
-			p.command(`"markRead":{"in":{"id":%d},"seq":%d}`, m.Conversation, p.seen[m.Conversation])
+			p.command(`"markRead":{"in":{"id":%d},"seq":%d}`, m.conversation, p.seen[m.conversation])
 		})
 	})
 }

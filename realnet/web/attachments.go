@@ -164,7 +164,7 @@ func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Ca
 		return err
 	}
 	beginAnswer(w)
-	writeJSON(w, http.StatusOK, jsonOf(wire.EncodeFile(&file)))
+	writeJSON(w, http.StatusOK, json.RawMessage(appendFileJSON(nil, wire.EncodeFile(&file))))
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	if who.GetCode() != "" {
-		writeJSON(w, statusOf(who), jsonOf(who))
+		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}
 	var asked struct {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,6 +29,8 @@ const (
 type object = map[string]any
 
 func badRequest(err error) object { return object{"code": codeBadRequest, "why": err.Error()} }
+
+func replyJSON(r *wire.Reply) json.RawMessage { return appendReplyJSON(nil, r) }
 
 // decodeFrame reads a ClientFrame in protobuf's JSON form. All its parts become those of device d, whatever they say.
 // The page writes a brace within a string as \u007b, so that only objects count.

@@ -52,7 +52,7 @@ func checkJSON(t *testing.T, frame *wire.ServerFrame) {
 	check(t, err)
 	var got, want any
 	check(t, json.Unmarshal(slow, &want))
-	if fast := appendJSON(nil, frame); json.Unmarshal(fast, &got) != nil || !reflect.DeepEqual(got, want) {
+	if fast := appendServerFrameJSON(nil, frame); json.Unmarshal(fast, &got) != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", fast, slow)
 	}
 }

@@ -15,7 +15,7 @@ const maxMatching = 2 << 20
 // For each text it gives pairs of offsets in UTF-16, as JavaScript counts.
 func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 	if _, who := h.identify(r); who.GetCode() != "" {
-		writeJSON(w, statusOf(who), jsonOf(who))
+		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}
 	var asked struct {

@@ -97,13 +97,13 @@ func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
 	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
-	answer := object{"hello": jsonOf(h.gateway.Hello()), "code": who.GetCode(), "why": who.GetWhy(), "url": h.cfg.URL,
+	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, h.gateway.Hello())), "code": who.GetCode(), "why": who.GetWhy(), "url": h.cfg.URL,
 		"ready": ready, "servers": h.servers(r, h.gateway.Pages().View())}
 	if d != nil {
 		answer["device"] = hex.EncodeToString(d.id())
 	}
 	if who.GetCode() == "" {
-		answer["identity"] = jsonOf(who.GetIdentity())
+		answer["identity"] = json.RawMessage(appendIdentityJSON(nil, who.GetIdentity()))
 		h.setCookie(w, r, d)
 	}
 	writeJSON(w, http.StatusOK, answer)
@@ -120,7 +120,7 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	reply := h.decide(r, call)
 	answer := object{}
-	_ = json.Unmarshal(jsonOf(reply), &answer) // it is an object
+	_ = json.Unmarshal(replyJSON(reply), &answer) // it is an object
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
 		answer["device"] = hex.EncodeToString(d.id())
 		h.setCookie(w, r, &d)

@@ -97,7 +97,7 @@ func (p *relay) write(frame object) error {
 func (p *relay) writeFrame(f *wire.ServerFrame) error {
 	b := frameBuffers.Get().(*bytes.Buffer)
 	defer recycle(b)
-	b.Write(appendJSON(b.AvailableBuffer(), f))
+	b.Write(appendServerFrameJSON(b.AvailableBuffer(), f))
 	return p.writeText(b.Bytes())
 }
 

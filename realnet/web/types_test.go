@@ -114,8 +114,7 @@ func TestPageTypesDescribeTheFrames(t *testing.T) {
 	populate(frames[3].ProtoReflect(), true, 999)
 	mismatches := func(types string) (list []string) {
 		for _, frame := range frames {
-			written, err := json.Marshal(jsonOf(frame))
-			check(t, err)
+			written := appendServerFrameJSON(nil, frame)
 			var read any
 			check(t, json.Unmarshal(written, &read))
 			list = append(list, receivedTypes(types).mismatches("the frame", "ServerFrame", read)...)
@@ -123,7 +122,7 @@ func TestPageTypesDescribeTheFrames(t *testing.T) {
 		return list
 	}
 	if found := mismatches(string(text)); len(found) > 0 {
-		t.Fatalf("run go generate ./realnet/web. If that does not help, tools/protogen and jsonOf disagree:\n%s", strings.Join(found, "\n"))
+		t.Fatalf("run go generate ./realnet/web. If that does not help, the two outputs of tools/protogen disagree:\n%s", strings.Join(found, "\n"))
 	}
 	for right, wrong := range map[string]string{
 		"seq: number": "seq: string", "body: string": "body: Base64", " | null": "", "hello?": "hello", " | number;": ";", "replyTo": "reply_to",

@@ -272,7 +272,7 @@ func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	switch {
 	case who.GetCode() != "":
-		writeJSON(w, statusOf(who), jsonOf(who))
+		writeJSON(w, statusOf(who), replyJSON(who))
 	case !who.GetIdentity().GetAdmin():
 		writeJSON(w, http.StatusForbidden, object{"code": "E_NOT_ADMIN"})
 	case h.cfg.Cluster == nil:

@@ -9,6 +9,8 @@
 // With -types instead of -import it writes the TypeScript types of the JSON that the page exchanges with a server:
 //
 //	go run -C ../../tools ./protogen -types ../realnet/web/wire.d.ts -dir ../realnet/wire parley.proto
+//
+// With -json beside -import it writes the Go code for the server's side of that JSON.
 package main
 
 import (
@@ -40,24 +42,28 @@ func main() {
 	dir := flag.String("dir", ".", "directory of the .proto and of the code")
 	importPath := flag.String("import", "", "Go import path of the code")
 	types := flag.String("types", "", "file for TypeScript types, instead of Go code")
+	json := flag.String("json", "", "with -import: file for Go code that writes frames as JSON, instead of the messages")
 	flag.Parse()
 	if flag.NArg() != 1 || (*importPath == "") == (*types == "") {
-		fmt.Fprintln(os.Stderr, "usage: protogen (-import PATH | -types FILE.d.ts) [-dir DIR] FILE.proto")
+		fmt.Fprintln(os.Stderr, "usage: protogen (-import PATH [-json FILE.go] | -types FILE.d.ts) [-dir DIR] FILE.proto")
 		os.Exit(64)
 	}
-	if err := generate(*dir, *importPath, *types, flag.Arg(0)); err != nil {
+	if err := generate(*dir, *importPath, *types, *json, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, "protogen:", err)
 		os.Exit(1)
 	}
 }
 
-func generate(dir, importPath, types, file string) error {
+func generate(dir, importPath, types, json, file string) error {
 	compiled, err := compile(dir, file)
 	if err != nil {
 		return err
 	}
 	if types != "" {
 		return writeTypes(types, compiled)
+	}
+	if json != "" {
+		return writeJSON(json, importPath, compiled)
 	}
 	// The M flag names the import path. A go_package option would put it, length-prefixed, into the
 	// descriptor, where renaming the module could not reach it.

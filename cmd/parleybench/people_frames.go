@@ -1,0 +1,84 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+
+	"parley/core/chat"
+)
+
+// A browser parses its frames on a machine of its own. Here that would take a sixth of the servers' two cores, so the load only
+// searches a frame for the few keys that it needs. A key cannot stand in a string, because quotes are escaped there.
+// If the frames change, deliveries are missing, and TestWorkdayDeliversEverything fails.
+
+// jsonText is a part of a frame.
+type jsonText []byte
+
+// after is what follows the first key; nil: there is none.
+func (t jsonText) after(key string) jsonText {
+	_, rest, _ := bytes.Cut(t, []byte(key))
+	return rest
+}
+
+// number is the value of the first key.
+func (t jsonText) number(key string) (n uint64) {
+	for _, c := range t.after(key) {
+		if c < '0' || c > '9' {
+			break
+		}
+		n = 10*n + uint64(c-'0')
+	}
+	return n
+}
+
+// quoted is what stands before the next quote.
+func (t jsonText) quoted() string {
+	text, _, _ := bytes.Cut(t, []byte(`"`))
+	return string(text)
+}
+
+// each gives what stands between one key and the next.
+func (t jsonText) each(key string) iter.Seq[jsonText] {
+	return func(yield func(jsonText) bool) {
+		for part, rest := []byte(nil), t.after(key); rest != nil; {
+			if part, rest, _ = bytes.Cut(rest, []byte(key)); !yield(part) {
+				return
+			}
+		}
+	}
+}
+
+// frame is the lists of a frame, without their brackets.
+type frame struct {
+	attached, pushes, replies jsonText
+	ends                      bool // the feed is closed, or the whole socket
+}
+
+func skimFrame(text jsonText) (f frame) {
+	rest := text.after(`"attached":[`)
+	f.attached, rest, _ = bytes.Cut(rest, []byte(`],"pushes":[`))
+	f.pushes, f.replies, _ = bytes.Cut(rest, []byte(`],"replies":[`))
+	f.ends = bytes.HasPrefix(text, []byte(`{"error":`)) || rest != nil && !bytes.HasSuffix(text, []byte(`"closings":[]}`))
+	return f
+}
+
+// classOf is that of the reply to a call; empty: the frame has none.
+func (f frame) classOf(call uint64) string {
+	if call == 0 {
+		return ""
+	}
+	return f.replies.after(fmt.Sprintf(`{"id":%d,"class":"`, call)).quoted()
+}
+
+type message struct {
+	conversation chat.ConversationID
+	seq          uint64
+	author       chat.UID
+	body         string // up to its first quote
+}
+
+func skimMessage(event jsonText) (message, bool) {
+	m := event.after(`"message":{`)
+	return message{chat.ConversationID(m.number(`"conversation":`)), m.number(`"seq":`), chat.UID(m.number(`"author":`)), m.after(`"body":"`).quoted()}, m != nil
+}
