@@ -6,13 +6,10 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/x509"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -34,11 +31,13 @@ import (
 // Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections and
 // sessions count against the same limits as all others.
 type Gateway struct {
-	server *Server
+	server  *Server
+	running sync.WaitGroup // the goroutines of streams to the leader
 
 	mu     sync.Mutex
 	leader *grpc.ClientConn // to whom the last command was forwarded; nil: none was
 	dialed forwardTarget
+	shared *leaderStream // nil: there has been none
 }
 
 // forwardTarget is a member as it is known at one moment.
@@ -57,6 +56,7 @@ func (s *Server) runGateway(ctx context.Context) {
 	if g.leader != nil {
 		_ = g.leader.Close()
 	}
+	g.running.Wait()
 }
 
 // Hello describes the server and its cluster as they are now.
@@ -165,31 +165,6 @@ type proxyConn struct{ net.Conn }
 
 func (c proxyConn) RemoteAddr() net.Addr {
 	return &net.UnixAddr{Name: "proxy " + c.Conn.RemoteAddr().String()}
-}
-
-const (
-	originHeader  = "parley-origin" // of a forwarded command: the network of the client that gave it
-	forwardWithin = 15 * time.Second
-)
-
-// forward sends one attempt at a command to the leader, once. It has a session of its own there, which counts for origin.
-func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, call *wire.Call) (*wire.Reply, error) {
-	hello := g.Hello()
-	i := slices.IndexFunc(hello.GetMembers(), func(m *wire.Member) bool { return m.GetId() == leader })
-	if i < 0 {
-		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
-	}
-	cc, err := g.connTo(forwardTarget{hello.Members[i].GetAddress(), fingerprint.From(hello.Members[i].GetKey())})
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, originHeader, origin), forwardWithin)
-	defer cancel()
-	stream, err := wire.NewChatClient(cc).Session(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return callOnce(stream, gatewayHello(hello.GetCluster()), call)
 }
 
 func gatewayHello(cluster []byte) *wire.ClientHello {

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
@@ -173,13 +172,11 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	}
 	c.forwarded = true
 	s.running.Go(func() {
-		ctx, cancel := context.WithCancel(s.session.ctx)
-		defer cancel()
-		s.running.Go(func() {
-			defer cancel()
-			s.gateway.server.awaitOtherLeader(ctx, r.GetLeader())
-		})
-		answer, err := s.gateway.forward(ctx, r.GetLeader(), s.session.origin, c.call)
+		origin := s.session.origin
+		if s.session.known.Load() && c.call.GetDseq() > 1 && c.call.GetPassword() == "" {
+			origin = sharedOrigin
+		}
+		answer, err := s.gateway.forward(s.session.ctx, r.GetLeader(), origin, c.call)
 		if err != nil {
 			answer = &wire.Reply{Id: r.GetId(), Class: wire.Class_CLASS_UNKNOWN, Code: string(replica.Unavailable)}
 		}
@@ -187,54 +184,6 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 		s.session.send()
 	})
 	return true
-}
-
-// callOnce makes the only call of a new session. A server of version 0.2 ends the stream at a call that it does not know, and the
-// page would repeat that for ever. So a call of a later level waits for the server's hello.
-func callOnce(stream wire.Chat_SessionClient, hello *wire.ClientHello, call *wire.Call) (*wire.Reply, error) {
-	level, calls := uint32(wire.LevelOf(call)), []*wire.Call{call}
-	first, waits := &wire.ClientFrame{Hello: hello}, level > uint32(chat.Rooms)
-	if !waits {
-		first.Calls = calls
-	}
-	_ = stream.Send(first) // Recv has the error
-	for {
-		switch f, err := stream.Recv(); {
-		case err != nil:
-			return nil, err
-		case len(f.GetReplies()) > 0:
-			return f.Replies[0], nil
-		case !waits || f.GetHello() == nil:
-		case f.GetHello().GetLevel() < level:
-			why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade", f.GetHello().GetId())
-			return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}, nil
-		default:
-			waits = false
-			_ = stream.Send(&wire.ClientFrame{Calls: calls})
-		}
-	}
-}
-
-// awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen leader leaves a
-// forwarded command without an answer, long after the others have replaced it.
-func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
-	const every = 500 * time.Millisecond
-	again := time.NewTimer(every)
-	defer again.Stop()
-	answer := make(chan *wire.StatusReply, 1)
-	for {
-		select {
-		case <-again.C:
-			s.post(happening{ask: answer})
-		case r := <-answer:
-			if r.GetLeader() != 0 && r.GetLeader() != leader {
-				return
-			}
-			again.Reset(every)
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // Close ends the session. No Send or Receive may be under way; the context given to Open ends those.

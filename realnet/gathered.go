@@ -9,16 +9,22 @@ import (
 
 // gathered are calls that the machine has not been given yet: group commit. A round of replication costs each server a sync,
 // however many commands it carries. So commands wait here while earlier ones are on their way to
-// the disks. After a large group they also wait a moment for the clients that have just been answered.
+// the disks. After a large group they also wait a moment for the clients that have just been answered. On a server with many
+// sessions, groups also keep a distance, which leaves the processors time for deliveries. Queries need no disk, so they overtake
+// the commands of other sessions.
 //
 // To the machine this is only a slower network.
 type gathered struct {
+	queries []replica.Call // go on at the end of the loop's round
+
+	group uint64 // counts those that were taken
 	list  []replica.Call
 	since time.Duration // when the first of them came
-	reads bool          // one of them is a query, which needs no disk
+	reads bool          // one of them is a query that stands behind a command of its session
 
-	open int // commands that were proposed since the log was last settled …
-	last int // … and in the last group
+	open int           // commands that were proposed since the log was last settled …
+	last int           // … and in the last group
+	next time.Duration // no group is proposed before this time
 
 	// When the log settles, the next group waits until it has so many calls, or until then.
 	expected int
@@ -34,6 +40,9 @@ const (
 	fullGroup     = 128 // a larger group saves little more, and leaves the processors idle meanwhile
 	doubtFor      = 2   // groups. Else, if clients send at their own pace, each linger would make the next one longer
 	lingerPerCall = 100 * time.Microsecond
+
+	spacingPerSession = 10 * time.Microsecond
+	mostSpacing       = 15 * time.Millisecond
 )
 
 // linger is about how long it takes to answer a group, and to read as many new calls.
@@ -61,6 +70,11 @@ func (g *gathered) proposed(commands int) {
 	}
 }
 
+// space keeps the next group at a distance from one that has just been proposed.
+func (g *gathered) space(now time.Duration, sessions int) {
+	g.next = now + min(time.Duration(sessions)*spacingPerSession, mostSpacing)
+}
+
 // settle notes that nothing waits for its commit any more.
 func (g *gathered) settle(now time.Duration) {
 	switch {
@@ -81,6 +95,8 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 	switch {
 	case g.reads || len(g.list) >= gatheredMost:
 		return 0
+	case now < g.next:
+		return g.next - now
 	case g.open > 0:
 		return max(g.latest()-now, 0)
 	case len(g.list) < g.expected:
@@ -91,14 +107,20 @@ func (g *gathered) wait(now time.Duration) time.Duration {
 
 // take gives them all, with a date for people to read.
 func (g *gathered) take(now time.Duration, date int64) []replica.Call {
-	list := slices.Clone(g.list) // the machine may keep it
-	for i := range list {
-		list[i].Date = date
-	}
+	list := drain(&g.list, date)
 	if len(list) < g.expected && now >= g.until {
 		g.doubt = doubtFor
 	}
-	clear(g.list)
-	g.list, g.reads, g.expected = g.list[:0], false, 0
+	g.group, g.reads, g.expected = g.group+1, false, 0
+	return list
+}
+
+func drain(calls *[]replica.Call, date int64) []replica.Call {
+	list := slices.Clone(*calls) // the machine may keep it
+	for i := range list {
+		list[i].Date = date
+	}
+	clear(*calls)
+	*calls = (*calls)[:0]
 	return list
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -186,7 +187,7 @@ func (l *loop) takeMore() {
 
 func (l *loop) takeFrom(from <-chan happening) {
 	for range roundLimit {
-		if len(l.calls.list) >= callsLimit && from == (<-chan happening)(l.clients) {
+		if len(l.calls.list)+len(l.calls.queries) >= callsLimit && from == (<-chan happening)(l.clients) {
 			return
 		}
 		select {
@@ -214,7 +215,11 @@ func (l *loop) take(h happening) {
 	case h.question != nil:
 		h.question.Conn = replica.Conn(l.nextConn.Add(1))
 		l.answers[h.question.Conn] = h.answer
-		l.calls.add(l.now(), *h.question)
+		if h.question.Query != nil {
+			l.calls.queries = append(l.calls.queries, *h.question)
+		} else {
+			l.calls.add(l.now(), *h.question)
+		}
 	}
 }
 
@@ -223,16 +228,19 @@ func (l *loop) takeCalls(h *happening) {
 	if s == nil || !s.admit(len(h.calls)) {
 		return
 	}
-	l.calls.add(l.now(), h.calls...)
+	if l.waits(s) || slices.ContainsFunc(h.calls, func(c replica.Call) bool { return c.Query == nil }) {
+		l.calls.add(l.now(), h.calls...)
+		s.group = l.calls.group + 1
+	} else {
+		l.calls.queries = append(l.calls.queries, h.calls...)
+	}
 	for _, k := range h.keep {
 		s.secrets[k.call] = k.secrets
 	}
 }
 
 func (l *loop) takeInput(h *happening) {
-	if !overtakes(h.input) {
-		l.flushCalls()
-	}
+	l.flushBefore(h.input)
 	switch in := h.input.(type) {
 	case replica.Stored:
 		l.saveTimes.add(h.took)
@@ -250,15 +258,29 @@ func (l *loop) takeInput(h *happening) {
 	l.step(h.input)
 }
 
-// overtakes says what is told to the machine before the calls that have gathered: what commits the group before them. What a
-// connection says stays behind its calls, but for acks.
-func overtakes(in replica.Input) bool {
-	switch in.(type) {
-	case replica.Peer, replica.Stored, replica.Ack:
-		return true
+// flushBefore tells the machine the gathered calls that an input must not overtake. What a connection says stays behind its calls,
+// but for acks.
+func (l *loop) flushBefore(in replica.Input) {
+	var of replica.Conn
+	switch in := in.(type) {
+	case replica.Peer, replica.Stored, replica.Ack, replica.Fetched:
+		return
+	case replica.Attach:
+		of = in.Conn
+	case replica.Detach:
+		of = in.Conn
+	case replica.Hangup:
+		of = in.Conn
 	}
-	return false
+	if s := l.conns[of]; s != nil && !l.waits(s) {
+		l.flushQueries()
+		return
+	}
+	l.flushCalls()
 }
+
+// waits says whether a session has a call in the group that gathers.
+func (l *loop) waits(s *chatSession) bool { return s.group > l.calls.group }
 
 // patience is how long the calls that have gathered wait for more.
 func (l *loop) patience() time.Duration {
@@ -275,11 +297,21 @@ func (l *loop) pending() int {
 	return 0
 }
 
+func (l *loop) flushQueries() {
+	if len(l.calls.queries) > 0 {
+		l.step(replica.Calls{List: drain(&l.calls.queries, l.cfg.WallDate())})
+	}
+}
+
 func (l *loop) flushCalls() {
-	if len(l.calls.list) > 0 {
-		before := l.pending()
-		l.step(replica.Calls{List: l.calls.take(l.now(), l.cfg.WallDate())})
-		l.calls.proposed(l.pending() - before)
+	if l.flushQueries(); len(l.calls.list) == 0 {
+		return
+	}
+	before := l.pending()
+	l.step(replica.Calls{List: l.calls.take(l.now(), l.cfg.WallDate())})
+	if commands := l.pending() - before; commands > 0 {
+		l.calls.proposed(commands)
+		l.calls.space(l.now(), len(l.conns))
 	}
 }
 
@@ -305,7 +337,7 @@ func (l *loop) did() {
 
 // finish ends a round: what was taken is stepped, all that came of it is handed out.
 func (l *loop) finish() error {
-	if l.patience() == 0 {
+	if l.flushQueries(); l.patience() == 0 {
 		l.flushCalls()
 	}
 	l.tick()

@@ -40,6 +40,7 @@ type chatSession struct {
 
 	refused atomic.Int64 // calls of people who had too many open, since the reader looked last
 	probed  atomic.Bool  // a probe waits for its answer
+	known   atomic.Bool  // somebody has logged in
 	screen  screen
 
 	once sync.Once
@@ -52,8 +53,8 @@ type chatSession struct {
 	subs    map[uint64]struct{}
 	open    int // calls not answered
 	secrets map[uint64]wire.Secrets
-	touched bool // the outbox has something new
-	known   bool // somebody has logged in
+	touched bool   // the outbox has something new
+	group   uint64 // of gathered: the last one with a call of this session
 
 	membersTold *raft.Members // nil: the client wants one hello only
 	levelTold   uint32        // the feature level in force at the last hello
@@ -368,8 +369,8 @@ func (c *chatSession) addSub(sub uint64) bool {
 
 // loggedIn is called when something was done that only a device with a login can do.
 func (c *chatSession) loggedIn() {
-	if !c.known {
-		c.known = true
+	if !c.known.Load() {
+		c.known.Store(true)
 		c.server.guests.loggedIn(c)
 	}
 }
@@ -409,7 +410,7 @@ func (c *chatSession) reply(r *replica.Reply, leader string) {
 	if r.Class == session.Applied && r.Code == "" {
 		c.loggedIn()
 	}
-	if r.Code == string(replica.Busy) && r.Why != "" {
+	if r.Code == string(replica.Busy) && r.Why != "" && c.origin != sharedOrigin { // there a pause would meet everybody
 		c.refused.Add(1)
 	}
 	c.out.reply(r, leader)

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -28,14 +29,23 @@ type traffic struct {
 }
 
 // moment is when something has last happened. It is safe for concurrent use.
-type moment struct{ at atomic.Pointer[time.Time] }
+type moment struct {
+	mu sync.Mutex
+	at time.Time
+}
 
-func (m *moment) set() { m.at.Store(new(time.Now())) }
+func (m *moment) set() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.at = time.Now()
+}
 
-// awaitQuiet waits until nothing has happened for so long; false: ctx has ended. The moment must have been set.
+// awaitQuiet waits until nothing has happened for so long; false: ctx has ended.
 func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 	for {
-		left := quiet - time.Since(*m.at.Load())
+		m.mu.Lock()
+		left := time.Until(m.at.Add(quiet))
+		m.mu.Unlock()
 		if left <= 0 || !pause(ctx, left) {
 			return ctx.Err() == nil
 		}

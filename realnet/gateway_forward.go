@@ -1,0 +1,199 @@
+package realnet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/wire"
+)
+
+// A page cannot follow a redirect, so a follower forwards its commands to the leader. Opening a stream costs more than a command,
+// so all who are logged in share one. Anybody else gets a stream for each command, because the leader counts guesses and new
+// accounts by the origin of their stream.
+
+const (
+	originHeader  = "parley-origin" // of a forwarded command: the network of the client that gave it
+	sharedOrigin  = "pages"         // stands there for the shared stream
+	forwardWithin = 15 * time.Second
+)
+
+// leaderStream is a session of this server at the leader.
+type leaderStream struct {
+	conn    *grpc.ClientConn
+	ctx     context.Context // ends with the stream
+	end     context.CancelFunc
+	opened  chan struct{} // closed when stream is set
+	stream  wire.Chat_SessionClient
+	greeted chan struct{} // closed when the leader's hello is set
+	hello   *wire.ServerHello
+
+	sending  sync.Mutex
+	ownHello *wire.ClientHello // nil: it is sent
+
+	mu      sync.Mutex
+	lastID  uint64
+	waiting map[uint64]chan *wire.Reply
+}
+
+// forward sends one attempt at a command to the leader, once.
+func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, call *wire.Call) (*wire.Reply, error) {
+	s, err := g.streamTo(leader, origin)
+	if err != nil {
+		return nil, err
+	}
+	if origin != sharedOrigin {
+		defer s.end()
+	}
+	ctx, cancel := context.WithTimeout(ctx, forwardWithin)
+	defer cancel()
+	return s.call(ctx, call)
+}
+
+func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
+	hello := g.Hello()
+	i := slices.IndexFunc(hello.GetMembers(), func(m *wire.Member) bool { return m.GetId() == leader })
+	if i < 0 {
+		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
+	}
+	cc, err := g.connTo(forwardTarget{hello.Members[i].GetAddress(), fingerprint.From(hello.Members[i].GetKey())})
+	if err != nil {
+		return nil, err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if s := g.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
+		return s, nil
+	}
+	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
+		ownHello: gatewayHello(hello.GetCluster()), waiting: map[uint64]chan *wire.Reply{}}
+	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(context.Background(), originHeader, origin))
+	g.running.Go(s.read) // ends with cc at the latest
+	g.running.Go(func() {
+		defer s.end()
+		g.server.awaitOtherLeader(s.ctx, leader)
+	})
+	if origin == sharedOrigin {
+		g.shared = s
+	}
+	return s, nil
+}
+
+// read opens the stream, and hands each reply to the call that waits for it.
+func (s *leaderStream) read() {
+	defer s.end()
+	var err error
+	if s.stream, err = wire.NewChatClient(s.conn).Session(s.ctx); err != nil {
+		return
+	}
+	close(s.opened)
+	for f, err := s.stream.Recv(); err == nil; f, err = s.stream.Recv() {
+		if f.GetHello() != nil && s.hello == nil {
+			s.hello = f.GetHello()
+			close(s.greeted)
+		}
+		for _, r := range f.GetReplies() {
+			if answer := s.forget(r.GetId()); answer != nil {
+				answer <- r
+			}
+		}
+	}
+}
+
+// call gives a call a number of this stream, and its reply the number that the call came with.
+func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, error) {
+	if _, err := await(ctx, s, s.opened); err != nil {
+		return nil, err
+	}
+	// A server of version 0.2 ends the stream at a call that it does not know, and the page would repeat that for ever.
+	if level := uint32(wire.LevelOf(call)); level > uint32(chat.Rooms) {
+		s.send()
+		if _, err := await(ctx, s, s.greeted); err != nil {
+			return nil, err
+		}
+		if s.hello.GetLevel() < level {
+			why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade", s.hello.GetId())
+			return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}, nil
+		}
+	}
+	own, answer := proto.CloneOf(call), make(chan *wire.Reply, 1)
+	s.mu.Lock()
+	s.lastID++
+	own.Id, s.waiting[s.lastID] = s.lastID, answer
+	s.mu.Unlock()
+	defer s.forget(own.GetId())
+	s.send(own)
+	r, err := await(ctx, s, answer)
+	if err == nil {
+		r.Id = call.GetId()
+	}
+	return r, err
+}
+
+// send has no error: read notices the end of the stream. It waits while the leader takes nothing, at most until another one leads
+// or gRPC gives the connection up.
+func (s *leaderStream) send(calls ...*wire.Call) {
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	if f := (&wire.ClientFrame{Hello: s.ownHello, Calls: calls}); f.Hello != nil || len(calls) > 0 {
+		s.ownHello = nil
+		_ = s.stream.Send(f)
+	}
+}
+
+// forget gives the channel for a call's reply; nil: nobody waits for it.
+func (s *leaderStream) forget(id uint64) chan<- *wire.Reply {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	answer := s.waiting[id]
+	delete(s.waiting, id)
+	return answer
+}
+
+// await receives a value, unless the stream or ctx has ended before it came.
+func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err error) {
+	select {
+	case v = <-from:
+		return v, nil
+	case <-ctx.Done():
+	case <-s.ctx.Done():
+	}
+	select {
+	case v = <-from:
+		return v, nil
+	default:
+		return v, errors.New("the leader has not answered")
+	}
+}
+
+// awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen leader leaves a
+// forwarded command without an answer, long after the others have replaced it.
+func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
+	const every = 500 * time.Millisecond
+	again := time.NewTimer(every)
+	defer again.Stop()
+	answer := make(chan *wire.StatusReply, 1)
+	for {
+		select {
+		case <-again.C:
+			s.post(happening{ask: answer})
+		case r := <-answer:
+			if r.GetLeader() != 0 && r.GetLeader() != leader {
+				return
+			}
+			again.Reset(every)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
