@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"runtime"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -32,7 +33,9 @@ import (
 // sessions count against the same limits as all others.
 type Gateway struct {
 	server  *Server
-	running sync.WaitGroup // the goroutines of streams to the leader
+	ending  context.Context // ends when the server begins to hang up
+	running sync.WaitGroup  // the writers, and the goroutines of streams to the leader
+	writers frameWriters
 
 	mu     sync.Mutex
 	leader *grpc.ClientConn // to whom the last command was forwarded; nil: none was
@@ -51,8 +54,21 @@ func (s *Server) runGateway(ctx context.Context) {
 	if s.cfg.Web == nil {
 		return
 	}
-	g := &Gateway{server: s}
+	ending, end := context.WithCancel(ctx)
+	g := &Gateway{server: s, ending: ending}
+	g.running.Go(func() {
+		defer end()
+		select {
+		case <-s.ending:
+		case <-ctx.Done():
+		}
+	})
+	g.writers.more.L = &g.writers.mu
+	for range max(1, runtime.GOMAXPROCS(0)/2) { // the others are for the loop, the store and all readers
+		g.running.Go(g.writers.run)
+	}
 	s.cfg.Web(ctx, g)
+	g.writers.close()
 	if g.leader != nil {
 		_ = g.leader.Close()
 	}
@@ -114,28 +130,35 @@ func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text)
 // Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do not count
 // for its address; their sessions count for the address given to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
-	return gatewayListener{guestListener{proxyListener{l, isProxy}, g.server.guests}}
+	return gatewayListener{guestListener{proxyListener{l, isProxy}, g.server.guests}, &g.writers}
 }
 
-type gatewayListener struct{ guestListener }
+type gatewayListener struct {
+	guestListener
+	writers *frameWriters
+}
 
 func (l gatewayListener) Accept() (net.Conn, error) {
+	l.writers.giveWay()
 	conn, err := l.guestListener.Accept()
 	if err != nil {
 		return nil, err
 	}
 	c := conn.(*guestConn)
 	c.encrypted = true // package web refuses clear text from other machines
-	if p, ok := c.Conn.(proxyConn); ok {
-		return &GatewayConn{p.Conn, c}, nil
+	bare := c.Conn
+	if p, ok := bare.(proxyConn); ok {
+		bare = p.Conn
 	}
-	return &GatewayConn{c.Conn, c}, nil
+	spiller := socket.NewSpiller(bare, c.hold)
+	return &GatewayConn{spiller, c, spiller}, nil
 }
 
 // GatewayConn is a connection that counts against the limits of a server. The server may close it at any time.
 type GatewayConn struct {
 	net.Conn
-	guest *guestConn
+	guest   *guestConn
+	spiller *socket.Spiller // the same as Conn
 }
 
 // Close also gives the connection's place back.

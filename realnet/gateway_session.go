@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,15 +17,17 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"parley/core/replica"
+	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
 
 // GatewaySession is a client's session with the server in this process. Reads and feeds are served here. A command that this
-// server refuses with E_NOT_LEADER goes on to the leader. One goroutine may call Send while another calls Receive.
+// server refuses with E_NOT_LEADER goes on to the leader. One goroutine may call Send while another calls Receive or Serve.
 type GatewaySession struct {
 	gateway *Gateway
 	session *chatSession
+	conn    *socket.Spiller
 	cancel  context.CancelFunc
 	leave   func() // nil: there is no room for the session …
 	noRoom  error  // … and this says why
@@ -34,6 +37,11 @@ type GatewaySession struct {
 	frames     []outFrame // Receive's: taken from the outbox, and not delivered yet
 	ended      error      // Receive's: what comes after them
 	delivering atomic.Bool
+
+	served  atomic.Bool // Serve has set deliver
+	deliver func(*wire.ServerFrame) error
+	writing sync.Mutex // held by who calls it
+	queued  bool       // under the writers' lock
 
 	mu       sync.Mutex
 	commands map[uint64]*openCommand // not answered yet, by the call's id
@@ -51,18 +59,29 @@ const maxGatewayCommands = 16
 // Open begins a session for a client at the given address. It must be closed before ServerConfig.Web returns.
 func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) *GatewaySession {
 	ctx, cancel := context.WithCancel(ctx)
-	s := &GatewaySession{gateway: g, cancel: cancel, commands: map[uint64]*openCommand{}}
+	s := &GatewaySession{gateway: g, conn: conn.spiller, cancel: cancel, commands: map[uint64]*openCommand{}}
 	c := g.server.newSession(ctx, s, conn.guest, networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))))
 	s.session = c
-	context.AfterFunc(ctx, func() { c.finish(status.Error(codes.Canceled, context.Cause(ctx).Error())) })
+	forget := context.AfterFunc(g.ending, func() { c.finish(g.server.stopping()) })
+	context.AfterFunc(ctx, func() {
+		forget()
+		c.finish(status.Error(codes.Canceled, context.Cause(ctx).Error()))
+	})
 	if s.leave, s.noRoom = c.begin(); s.noRoom != nil {
 		time.AfterFunc(comeAgain, func() { c.finish(s.noRoom) })
 	}
 	return s
 }
 
-func (s *GatewaySession) sendNow() bool   { return false } // Receive does all
-func (s *GatewaySession) unwritten() bool { return s.delivering.Load() }
+func (s *GatewaySession) sendNow() bool {
+	if s.served.Load() {
+		s.gateway.writers.add(s)
+		return true
+	}
+	return false
+}
+
+func (s *GatewaySession) unwritten() bool { return s.delivering.Load() || s.conn.Behind() }
 
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
 // The session keeps the frame's calls until they are answered.
@@ -125,36 +144,91 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 		if s.ended != nil {
 			return s.ended
 		}
-		s.awaitFrames()
+		s.session.out.sent()
+		s.ended = s.await()
+		s.frames = s.session.out.take()
 	}
-	c, next := s.session, s.frames[0]
+	next := s.frames[0]
 	s.frames[0], s.frames = outFrame{}, s.frames[1:]
-	f := next.encoded()
-	if next.long != nil {
-		defer c.server.taken.add(replica.Taken{Conn: c.conn, ID: next.long.ID})
-	}
-	f.Replies = slices.DeleteFunc(f.Replies, s.forwards)
 	s.delivering.Store(true)
 	defer s.delivering.Store(false)
-	return deliver(f)
+	return s.hand(next, deliver)
 }
 
-// awaitFrames takes what is in the outbox, as soon as it is to leave or the session ends.
-func (s *GatewaySession) awaitFrames() {
+// Serve is for a session that lasts, instead of Receive. It hands all frames to deliver, and returns why the session has ended, or the
+// first error of deliver. That is called for one frame at a time, by goroutines that all sessions share, so it must not wait. It may
+// write to the session's connection: meanwhile no write to that waits, and no frame is delivered while the client lags.
+func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
+	s.conn.Spill(true)
+	defer s.conn.Spill(false)
+	s.deliver = deliver
+	s.served.Store(true)
+	defer s.writing.Lock() // for good
+	for {
+		ended := s.await()
+		if err := cmp.Or(s.deliverAll(), ended); err != nil {
+			return err
+		}
+	}
+}
+
+// await waits until the outbox is to be emptied. With an error, that is the last time.
+func (s *GatewaySession) await() error {
 	c := s.session
-	c.out.sent()
-	var why error
-	select {
-	case <-c.out.wake:
-	case <-c.end:
-		why = c.why
-	case <-c.server.ending:
-		why = c.server.stopping()
+	if !c.finished() {
+		<-c.out.wake // finish wakes it, too
 	}
-	if why != nil {
-		s.ended = errors.New(status.Convert(why).Message())
+	if c.finished() {
+		return errors.New(status.Convert(c.why).Message())
 	}
-	s.frames = c.out.take()
+	return nil
+}
+
+// deliverAll empties the outbox as fast as the client reads.
+func (s *GatewaySession) deliverAll() error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	defer s.session.out.sent()
+	err := s.conn.Flush()
+	frames := s.session.out.take()
+	for i := 0; err == nil && i < len(frames); i++ {
+		err = s.hand(frames[i], func(f *wire.ServerFrame) error { return cmp.Or(s.deliver(f), s.conn.Flush()) })
+		frames[i] = outFrame{}
+	}
+	return err
+}
+
+// deliverShort is for a writer: it empties the outbox if that needs no waiting, and otherwise leaves it to Serve.
+func (s *GatewaySession) deliverShort() {
+	c := s.session
+	if s.conn.Behind() || !s.writing.TryLock() {
+		c.out.signal()
+		return
+	}
+	defer s.writing.Unlock()
+	defer c.out.sent()
+	frames, all := c.out.takeShort()
+	if !all {
+		c.out.signal()
+	}
+	for _, f := range frames {
+		if err := s.hand(f, s.deliver); err != nil {
+			c.finish(err)
+		}
+	}
+}
+
+// hand gives a frame to deliver, without the replies for which the leader's are awaited.
+func (s *GatewaySession) hand(next outFrame, deliver func(*wire.ServerFrame) error) error {
+	if next.long != nil {
+		defer s.session.server.taken.add(replica.Taken{Conn: s.session.conn, ID: next.long.ID})
+	}
+	f := next.encoded()
+	f.Replies = slices.DeleteFunc(f.Replies, s.forwards)
+	if f.Hello == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
+		return nil
+	}
+	return deliver(f)
 }
 
 // forwards says whether the command that r answers goes on to the leader. Then the leader's answer takes the place of r.
@@ -186,7 +260,7 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	return true
 }
 
-// Close ends the session. No Send or Receive may be under way; the context given to Open ends those.
+// Close ends the session. No Send, Receive or Serve may be under way; the context given to Open ends those.
 func (s *GatewaySession) Close() {
 	s.cancel()
 	s.running.Wait()

@@ -284,7 +284,7 @@ func (s *Server) recover() error {
 
 // tuneLog keeps the log short, unless it is given bounds: all of it is also in memory. It may grow for a peer that restarts.
 func tuneLog(cfg *replica.Config) {
-	cfg.CutWithRows = true
+	cfg.CutWithRows, cfg.BusyDelay = true, cmp.Or(cfg.BusyDelay, 2*time.Second)
 	if cfg.KeepLog == 0 && cfg.KeepEntries == 0 {
 		cfg.KeepLog, cfg.LogGrowth, cfg.KeepAway = 6<<20, cmp.Or(cfg.LogGrowth, 10), cmp.Or(cfg.KeepAway, 5*time.Second)
 	}

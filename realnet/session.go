@@ -133,6 +133,7 @@ func (c *chatSession) finish(why error) {
 	c.once.Do(func() {
 		c.why = why
 		close(c.end)
+		c.out.signal()
 		time.AfterFunc(stopGrace, c.dropUnwritten)
 	})
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/coder/websocket"
 	"github.com/go-json-experiment/json"
 
 	"parley/core/chat"
@@ -45,7 +43,7 @@ type page struct {
 	onlineSince atomic.Int64 // on the clock
 
 	mu       sync.Mutex
-	ws       *websocket.Conn // nil: it has none
+	ws       *pageSocket // nil: it has none
 	seen     map[chat.ConversationID]uint64
 	lastCall uint64
 	commands []string // the first is open, as in outbox.js
@@ -62,14 +60,11 @@ func newPage(d *workday, i int) *page {
 	}
 }
 
-// signing keeps its connections, because signing up is not measured. Each WebSocket has a connection and a handshake of its own.
-var (
-	signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 16, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Second}}
-	dialing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, DisableKeepAlives: true}}
-)
+// signing keeps its connections, because signing up is not measured.
+var signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
 func (p *page) signUp(ctx context.Context) error {
-	answer, body, err := p.request(ctx, signing, "POST", p.day.origins[p.home], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
+	answer, body, err := p.post(ctx, p.day.origins[p.home], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
 	if err != nil {
 		return err
 	}
@@ -93,13 +88,13 @@ func (p *page) header(origin string) http.Header {
 	return header
 }
 
-func (p *page) request(ctx context.Context, client *http.Client, method, origin, body string) (*http.Response, []byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, origin+"/api/session", strings.NewReader(body))
+func (p *page) post(ctx context.Context, origin, body string) (*http.Response, []byte, error) {
+	request, err := http.NewRequestWithContext(ctx, "POST", origin+"/api/session", strings.NewReader(body))
 	if err != nil {
 		return nil, nil, err
 	}
 	request.Header = p.header(origin)
-	answer, err := client.Do(request)
+	answer, err := signing.Do(request)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -121,18 +116,18 @@ func (p *page) stayOnline(ctx context.Context) {
 
 // connect returns when the socket has ended. As the page does, it first asks who is signed in.
 func (p *page) connect(ctx context.Context, origin string) {
-	if answer, _, err := p.request(ctx, dialing, "GET", origin, ""); err != nil || answer.StatusCode != http.StatusOK {
-		return
-	}
-	ws, _, err := websocket.Dial(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), // a cookie begins with the device's id
-		&websocket.DialOptions{HTTPClient: dialing, HTTPHeader: p.header(origin)})
+	asked, err := get(ctx, origin+"/api/session", p.header(origin), http.StatusOK)
 	if err != nil {
 		return
 	}
-	ws.SetReadLimit(-1)
+	_ = asked.Close()
+	ws, err := dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin)) // a cookie begins with the device's id
+	if err != nil {
+		return
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(ctx, func() { _ = ws.CloseNow() }) // cheaper than a context for each call
+	context.AfterFunc(ctx, func() { _ = ws.Close() }) // cheaper than a context for each call
 	p.locked(func() {
 		p.ws = ws
 		p.call(`"whoami":{}`)
@@ -140,29 +135,15 @@ func (p *page) connect(ctx context.Context, origin string) {
 	})
 	defer p.locked(func() { p.ws = nil })
 	p.repeatCalls(ctx)
-	for p.receive(ws) {
+	take := func(text []byte) {
+		if f := skimFrame(text); f.ends {
+			cancel()
+		} else {
+			p.locked(func() { p.take(f) })
+		}
 	}
-}
-
-var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-
-// receive takes a frame, and says whether the socket is still of use.
-func (p *page) receive(ws *websocket.Conn) bool {
-	_, r, err := ws.Reader(context.Background())
-	if err != nil {
-		return false
+	for ctx.Err() == nil && ws.read(take) == nil {
 	}
-	b := frameBuffers.Get().(*bytes.Buffer)
-	defer frameBuffers.Put(b)
-	b.Reset()
-	if _, err := b.ReadFrom(r); err != nil {
-		return false
-	}
-	f := skimFrame(b.Bytes())
-	if !f.ends {
-		p.locked(func() { p.take(f) })
-	}
-	return !f.ends
 }
 
 // repeatCalls sends what a page sends by itself, until ctx ends.
@@ -315,6 +296,6 @@ func (p *page) call(format string, args ...any) {
 
 func (p *page) send(format string, args ...any) {
 	if p.ws != nil {
-		_ = p.ws.Write(context.Background(), websocket.MessageText, fmt.Appendf(nil, format, args...)) // the reader notices an end, too
+		p.ws.write(textFrame, fmt.Appendf(nil, format, args...))
 	}
 }

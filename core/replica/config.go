@@ -46,6 +46,8 @@ type Config struct {
 	FileCache int64         // bytes that are kept here of the files in a bucket, 0: 1 GiB
 
 	PurgeAfter time.Duration // the log keeps an erased text for one to two times so long, 0: 2 minutes
+
+	BusyDelay time.Duration // is added to EffectDelay after a batch with DigestEvery/4 hot rows or more, such as large rooms make
 }
 
 func (c Config) withDefaults() Config {

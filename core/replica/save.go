@@ -33,6 +33,7 @@ type storing struct {
 	drop    raft.Index    // entries ≤ drop are damaged and not needed: they are to go; 0: none
 	cold    []row.Effect  // of entries applied since the last batch was sealed
 	usual   int           // effects in the last batch: so much room the next one gets at once
+	busy    bool          // the last batch had many hot rows. Each is written once, however often it has changed, so waiting pays
 	sealed  []batch       // closed at digest boundaries, oldest first
 	bytes   int           // of entries applied since the last batch was sealed …
 	queued  int           // … and in the sealed ones
@@ -125,12 +126,20 @@ func (m *Machine) seal(now time.Duration) {
 		after: m.applied + raft.Index(m.cfg.DigestEvery*place/len(voters)),
 	})
 	s.queued += s.bytes
+	s.busy = len(effects)-len(s.cold) >= m.cfg.DigestEvery/4
 	s.cold, s.dirty, s.bytes, s.usual = nil, false, 0, len(effects)
 }
 
-// sealIfDue closes a batch that has waited long enough for company.
+// sealAt is when the open batch has waited long enough for company.
+func (m *Machine) sealAt() time.Duration {
+	if m.store.busy {
+		return m.store.since + m.cfg.EffectDelay + m.cfg.BusyDelay
+	}
+	return m.store.since + m.cfg.EffectDelay
+}
+
 func (m *Machine) sealIfDue(now time.Duration) {
-	if s := &m.store; !s.out && len(s.sealed) == 0 && now >= s.since+m.cfg.EffectDelay {
+	if s := &m.store; !s.out && len(s.sealed) == 0 && now >= m.sealAt() {
 		m.seal(now)
 	}
 }
@@ -234,7 +243,7 @@ func (m *Machine) saveDeadline() time.Duration {
 		}
 		return s.sealed[0].turn
 	case s.dirty:
-		return s.since + m.cfg.EffectDelay
+		return m.sealAt()
 	}
 	return never
 }

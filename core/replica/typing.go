@@ -50,7 +50,7 @@ func (m *Machine) pushTypist(t *Typist, out *Output) {
 		return
 	}
 	for _, uid := range m.chat.Readers(t.Conversation, ^uint64(0), t.UID) {
-		if uid != t.UID && !m.chat.Blocks(uid, t.UID) {
+		if uid != t.UID && m.feeds.hub.Readers(uint64(uid)) > 0 && !m.chat.Blocks(uid, t.UID) {
 			m.pushLive(uid, Push{Typist: t}, out)
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"google.golang.org/protobuf/encoding/protojson"
-
 	"parley/realnet/wire"
 )
 
@@ -39,7 +37,7 @@ func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.R
 		return nil, nil, fmt.Errorf("a frame of %d objects, at most %d", n, maxObjects)
 	}
 	f = &wire.ClientFrame{}
-	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, f); err != nil {
+	if err := readFrame(text, f); err != nil {
 		return nil, nil, fmt.Errorf("read a frame: %w", err)
 	}
 	for _, a := range f.GetAttaches() {

@@ -3,9 +3,11 @@ package web
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -35,6 +37,7 @@ func recycle(b *bytes.Buffer) {
 type relay struct {
 	ws      *websocket.Conn
 	conn    *realnet.GatewayConn
+	stream  net.Conn // that ws writes to: conn, or TLS on it
 	session *realnet.GatewaySession
 	device  *device
 	traffic traffic
@@ -53,7 +56,7 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	}
 	ws.SetReadLimit(maxFrame)
 	ctx, end := context.WithCancelCause(r.Context())
-	p := &relay{ws: ws, conn: connOf(r), session: h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), device: d}
+	p := &relay{ws: ws, conn: connOf(r), stream: streamOf(r), session: h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), device: d}
 	defer p.session.Close()
 	p.traffic.wrote.set()
 	// Reads and writes end with the connection: at once if the server stops, else after the frame that says why.
@@ -67,18 +70,15 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil { // the reader notices an end, too
 		}
 	})
-	for err == nil {
-		err = p.session.Receive(func(f *wire.ServerFrame) error {
-			if len(f.GetAttached()) > 0 {
-				defer tellServers()
-			}
-			if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
-				return err
-			}
-			return errors.New("this device was signed out")
-		})
-	}
-	end(err)
+	end(p.session.Serve(func(f *wire.ServerFrame) error {
+		if len(f.GetAttached()) > 0 {
+			defer tellServers()
+		}
+		if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
+			return err
+		}
+		return errors.New("this device was signed out")
+	}))
 	_ = p.write(object{"error": context.Cause(ctx).Error()})
 	_ = ws.CloseNow()
 	running.Wait()
@@ -91,22 +91,35 @@ func (p *relay) write(frame object) error {
 	if err != nil {
 		return err
 	}
-	return p.writeText(text)
+	return p.writeText(func(b []byte) []byte { return append(b, text...) })
 }
 
 func (p *relay) writeFrame(f *wire.ServerFrame) error {
-	b := frameBuffers.Get().(*bytes.Buffer)
-	defer recycle(b)
-	b.Write(appendServerFrameJSON(b.AvailableBuffer(), f))
-	return p.writeText(b.Bytes())
+	return p.writeText(func(b []byte) []byte { return appendServerFrameJSON(b, f) })
 }
 
-func (p *relay) writeText(text []byte) error {
-	p.traffic.bytes.Add(int64(len(text)))
+// writeText writes a text frame (RFC 6455, section 5.2) past the library, whose locks and buffer add a sixth to the cost of a delivery.
+// That is safe, because each frame is one write to the connection: ours, and the library's pings and pongs.
+func (p *relay) writeText(appendText func([]byte) []byte) error {
+	const finalText, longestHead = 0x81, 10
+	b := frameBuffers.Get().(*bytes.Buffer)
+	defer recycle(b)
+	b.Write(appendText(append(b.AvailableBuffer(), make([]byte, longestHead)...)))
+	head := append(make([]byte, 0, longestHead), finalText)
+	switch n := b.Len() - longestHead; {
+	case n < 126:
+		head = append(head, byte(n))
+	case n < 1<<16:
+		head = binary.BigEndian.AppendUint16(append(head, 126), uint16(n))
+	default:
+		head = binary.BigEndian.AppendUint64(append(head, 127), uint64(n))
+	}
+	frame := b.Bytes()[longestHead-len(head):]
+	copy(frame, head)
+	p.traffic.bytes.Add(int64(len(frame)))
 	p.traffic.wrote.set()
-	p.conn.Hold(len(text))
-	defer p.conn.Hold(-len(text))
-	return p.ws.Write(context.Background(), websocket.MessageText, text)
+	_, err := p.stream.Write(frame)
+	return err
 }
 
 func (p *relay) readAll() (err error) {

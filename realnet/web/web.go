@@ -291,12 +291,16 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 type connKey struct{}
 
 func withConn(ctx context.Context, c net.Conn) context.Context {
-	if encrypted, ok := c.(*tls.Conn); ok {
-		c = encrypted.NetConn()
-	}
 	return context.WithValue(ctx, connKey{}, c)
 }
 
+// streamOf is the connection of a request, with its TLS if it has that.
+func streamOf(r *http.Request) net.Conn { return r.Context().Value(connKey{}).(net.Conn) }
+
 func connOf(r *http.Request) *realnet.GatewayConn {
-	return r.Context().Value(connKey{}).(*realnet.GatewayConn)
+	c := streamOf(r)
+	if encrypted, ok := c.(*tls.Conn); ok {
+		c = encrypted.NetConn()
+	}
+	return c.(*realnet.GatewayConn)
 }

@@ -28,6 +28,7 @@ type transfer struct {
 	bytes []byte
 	count int // of bytes, so far
 	errno syscall.Errno
+	once  bool // a full socket ends the write
 }
 
 // Raw gives conn itself, unless that is a bare TCP connection.
@@ -55,6 +56,20 @@ func (c *rawConn) Read(b []byte) (int, error) {
 
 func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.out, c.socket.Write, b) }
 
+// writeAtOnce writes as much as the socket takes without waiting. It has no error: a write of the rest meets that again.
+func writeAtOnce(conn net.Conn, b []byte) int {
+	c, ok := conn.(*rawConn)
+	if !ok || !c.out.mu.TryLock() {
+		return 0
+	}
+	t := &c.out
+	defer t.mu.Unlock()
+	t.bytes, t.count, t.once = b, 0, true
+	_ = c.socket.Write(t.try)
+	t.bytes, t.once = nil, false
+	return t.count
+}
+
 // do has poll repeat a transfer whenever the socket is ready, until it is done. Errors are those of package net.
 func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error, b []byte) (int, error) {
 	t.mu.Lock()
@@ -81,7 +96,7 @@ func (t *transfer) write(fd uintptr) (done bool) {
 	for t.errno = 0; t.errno == 0 && t.count < len(t.bytes); {
 		t.call(syscall.SYS_WRITE, fd)
 	}
-	return t.errno != syscall.EAGAIN
+	return t.errno != syscall.EAGAIN || t.once
 }
 
 // call makes one system call for the bytes that are left.

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"runtime"
+	"sync"
+)
+
+// pageSocket is the least that a client of RFC 6455 must do with our server. A library would add a quarter to the load's processor
+// time, which the servers then lack. The clients of other systems in compare are as plain.
+type pageSocket struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+// dialing lets one handshake begin at a time, after the frames that have arrived. Browsers have a processor each, so they would not
+// keep each other from reading.
+var dialing sync.Mutex
+
+// get makes a request on a connection of its own.
+func get(ctx context.Context, url string, header http.Header, wantStatus int) (*pageSocket, error) {
+	request, err := http.NewRequest("GET", url, nil)
+	if err != nil {
+		return nil, err
+	}
+	dialing.Lock()
+	runtime.Gosched()
+	dialing.Unlock()
+	conn, err := (&tls.Dialer{Config: anyKey}).DialContext(ctx, "tcp", request.URL.Host)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	s := &pageSocket{conn, bufio.NewReaderSize(conn, 2<<10)}
+	request.Header = header
+	_ = request.Write(conn) // reading fails, too
+	answer, err := http.ReadResponse(s.in, request)
+	if err == nil && answer.StatusCode != wantStatus {
+		err = fmt.Errorf("get %s: %s", url, answer.Status)
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocket, error) {
+	header.Set("Connection", "Upgrade")
+	header.Set("Upgrade", "websocket")
+	header.Set("Sec-WebSocket-Version", "13")
+	header.Set("Sec-WebSocket-Key", "cGFybGV5YmVuY2ggcGFnZQ==")
+	return get(ctx, url, header, http.StatusSwitchingProtocols)
+}
+
+// The first byte of a frame that is not split.
+const textFrame, pingFrame, pongFrame = 0x81, 0x89, 0x8a
+
+var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// read waits for the next frame. It answers a ping, and hands a text to take.
+func (s *pageSocket) read(take func(text []byte)) error {
+	head, err := s.in.Peek(2)
+	if err != nil {
+		return err
+	}
+	kind, length, more := head[0], int64(head[1]), 0
+	switch length {
+	case 126:
+		length, more = 0, 2
+	case 127:
+		length, more = 0, 8
+	}
+	if head, err = s.in.Peek(2 + more); err != nil {
+		return err
+	}
+	for _, c := range head[2:] {
+		length = length<<8 | int64(c)
+	}
+	_, _ = s.in.Discard(2 + more) // they are there
+	b := frameBuffers.Get().(*bytes.Buffer)
+	defer frameBuffers.Put(b)
+	b.Grow(int(length))
+	payload := b.AvailableBuffer()[:length]
+	switch _, err := io.ReadFull(s.in, payload); {
+	case err != nil:
+		return err
+	case kind == textFrame:
+		take(payload)
+	case kind == pingFrame:
+		s.write(pongFrame, payload)
+	default:
+		return fmt.Errorf("a frame of kind %#x", kind)
+	}
+	return nil
+}
+
+// write has no error: the reader notices an end, too. Its mask is zero, which leaves the payload as it is.
+func (s *pageSocket) write(kind byte, payload []byte) {
+	const masked = 0x80
+	b := append(make([]byte, 0, 14+len(payload)), kind)
+	switch n := len(payload); {
+	case n < 126:
+		b = append(b, masked|byte(n))
+	case n < 1<<16:
+		b = binary.BigEndian.AppendUint16(append(b, masked|126), uint16(n))
+	default:
+		b = binary.BigEndian.AppendUint64(append(b, masked|127), uint64(n))
+	}
+	_, _ = s.Write(append(append(b, 0, 0, 0, 0), payload...))
+}

@@ -1,0 +1,69 @@
+package realnet
+
+import (
+	"runtime"
+	"sync"
+	"time"
+)
+
+// frameWriters are the few goroutines that write the frames of all pages. If each page's own goroutine did, a message to a large room
+// would put hundreds into Go's run queue. Every step of the next commit would then wait behind them, and so would an election.
+type frameWriters struct {
+	mu     sync.Mutex
+	more   sync.Cond
+	queue  []*GatewaySession // each has something in its outbox, and stands here once
+	closed bool
+}
+
+func (w *frameWriters) add(s *GatewaySession) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !s.queued && !w.closed {
+		s.queued, w.queue = true, append(w.queue, s)
+		w.more.Signal()
+	}
+}
+
+// run is one writer.
+func (w *frameWriters) run() {
+	for s := w.next(); s != nil; s = w.next() {
+		s.deliverShort()
+	}
+}
+
+// next waits for a session; nil: the writers are closed.
+func (w *frameWriters) next() *GatewaySession {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for len(w.queue) == 0 {
+		if w.closed {
+			return nil
+		}
+		w.more.Wait()
+	}
+	s := w.queue[0]
+	w.queue[0], w.queue, s.queued = nil, w.queue[1:], false
+	return s
+}
+
+func (w *frameWriters) close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.closed = true
+	w.more.Broadcast()
+}
+
+// giveWay lets those who are connected go before a new connection, whose handshake takes as long as twenty deliveries. When a server
+// fails, thousands come to the others at once. They wait in the kernel meanwhile, each for a few milliseconds at most.
+func (w *frameWriters) giveWay() {
+	runtime.Gosched()
+	for range 4 {
+		w.mu.Lock()
+		idle := len(w.queue) == 0
+		w.mu.Unlock()
+		if idle {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+}

@@ -1,0 +1,153 @@
+package web
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"parley/realnet/wire"
+)
+
+// readFrame reads a ClientFrame in protobuf's JSON form. Package protojson takes as long for that as a server takes to deliver a
+// message. So plain JSON, which nearly every frame of the page is, becomes protobuf's bytes first, for wire.Codec to read. Plain means
+// no spaces, escapes, nulls, enums, signs or unknown fields. FuzzPlainFrame checks that both ways give the same.
+func readFrame(text []byte, f *wire.ClientFrame) error {
+	r := plainJSON{rest: text}
+	if b := r.message(make([]byte, 0, len(text)), clientFrameFields); !r.odd && len(r.rest) == 0 {
+		return wire.Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, f)
+	}
+	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, f)
+}
+
+// plainFields are those of a message, by their names in JSON.
+type plainFields map[string]plainField
+
+type plainField struct {
+	number protowire.Number
+	kind   protoreflect.Kind
+	list   bool
+	place  int // below 64. The members of a oneof share one, so that only one of them is taken
+	fields plainFields
+}
+
+var clientFrameFields = fieldsOf((*wire.ClientFrame)(nil).ProtoReflect().Descriptor())
+
+func fieldsOf(m protoreflect.MessageDescriptor) plainFields {
+	all, places := plainFields{}, map[protoreflect.Descriptor]int{}
+	for i := range m.Fields().Len() {
+		d := m.Fields().Get(i)
+		slot := protoreflect.Descriptor(d)
+		if d.ContainingOneof() != nil {
+			slot = d.ContainingOneof()
+		}
+		if _, ok := places[slot]; !ok {
+			places[slot] = len(places)
+		}
+		f := plainField{number: d.Number(), kind: d.Kind(), list: d.IsList(), place: places[slot]}
+		if d.Message() != nil {
+			f.fields = fieldsOf(d.Message())
+		}
+		if f.place < 64 {
+			all[d.JSONName()] = f
+		}
+	}
+	return all
+}
+
+// plainJSON reads until it meets something that is not plain.
+type plainJSON struct {
+	rest []byte
+	odd  bool
+}
+
+// skip passes over a token, if that comes next.
+func (r *plainJSON) skip(token string) (ok bool) {
+	r.rest, ok = bytes.CutPrefix(r.rest, []byte(token))
+	return ok
+}
+
+func (r *plainJSON) want(ok bool) { r.odd = r.odd || !ok }
+
+// more begins the next member of an object or a list, or passes over its end.
+func (r *plainJSON) more(first bool, end string) bool {
+	if r.odd || r.skip(end) {
+		return false
+	}
+	r.want(first || r.skip(","))
+	return !r.odd
+}
+
+func (r *plainJSON) message(b []byte, fields plainFields) []byte {
+	r.want(r.skip("{"))
+	for seen := uint64(0); r.more(seen == 0, "}"); {
+		f, known := fields[string(r.text())]
+		r.want(known && seen&(1<<f.place) == 0 && r.skip(":") && (!f.list || r.skip("[")))
+		seen |= 1 << f.place
+		if !f.list {
+			b = r.value(b, &f)
+		}
+		for first := true; f.list && r.more(first, "]"); first = false {
+			b = r.value(b, &f)
+		}
+	}
+	return b
+}
+
+func (r *plainJSON) value(b []byte, f *plainField) []byte {
+	switch f.kind {
+	case protoreflect.Uint64Kind, protoreflect.Uint32Kind, protoreflect.Int64Kind:
+		n := r.number()
+		r.want(n <= math.MaxUint32 || f.kind != protoreflect.Uint32Kind)
+		return protowire.AppendVarint(protowire.AppendTag(b, f.number, protowire.VarintType), n)
+	case protoreflect.BoolKind:
+		is := r.skip("true")
+		r.want(is || r.skip("false"))
+		return protowire.AppendVarint(protowire.AppendTag(b, f.number, protowire.VarintType), protowire.EncodeBool(is))
+	}
+	b = protowire.AppendTag(b, f.number, protowire.BytesType)
+	start := len(b)
+	switch f.kind {
+	case protoreflect.MessageKind:
+		b = r.message(b, f.fields)
+	case protoreflect.StringKind:
+		b = append(b, r.text()...)
+	case protoreflect.BytesKind:
+		var err error
+		b, err = base64.StdEncoding.AppendDecode(b, r.text())
+		r.want(err == nil)
+	default:
+		r.odd = true
+	}
+	var length [binary.MaxVarintLen64]byte
+	return slices.Insert(b, start, protowire.AppendVarint(length[:0], uint64(len(b)-start))...)
+}
+
+// number reads up to 18 digits, which fit all types but uint32.
+func (r *plainJSON) number() (n uint64) {
+	digits := 0
+	for ; digits < len(r.rest) && '0' <= r.rest[digits] && r.rest[digits] <= '9'; digits++ {
+		n = 10*n + uint64(r.rest[digits]-'0')
+	}
+	r.want(digits == 1 || 1 < digits && digits <= 18 && r.rest[0] != '0')
+	r.rest = r.rest[digits:]
+	return n
+}
+
+func (r *plainJSON) text() (text []byte) {
+	r.want(r.skip(`"`))
+	text, rest, closed := bytes.Cut(r.rest, []byte(`"`))
+	r.rest = rest
+	for _, c := range text {
+		closed = closed && c >= ' ' && c != '\\'
+	}
+	r.want(closed && utf8.Valid(text))
+	return text
+}
