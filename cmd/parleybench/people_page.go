@@ -19,9 +19,9 @@ import (
 
 // A page sends what realnet/web/page does, at its intervals. It draws nothing, and does not read the directory when it is opened.
 const (
-	probeVisible = 2 * time.Second  // failover.js
-	probeHidden  = 30 * time.Second // the same
-	ackAfter     = 4 * time.Second  // connection.js
+	probeVisible = 2 * time.Second         // failover.js
+	probeHidden  = 30 * time.Second        // the same
+	ackAfter     = 2400 * time.Millisecond // or up to twice that: connection.js
 	ackEvents    = 32
 	markAfter    = 400 * time.Millisecond
 	refreshEvery = 25 * time.Second // people.js: who of those in sight is online
@@ -199,7 +199,7 @@ func (p *page) take(f frame) {
 	if p.n-p.acked >= ackEvents {
 		p.acknowledge()
 	} else if settled && p.n > p.acked {
-		time.AfterFunc(ackAfter, func() { p.locked(p.acknowledge) })
+		time.AfterFunc(ackAfter+rand.N(ackAfter), func() { p.locked(p.acknowledge) })
 	}
 	switch class := f.classOf(p.awaited); {
 	case class == "":

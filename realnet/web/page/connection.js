@@ -42,8 +42,8 @@ export { request } from './servers.js';
 const ANSWER_MS = 20000;
 // so long askNow repeats a query that a server cannot answer yet
 const ACTION_MS = 3000;
-// Events of rooms are acknowledged after so long, or when there are so many: an acknowledgement costs a server as much as an event.
-const ACK_MS = 4000;
+// Events of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
+const ACK_MS = 2400;
 const ACK_EVENTS = 32;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
@@ -268,7 +268,7 @@ function takePushes(pushes) {
     if (marks.size === 100) acknowledge(); // more do not fit into a frame
   }
   if (marks.size > 0 || feed.n - feed.acked >= ACK_EVENTS) acknowledge(); // marks tell the author that a message has arrived
-  else if (settled && feed.n > feed.acked) setTimeout(acknowledge, ACK_MS);
+  else if (settled && feed.n > feed.acked) setTimeout(acknowledge, ACK_MS * (1 + Math.random())); // not all members at once
 }
 
 /**
