@@ -86,6 +86,7 @@ func withWorkday(ctx context.Context, o *options, do func(context.Context, *work
 	return withCluster(ctx, o, func(own *cluster, _ *load) error {
 		d := &workday{o: o}
 		d.killed.Store(-1)
+		defer day.CollectSeldom()()
 		ctx, cancel := context.WithCancel(ctx)
 		defer d.running.Wait()
 		defer cancel()

@@ -109,6 +109,7 @@ func (o *options) rampParley(ctx context.Context, report func(day.Step)) error {
 
 // rampPeer fails if a connection ends, because all later steps would miss that person's deliveries.
 func (o *options) rampPeer(ctx context.Context, system chatSystem, dir string, report func(day.Step)) error {
+	defer day.CollectSeldom()()
 	defer os.RemoveAll(dir)
 	c, err := startPeer(ctx, o, system.program, dir)
 	if err != nil {

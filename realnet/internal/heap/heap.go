@@ -20,7 +20,7 @@ const heapPad = 16 << 20
 // memory, as nobody writes to it. Once as much lives without it, it goes.
 //
 // A server that is not busy needs no heap twice as large as what lives in it: see thrift. Nor does a large heap
-// double: see mostPercent. Whoever sets GOGC decides that alone.
+// double: see mostPercent. But one with a crowd of sessions grows by more: see crowdPercent. Whoever sets GOGC decides that alone.
 func Pace(ctx context.Context, sessions func() int64) {
 	debug.FreeOSMemory() // what it took to read everything at the start may have been several times what is left of it
 	pad := make([]byte, heapPad)
@@ -43,7 +43,8 @@ func Pace(ctx context.Context, sessions func() int64) {
 		if heap[0].Value.Uint64() >= 2*heapPad {
 			pad = nil
 		}
-		if percent := min(thrift.second(heap[1].Value.Uint64()), mostPercent(int64(heap[0].Value.Uint64()), sessions())); percent != set && !fixed {
+		live, open := int64(heap[0].Value.Uint64()), sessions()
+		if percent := max(min(thrift.second(heap[1].Value.Uint64()), mostPercent(live, open)), crowdPercent(live, open)); percent != set && !fixed {
 			set = percent
 			debug.SetGCPercent(percent)
 		}
@@ -64,6 +65,18 @@ func mostPercent(live, sessions int64) int {
 	budget := heapBudget + sessions*sessionBudget
 	growth := min(max(budget-live, live-budget, live/8), max(mostGrowth, live/4))
 	return int(min(100*growth/max(live, 1), 100))
+}
+
+// A collection visits every session, and deliveries are late while it runs. So each session beyond the first thousand lets the heap
+// grow by crowdGrowth. A server with 2,500 of them then stays below 500 MB.
+const (
+	crowd           = 1000
+	crowdGrowth     = 320 << 10
+	mostCrowdGrowth = 160 << 20
+)
+
+func crowdPercent(live, sessions int64) int {
+	return int(100 * min(max(sessions-crowd, 0)*crowdGrowth, mostCrowdGrowth) / max(live, heapPad))
 }
 
 // thrift sets by how many percent of what lives the heap may grow: 100 while collecting is frequent, and down to

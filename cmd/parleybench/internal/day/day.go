@@ -5,6 +5,7 @@ package day
 import (
 	"context"
 	"math/rand/v2"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -94,6 +95,13 @@ func (p *Phase) Await(ctx context.Context, patience time.Duration) (missing int6
 		}
 	}
 	return p.missing()
+}
+
+// CollectSeldom lets the load's heap grow fivefold, until restore is called. A collection stops thousands of its clients at once,
+// which no real client would notice.
+func CollectSeldom() (restore func()) {
+	before := debug.SetGCPercent(400)
+	return func() { debug.SetGCPercent(before) }
 }
 
 // Clock is the time since the program began. It never jumps.
