@@ -41,8 +41,8 @@ const (
 	doubtFor      = 2   // groups. Else, if clients send at their own pace, each linger would make the next one longer
 	lingerPerCall = 100 * time.Microsecond
 
-	spacingPerSession = 10 * time.Microsecond
-	mostSpacing       = 15 * time.Millisecond
+	spacingPerSession = 15 * time.Microsecond
+	mostSpacing       = 25 * time.Millisecond
 )
 
 // linger is about how long it takes to answer a group, and to read as many new calls.

@@ -19,9 +19,9 @@ import (
 
 // A page sends what realnet/web/page does, at its intervals. It draws nothing, and does not read the directory when it is opened.
 const (
-	probeVisible = 2 * time.Second         // failover.js
-	probeHidden  = 30 * time.Second        // the same
-	ackAfter     = 2400 * time.Millisecond // or up to twice that: connection.js
+	probeVisible = 2 * time.Second  // failover.js
+	probeHidden  = 30 * time.Second // the same
+	ackAfter     = 7 * time.Second  // or up to twice that: connection.js
 	ackEvents    = 32
 	markAfter    = 400 * time.Millisecond
 	refreshEvery = 25 * time.Second // people.js: who of those in sight is online

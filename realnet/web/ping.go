@@ -15,6 +15,10 @@ const (
 	pingEvery  = 5 * time.Second
 	pongWithin = 10 * time.Second
 
+	// A ping costs two deliveries. With so many sockets a server waits longer, and most pages acknowledge something meanwhile.
+	crowd          = 500
+	crowdPingEvery = 15 * time.Second
+
 	// A ping stands behind the frames before it. They get the time that they need on a slow line.
 	slowestLine = 8 << 10 // bytes a second
 	mostBacklog = 40 * time.Second
@@ -53,14 +57,21 @@ func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 }
 
 // pingUntilSilent returns when a ping gets no answer, or when ctx ends.
-func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic) error {
-	for t.heard.set(); t.heard.awaitQuiet(ctx, pingEvery); t.heard.set() {
+func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64) error {
+	for t.heard.set(); t.heard.awaitQuiet(ctx, pingInterval(sockets())); t.heard.set() {
 		backlog := min(time.Duration(min(t.bytes.Swap(0), 1<<30))*time.Second/slowestLine, mostBacklog)
 		if !answered(ctx, ping, pongWithin+backlog) {
 			return errNoPong
 		}
 	}
 	return context.Cause(ctx)
+}
+
+func pingInterval(sockets int64) time.Duration {
+	if sockets > crowd {
+		return crowdPingEvery
+	}
+	return pingEvery
 }
 
 // answered repeats a ping that fails early: the library gives up on one that waits 5 s for a long frame to leave.

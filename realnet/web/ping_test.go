@@ -12,16 +12,17 @@ import (
 func TestSocketEndsWithoutPongs(t *testing.T) {
 	const never, stays = 2 * time.Hour, time.Hour
 	for name, c := range map[string]struct {
-		backlog int64
-		blocked int           // pings that give up behind a long frame
-		talks   time.Duration // so long it sends a frame every 4 s
-		pong    time.Duration
-		want    time.Duration
+		backlog, others int64
+		blocked         int           // pings that give up behind a long frame
+		talks           time.Duration // so long it sends a frame every 4 s
+		pong            time.Duration
+		want            time.Duration
 	}{
 		"a browser":                {pong: time.Millisecond, want: stays},
 		"a very slow one":          {pong: 9 * time.Second, want: stays},
 		"gone":                     {pong: never, want: 15 * time.Second},
 		"gone after a minute":      {talks: time.Minute, pong: never, want: 75 * time.Second},
+		"gone from a crowd":        {others: crowd + 1, pong: never, want: 25 * time.Second},
 		"gone, with a backlog":     {backlog: 80 << 10, pong: never, want: 25 * time.Second},
 		"gone, with a long one":    {backlog: 4 << 20, pong: never, want: 55 * time.Second},
 		"there, behind a long one": {backlog: 4 << 20, blocked: 6, pong: time.Second, want: stays},
@@ -42,7 +43,7 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 				}
 				pause(ctx, c.pong)
 				return ctx.Err()
-			}, &passed)
+			}, &passed, func() int64 { return c.others })
 			if took := time.Since(begin); took != c.want || c.want != stays && err != errNoPong {
 				t.Errorf("%s: ended after %v with %v, want after %v", name, took, err, c.want)
 			}

@@ -54,6 +54,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // Accept has answered
 	}
+	h.sockets.Add(1)
+	defer h.sockets.Add(-1)
 	ws.SetReadLimit(maxFrame)
 	ctx, end := context.WithCancelCause(r.Context())
 	p := &relay{ws: ws, conn: connOf(r), stream: streamOf(r), session: h.gateway.Open(ctx, connOf(r), h.clientAddr(r)), device: d}
@@ -64,7 +66,7 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(requestWithin)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readAll()) })
-	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic)) })
+	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load)) })
 	tellServers := sync.OnceFunc(func() { running.Go(func() { h.tellServers(ctx, r, p.write) }) })
 	running.Go(func() {
 		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil { // the reader notices an end, too

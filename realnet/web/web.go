@@ -20,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parley/realnet"
@@ -200,6 +201,7 @@ type handler struct {
 	gateway *realnet.Gateway
 	routes  http.ServeMux
 	serving sync.RWMutex // read-locked by each request; http.Server does not wait for WebSockets
+	sockets atomic.Int64 // that are open
 
 	page      string // the URL that people open
 	address   string // at which browsers reach this server alone; empty: there is none

@@ -43,7 +43,7 @@ const ANSWER_MS = 20000;
 // so long askNow repeats a query that a server cannot answer yet
 const ACTION_MS = 3000;
 // Events of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
-const ACK_MS = 2400;
+const ACK_MS = 7000;
 const ACK_EVENTS = 32;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
