@@ -130,16 +130,16 @@ func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text)
 // Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do not count
 // for its address; their sessions count for the address given to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
-	return gatewayListener{guestListener{proxyListener{l, isProxy}, g.server.guests}, &g.writers}
+	return gatewayListener{guestListener{proxyListener{l, isProxy}, g.server.guests}, g}
 }
 
 type gatewayListener struct {
 	guestListener
-	writers *frameWriters
+	gateway *Gateway
 }
 
 func (l gatewayListener) Accept() (net.Conn, error) {
-	l.writers.giveWay()
+	l.gateway.giveWay()
 	conn, err := l.guestListener.Accept()
 	if err != nil {
 		return nil, err

@@ -46,6 +46,12 @@ func (w *frameWriters) next() *GatewaySession {
 	return s
 }
 
+func (w *frameWriters) busy() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.queue) > 0
+}
+
 func (w *frameWriters) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,17 +59,22 @@ func (w *frameWriters) close() {
 	w.more.Broadcast()
 }
 
-// giveWay lets those who are connected go before a new connection, whose handshake takes as long as twenty deliveries. When a server
-// fails, thousands come to the others at once. They wait in the kernel meanwhile, each for a few milliseconds at most.
-func (w *frameWriters) giveWay() {
+// A handshake takes as long as twenty deliveries, and when a server fails, all its pages come to the others at once. So while a server
+// has a crowd and is busy, it takes a new connection only every acceptEvery. The others wait in the kernel.
+const (
+	acceptCrowd = 1000 // sessions
+	acceptEvery = 8 * time.Millisecond
+	busyAbove   = 100 * time.Microsecond // that the goroutines take which are ready to run
+)
+
+// giveWay lets those who are connected go before the next connection.
+func (g *Gateway) giveWay() {
+	if g.server.sessions.Load() < acceptCrowd {
+		return
+	}
+	begin := time.Now()
 	runtime.Gosched()
-	for range 4 {
-		w.mu.Lock()
-		idle := len(w.queue) == 0
-		w.mu.Unlock()
-		if idle {
-			return
-		}
-		time.Sleep(time.Millisecond)
+	if waited := time.Since(begin); waited > busyAbove || g.writers.busy() {
+		time.Sleep(acceptEvery - waited)
 	}
 }

@@ -105,22 +105,26 @@ func (p *page) post(ctx context.Context, origin, body string) (*http.Response, [
 
 // stayOnline connects again after any trouble, to another server.
 func (p *page) stayOnline(ctx context.Context) {
-	for at, failures := p.home, 0; ctx.Err() == nil; failures++ {
-		if p.connect(ctx, p.day.origins[at]); p.online.Swap(false) {
-			failures = 0
+	for at, failures, search := p.home, 0, true; ctx.Err() == nil; failures++ {
+		if p.connect(ctx, p.day.origins[at], search); p.online.Swap(false) {
+			failures, search = 0, false
+		} else {
+			search = true
 		}
 		at = (at + 1 + rand.IntN(len(p.day.origins)-1)) % len(p.day.origins)
 		wait(ctx, time.Duration(float64(min(100*time.Millisecond<<min(failures, 5), 2*time.Second))*(0.5+rand.Float64())), nil)
 	}
 }
 
-// connect returns when the socket has ended. As the page does, it first asks who is signed in.
-func (p *page) connect(ctx context.Context, origin string) {
-	asked, err := get(ctx, origin+"/api/session", p.header(origin), http.StatusOK)
-	if err != nil {
-		return
+// connect returns when the socket has ended. As the page does, it first asks who is signed in, unless its last socket has worked.
+func (p *page) connect(ctx context.Context, origin string, search bool) {
+	if search {
+		asked, err := get(ctx, origin+"/api/session", p.header(origin), http.StatusOK)
+		if err != nil {
+			return
+		}
+		_ = asked.Close()
 	}
-	_ = asked.Close()
 	ws, err := dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin)) // a cookie begins with the device's id
 	if err != nil {
 		return

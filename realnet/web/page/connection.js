@@ -4,7 +4,7 @@
 /** @import { EventPush, Hello } from './state.js' */
 import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
 import { Refusal, explain } from './refusals.js';
-import { NO_ANSWER, chosenServer, findServer, learnServers } from './servers.js';
+import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
 import { emit, sleep, state } from './state.js';
 import { base64, utf8 } from './text.js';
 
@@ -100,7 +100,11 @@ export function connect() {
     receive(JSON.parse(event.data));
     keepWatch();
   };
-  socket.onclose = () => drop();
+  socket.onclose = () => {
+    const worked = state.online;
+    drop();
+    if (worked) after(50 + 100 * Math.random(), () => search || socket || (takeStandby() ? connect() : reconnect()));
+  };
   keepWatch();
 }
 

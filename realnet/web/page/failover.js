@@ -119,6 +119,16 @@ export function setDevice(memory, home, address, device) {
   memory.outdated = [...new Set([home, ...memory.servers].map(hostOf))].filter((host) => host !== hostOf(address));
 }
 
+/**
+ * standby is a server to connect to without a search, after the current one has closed a working socket. All its pages come at once
+ * then, and a search would cost each of them several handshakes. If the socket is refused there, the page searches after all.
+ * @param {Memory} memory @param {string} current @param {number} chance from 0 to below 1 @returns {string | undefined}
+ */
+export function standby({ servers, outdated }, current, chance) {
+  const others = servers.filter((address) => address !== current && !outdated.includes(hostOf(address)));
+  return others[Math.floor(chance * others.length)];
+}
+
 // ---- Searching. It asks the servers who is signed in, and takes the first one that is ready and has the right cookie.
 
 const HEAD_START_MS = 300;

@@ -2,7 +2,7 @@
 
 /** @import { Found, Memory, Search } from './failover.js' */
 /** @import { Hello } from './state.js' */
-import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, toAsk } from './failover.js';
+import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, standby, toAsk } from './failover.js';
 import { sleep } from './state.js';
 
 /**
@@ -236,5 +236,12 @@ export async function request(method, path, body) {
   return (await exchangeTwice(method, path, body)).answer;
 }
 
-// chosenServer is the result of the last search.
+// takeStandby chooses another server without a search, and says whether there is one.
+export function takeStandby() {
+  const address = standby(recall(), current.address, Math.random());
+  if (address) current = { ...current, address };
+  return Boolean(address);
+}
+
+// chosenServer is the result of the last search, or the standby.
 export const chosenServer = () => current;
