@@ -70,9 +70,12 @@ func (g *gathered) proposed(commands int) {
 	}
 }
 
-// space keeps the next group at a distance from one that has just been proposed.
-func (g *gathered) space(now time.Duration, sessions int) {
-	g.next = now + min(time.Duration(sessions)*spacingPerSession, mostSpacing)
+// space keeps the next group at a distance from one that has just been proposed. A single command is followed by none, so a
+// lone script runs at full speed.
+func (g *gathered) space(now time.Duration, commands, sessions int) {
+	if commands > 1 {
+		g.next = now + min(time.Duration(sessions)*spacingPerSession, mostSpacing)
+	}
 }
 
 // settle notes that nothing waits for its commit any more.

@@ -309,10 +309,9 @@ func (l *loop) flushCalls() {
 	}
 	before := l.pending()
 	l.step(replica.Calls{List: l.calls.take(l.now(), l.cfg.WallDate())})
-	if commands := l.pending() - before; commands > 0 {
-		l.calls.proposed(commands)
-		l.calls.space(l.now(), len(l.conns))
-	}
+	commands := l.pending() - before
+	l.calls.proposed(commands)
+	l.calls.space(l.now(), commands, len(l.conns))
 }
 
 func (l *loop) step(in replica.Input) { l.stepAt(l.now(), in) }
