@@ -113,6 +113,7 @@ var rooms = []room{
 	{name: "realnet/internal/filelock"},
 	{name: "realnet/internal/fingerprint"},
 	{name: "realnet/internal/heap"},
+	{name: "realnet/internal/pause"},
 	{name: "realnet/internal/hostport"},
 	{name: "realnet/internal/logfilter"},
 	{name: "realnet/internal/media", ours: "core/chat", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
@@ -131,7 +132,7 @@ var rooms = []room{
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted socket succession transport webpush") +
+	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
 		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
 		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +

@@ -45,6 +45,9 @@ func (k *storeKeeper) run() {
 			k.server.log.Info("a majority of the servers holds everything: the data from before the repair is removed")
 		}
 		took := time.Since(begin)
+		if save.Install == nil {
+			k.server.pauses.Note("a save to the disk", took)
+		}
 		if save.Install != nil || !k.server.space.ample() {
 			k.server.lookAtDisk(false) // before the machine takes more
 		}

@@ -89,6 +89,7 @@ type loop struct {
 	asked     []chan<- *wire.StatusReply
 	touched   []*chatSession // have something to send
 
+	waits       loopWaits
 	saveTimes   durations
 	leaderSince time.Duration
 	graceUntil  time.Duration // 0: the clock is to be believed
@@ -165,9 +166,11 @@ func (l *loop) run(ctx context.Context) error {
 			l.log.Warn("stopping: could not hand over in time")
 			return nil
 		}
+		l.noteCommit()
 		if err := l.finish(); err != nil {
 			return err
 		}
+		l.noteRound()
 		if timeUp != nil && l.idle && len(l.calls.list) == 0 {
 			return nil
 		}
@@ -228,7 +231,7 @@ func (l *loop) takeCalls(h *happening) {
 	if s == nil || !s.admit(len(h.calls)) {
 		return
 	}
-	if l.waits(s) || slices.ContainsFunc(h.calls, func(c replica.Call) bool { return c.Query == nil }) {
+	if l.inGroup(s) || slices.ContainsFunc(h.calls, func(c replica.Call) bool { return c.Query == nil }) {
 		l.calls.add(l.now(), h.calls...)
 		s.group = l.calls.group + 1
 	} else {
@@ -272,15 +275,15 @@ func (l *loop) flushBefore(in replica.Input) {
 	case replica.Hangup:
 		of = in.Conn
 	}
-	if s := l.conns[of]; s != nil && !l.waits(s) {
+	if s := l.conns[of]; s != nil && !l.inGroup(s) {
 		l.flushQueries()
 		return
 	}
 	l.flushCalls()
 }
 
-// waits says whether a session has a call in the group that gathers.
-func (l *loop) waits(s *chatSession) bool { return s.group > l.calls.group }
+// inGroup says whether a session has a call in the group that gathers.
+func (l *loop) inGroup(s *chatSession) bool { return s.group > l.calls.group }
 
 // patience is how long the calls that have gathered wait for more.
 func (l *loop) patience() time.Duration {
@@ -317,6 +320,9 @@ func (l *loop) flushCalls() {
 func (l *loop) step(in replica.Input) { l.stepAt(l.now(), in) }
 
 func (l *loop) stepAt(now time.Duration, in replica.Input) {
+	if l.waits.round == 0 {
+		l.waits.round = now
+	}
 	if l.cfg.Diary != nil {
 		l.cfg.Diary.Told(now, in)
 	}

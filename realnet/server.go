@@ -27,6 +27,7 @@ import (
 	"parley/realnet/internal/heap"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/pages"
+	"parley/realnet/internal/pause"
 	"parley/realnet/internal/transport"
 	"parley/realnet/search"
 	"parley/realnet/sqlite"
@@ -70,6 +71,8 @@ type ServerConfig struct {
 
 	// OpenBucket gives a client for a place in a bucket. It is called for each job there. nil: this server cannot use buckets.
 	OpenBucket func(url string) (Bucket, error)
+
+	RecordPauses bool // the first long pause leaves an execution trace in Dir/pauses, too, and not only those that follow it
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -150,6 +153,7 @@ type Server struct {
 	pages     *pages.Directory
 	certs     *certs.Cluster
 	bucket    bucketWatch
+	pauses    *pause.Watch
 
 	inputLog      bool        // it has begun one, which may have ended since
 	beforeRecover atomic.Bool // see watchLeftovers
@@ -221,6 +225,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	}
 	s.aborted, s.abort = context.WithCancel(context.Background())
 	s.pages, s.certs = openPages(s), newCerts(s)
+	s.pauses = pause.NewWatch(filepath.Join(cfg.Dir, "pauses"), s.log, cfg.RecordPauses)
 	s.bucket.init()
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)
@@ -324,6 +329,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.files.run(dialing) })
 	helpers.Go(func() { s.watchBucket(dialing) })
 	helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
+	helpers.Go(func() { s.pauses.Run(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	helpers.Go(func() { s.savePages(dialing) })
 	helpers.Go(func() { s.certs.TakeRequest(dialing) })

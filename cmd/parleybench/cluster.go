@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,6 +63,9 @@ func startCluster(o *options) (_ *cluster, err error) {
 				return nil, err
 			}
 		}
+		if o.recordPauses {
+			p.env = append(slices.Clip(p.env), recordVariable+"=1")
+		}
 		if o.profile {
 			p.profile = p.dir + ".cpu"
 		}
@@ -105,6 +109,9 @@ func (c *cluster) close() error {
 		}
 	}
 	wait.Wait()
+	for _, p := range c.replicas {
+		p.tellPauses(os.Stderr)
+	}
 	if c.release != nil {
 		c.release()
 	}

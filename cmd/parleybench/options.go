@@ -18,16 +18,17 @@ import (
 // options are the flags.
 type options struct {
 	// Whom to ask.
-	servers  []string
-	start    int // replicas of a cluster of our own; 0: none
-	keep     string
-	profile  bool
-	password string
-	prefix   string
-	insecure bool
-	tls      bool
-	share    int // accounts on a stream
-	owners   int
+	servers      []string
+	start        int // replicas of a cluster of our own; 0: none
+	keep         string
+	profile      bool
+	recordPauses bool
+	password     string
+	prefix       string
+	insecure     bool
+	tls          bool
+	share        int // accounts on a stream
+	owners       int
 
 	// What is there before it begins.
 	accounts int
@@ -149,6 +150,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	o.list(f, &o.start, "start", 0, 7, "start a cluster of `LIST` processes for each run, in a temporary directory")
 	f.StringVar(&o.keep, "keep", "", "with --start: keep its data in `DIR`")
 	f.BoolVar(&o.profile, "profile", false, "with --keep: each server also leaves a CPU profile there")
+	f.BoolVar(&o.recordPauses, "record-pauses", false, "with --keep: a server that pauses for a second leaves an execution trace in its directory")
 	f.StringVar(&t.passwordFile, "password-file", "", "password of the accounts made here (default: one is drawn if the cluster wants any)")
 	f.StringVar(&o.prefix, "prefix", "", "how names of the accounts begin (default: drawn)")
 	f.BoolVar(&o.insecure, "insecure", false, "servers beyond this machine: take their first keys, or speak clear text")
@@ -247,6 +249,7 @@ func (o *options) check() error {
 		{several > 1, "only one flag may have several numbers"},
 		{several > 0 && o.keep+o.record+o.latencies != "", "--keep, --record and --latencies are for one run"},
 		{o.profile && o.keep == "", "--profile: say where, with --keep"},
+		{o.recordPauses && o.keep == "", "--record-pauses: say where, with --keep"},
 		{o.inflight < 1 || o.inflight > 64, "--inflight: 1 to 64"},
 		{o.share < 1, "--share: at least 1"},
 		{o.owners < 1, "--owners: at least 1"},

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime/pprof"
+	"strings"
 	"time"
 
 	"parley/cmd/parleybench/gauge"
@@ -65,8 +66,11 @@ func serveReplica(dir, profile string) int {
 	return 0
 }
 
+// recordVariable passes --record-pauses on to a replica.
+const recordVariable = "PARLEYBENCH_RECORD_PAUSES"
+
 func openReplica(dir string, log *slog.Logger) (*realnet.Server, error) {
-	cfg := realnet.ServerConfig{Dir: dir, Logger: log}
+	cfg := realnet.ServerConfig{Dir: dir, Logger: log, RecordPauses: os.Getenv(recordVariable) != ""}
 	cfg.Tuning.PurgeAfter, _ = time.ParseDuration(os.Getenv(purgeAfterVariable)) // not set: the default
 	if _, err := os.Stat(certificateOf(dir)); err == nil {
 		site, err := web.New(web.Config{Listen: "127.0.0.1:0", Cert: certificateOf(dir)})
@@ -140,6 +144,16 @@ func (p *process) ended(err error) error {
 	}
 	said, _ := os.ReadFile(p.dir + ".log")
 	return fmt.Errorf("%s ended: %w\n%s", realnet.NodeName(p.id), err, said[max(0, len(said)-2000):])
+}
+
+// tellPauses repeats the long pauses in its log: they explain a bad figure.
+func (p *process) tellPauses(out io.Writer) {
+	said, _ := os.ReadFile(p.dir + ".log") // then there is nothing to tell
+	for line := range strings.Lines(string(said)) {
+		if strings.Contains(line, "a long pause") {
+			_, _ = io.WriteString(out, line)
+		}
+	}
 }
 
 // cpu is the processor time it has used so far, in all its lives, in seconds.

@@ -25,6 +25,7 @@ type serveFlags struct {
 	data, listen, log, diary        string
 	advertise, peer                 string
 	insecure, attached, noSearch    bool
+	recordPauses                    bool
 	ballast, answers, buffers       size
 	fileCache                       size
 	requests, share, feeds, guesses int
@@ -88,6 +89,7 @@ func serveCommand(io stdio) (*cobra.Command, *serveFlags) {
 	fl.IntVar(&f.guesses, "guesses", 10, "wrong passwords that one address may try at one name before it has to wait")
 	fl.IntVar(&f.password, "min-password", 0, "on this server, a new password must have `N` characters (default: the cluster's setting)")
 	fl.StringVar(&f.diary, "diary", "", "write an input log to `DIR`, message texts included, for parleysim replay --diary")
+	fl.BoolVar(&f.recordPauses, "record-pauses", false, "write an execution trace to DIR/pauses for the first long pause, too, and not only for those that follow it")
 	fl.IntVar(&f.limits.Connections, "max-connections", 0, "limit on client connections (default: what file descriptors allow, at most 16384)")
 	fl.IntVar(&f.limits.OfOne, "max-per-address", 0, "limit on connections from one address (default: three quarters of --max-connections)")
 	fl.DurationVar(&f.limits.Login, "login-within", 2*time.Minute, "close a connection if nobody logs in within this time")
@@ -234,7 +236,7 @@ func (f *serveFlags) live(ctx context.Context, io stdio, logger *slog.Logger) er
 	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.status
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
-	cfg.Web = f.memory.warning(f.web.serve)
+	cfg.Web, cfg.RecordPauses = f.memory.warning(f.web.serve), f.recordPauses
 	cfg.NoSearch = f.noSearch
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default

@@ -1,0 +1,124 @@
+// Package pause makes a server's long pauses leave evidence: a line in the log that says what took so long, and an execution trace of
+// the seconds before. The trace comes from Go's flight recorder. That costs some percent of the processor, so it runs only for a while
+// after a first pause, or on request.
+package pause
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime/trace"
+	"time"
+)
+
+const (
+	// Long is the shortest pause that leaves evidence.
+	Long = time.Second
+
+	lookEvery = Long / 4
+	recordFor = time.Hour   // after a pause
+	restFor   = time.Minute // after a trace was written, which is a burden to a disk that is slow already
+	keptTime  = 5 * time.Second
+	keptBytes = 16 << 20
+	keptFiles = 3
+)
+
+// Watch collects the pauses of one server.
+type Watch struct {
+	dir    string
+	log    *slog.Logger
+	always bool
+	pauses chan pause
+
+	// Of Run:
+	recorder *trace.FlightRecorder // nil: none runs
+	last     time.Time             // of the last pause
+	written  time.Time             // of the last trace
+}
+
+type pause struct {
+	of   string
+	took time.Duration
+}
+
+// NewWatch writes its traces into dir. With always, it records from the start.
+func NewWatch(dir string, log *slog.Logger, always bool) *Watch {
+	return &Watch{dir: dir, log: log, always: always, pauses: make(chan pause, 8)}
+}
+
+// Note takes how long something has taken that others wait for. It never waits.
+func (w *Watch) Note(of string, took time.Duration) {
+	if took < Long {
+		return
+	}
+	select {
+	case w.pauses <- pause{of, took}:
+	default:
+	}
+}
+
+// Run reports pauses until ctx ends. It notices those of the whole process itself, by waking up late.
+func (w *Watch) Run(ctx context.Context) {
+	defer w.record(false)
+	for {
+		w.record(w.always || !w.last.IsZero() && time.Since(w.last) < recordFor)
+		due := time.Now().Add(lookEvery)
+		select {
+		case <-ctx.Done():
+			return
+		case p := <-w.pauses:
+			w.Note("the whole process", time.Since(due))
+			w.report(p)
+		case <-time.After(lookEvery):
+			w.Note("the whole process", time.Since(due))
+		}
+	}
+}
+
+func (w *Watch) record(on bool) {
+	switch {
+	case on && w.recorder == nil:
+		if r := trace.NewFlightRecorder(trace.FlightRecorderConfig{MinAge: keptTime, MaxBytes: keptBytes}); r.Start() == nil {
+			w.recorder = r // else another server in this process has the only one
+		}
+	case !on && w.recorder != nil:
+		w.recorder.Stop()
+		w.recorder = nil
+	}
+}
+
+func (w *Watch) report(p pause) {
+	w.last = time.Now()
+	attrs := []any{"of", p.of, "took", p.took.Round(time.Millisecond)}
+	if w.recorder != nil && time.Since(w.written) >= restFor {
+		w.written = w.last
+		path := filepath.Join(w.dir, w.last.UTC().Format("2006-01-02T15-04-05")+".trace")
+		if err := w.write(path); err != nil {
+			attrs = append(attrs, "no trace", err)
+		} else {
+			attrs = append(attrs, "trace", path)
+		}
+	}
+	w.log.Warn("a long pause: messages had to wait", attrs...)
+}
+
+func (w *Watch) write(path string) error {
+	if err := os.MkdirAll(w.dir, 0o700); err != nil {
+		return err
+	}
+	entries, _ := os.ReadDir(w.dir) // oldest first. If that fails, so does the rest
+	for _, e := range entries[:max(len(entries)-keptFiles+1, 0)] {
+		_ = os.Remove(filepath.Join(w.dir, e.Name())) // or it goes next time
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = w.recorder.WriteTo(f)
+	if err = errors.Join(err, f.Close()); err != nil {
+		_ = os.Remove(path) // the disk may be full
+	}
+	return err
+}

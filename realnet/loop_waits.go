@@ -1,0 +1,29 @@
+package realnet
+
+import "time"
+
+// loopWaits times what everybody waits for in the loop, for package pause.
+type loopWaits struct {
+	round   time.Duration // when this round's first step began; 0: it has had none
+	pending int           // entries that waited for their commit at the end of the last round …
+	commit  time.Duration // … and since when none of them was committed; 0: there were none
+}
+
+// noteCommit is called before a round proposes anything.
+func (l *loop) noteCommit() {
+	if w := &l.waits; l.pending() < w.pending {
+		l.pauses.Note("a commit by a majority", l.now()-w.commit)
+		w.commit = 0
+	}
+}
+
+// noteRound is called at the end of a round.
+func (l *loop) noteRound() {
+	w, now := &l.waits, l.now()
+	if w.round != 0 {
+		l.pauses.Note("a round of the state machines", now-w.round)
+	}
+	if w.round, w.pending = 0, l.pending(); w.commit == 0 && w.pending > 0 {
+		w.commit = now
+	}
+}
