@@ -540,6 +540,9 @@ func (l *loop) note(n replica.Note) {
 		l.log.Info("leader elected", "leader", NodeName(n.Peer), "term", n.Term)
 	case replica.LeaderLost:
 		l.log.Info("leader lost", "leader", NodeName(n.Peer), "term", n.Term)
+		if n.Peer == l.home.ID && !l.machine.Status().Resigning {
+			l.pauses.Deposed()
+		}
 	case replica.AccountMade:
 		l.log.Info("account made", "name", n.Name, "index", n.Index)
 	case replica.AccountEnded:

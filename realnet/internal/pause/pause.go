@@ -39,8 +39,8 @@ type Watch struct {
 }
 
 type pause struct {
-	of   string
-	took time.Duration
+	text  string
+	attrs []any
 }
 
 // NewWatch writes its traces into dir. With always, it records from the start.
@@ -50,11 +50,20 @@ func NewWatch(dir string, log *slog.Logger, always bool) *Watch {
 
 // Note takes how long something has taken that others wait for. It never waits.
 func (w *Watch) Note(of string, took time.Duration) {
-	if took < Long {
-		return
+	if took >= Long {
+		w.add(pause{"a long pause: messages had to wait", []any{"of", of, "took", took.Round(time.Millisecond)}})
 	}
+}
+
+// Deposed takes that the others have replaced this server as their leader, unasked. A short silence is enough for that, but all
+// clients must then connect anew, which is a long pause for them. It never waits.
+func (w *Watch) Deposed() {
+	w.add(pause{"a long pause: this server led, and has lost touch with the others. Its clients move to the next leader", nil})
+}
+
+func (w *Watch) add(p pause) {
 	select {
-	case w.pauses <- pause{of, took}:
+	case w.pauses <- p:
 	default:
 	}
 }
@@ -91,7 +100,7 @@ func (w *Watch) record(on bool) {
 
 func (w *Watch) report(p pause) {
 	w.last = time.Now()
-	attrs := []any{"of", p.of, "took", p.took.Round(time.Millisecond)}
+	attrs := p.attrs
 	if w.recorder != nil && time.Since(w.written) >= restFor {
 		w.written = w.last
 		path := filepath.Join(w.dir, w.last.UTC().Format("2006-01-02T15-04-05")+".trace")
@@ -101,7 +110,7 @@ func (w *Watch) report(p pause) {
 			attrs = append(attrs, "trace", path)
 		}
 	}
-	w.log.Warn("a long pause: messages had to wait", attrs...)
+	w.log.Warn(p.text, attrs...)
 }
 
 func (w *Watch) write(path string) error {
