@@ -231,7 +231,7 @@ func (s *Server) policy() *wire.Policy {
 	set := s.settings.Load()
 	return &wire.Policy{
 		OpenAuth: set.OpenAuth, MultiLogin: set.MultiLogin,
-		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody),
+		ClosedRegistration: set.ClosedRegistration, MaxBody: uint64(set.MaxBody), MaxQueue: uint64(set.MaxQueue),
 		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly, Contact: *s.helpContact.Load(),
 	}
 }

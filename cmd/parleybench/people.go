@@ -56,6 +56,7 @@ type workday struct {
 
 	steady, outage atomic.Pointer[phase] // nil: not yet
 	killed         atomic.Int32          // the server's place in origins; -1: none is
+	refused        atomic.Int64          // calls
 }
 
 // phase is a day.Phase, with the names by which pages count in it.
@@ -228,14 +229,42 @@ func (d *workday) measure(ctx context.Context, own *cluster) (row string, err er
 	if s.Latency.Count == 0 {
 		return "", fmt.Errorf("none of %d messages was delivered", d.steady.Load().Messages.Load())
 	}
+	if n := d.refused.Load(); n > 0 {
+		return "", fmt.Errorf("%d calls were refused, so the servers have done less than a day's work", n)
+	}
+	outage, err := d.kill(ctx, own)
 	memory := 0.0
 	for _, p := range own.replicas {
 		memory = max(memory, p.memory())
 	}
-	outage, err := d.kill(ctx, own)
 	return fmt.Sprintf("%s | %.0f | %s | %s ms | %s ms | %d | %.2f | %.2f | %.0f µs | %.0f MB | %s",
 		gauge.Thousands(float64(len(d.pages))), s.Messages, gauge.Thousands(s.Deliveries), gauge.Digits(s.Latency.P50), gauge.Digits(s.Latency.P99),
 		s.Missing, s.ServerCores, s.LoadCores, s.ServerCores*1e6/s.Deliveries, memory, outage), err
+}
+
+// lacking counts the pages that do not get, in time, as far in their rooms as others are now.
+func (d *workday) lacking(ctx context.Context) (n int) {
+	newest := map[chat.ConversationID]uint64{}
+	for _, p := range d.pages {
+		p.locked(func() {
+			for id, seq := range p.seen {
+				newest[id] = max(newest[id], seq)
+			}
+		})
+	}
+	for end := clock() + d.o.timeout; ; wait(ctx, 200*time.Millisecond, nil) {
+		n = 0
+		for _, p := range d.pages {
+			p.locked(func() {
+				if slices.ContainsFunc(p.teams[:], func(t *team) bool { return p.seen[t.id] < newest[t.id] }) {
+					n++
+				}
+			})
+		}
+		if n == 0 || clock() > end || ctx.Err() != nil {
+			return n
+		}
+	}
 }
 
 // kill kills the leader, and gives the last columns of the table.
@@ -261,10 +290,10 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 	wait(ctx, outage.To-clock(), nil)
 	missing := outage.Await(ctx, d.o.timeout)
 	var last time.Duration
-	away, cut := 0, 0
+	away, cut, lacking := 0, 0, d.lacking(ctx)
 	for _, p := range d.pages {
 		switch since := time.Duration(p.onlineSince.Load()); {
-		case p.home != leader && (since > begin || !p.online.Load()):
+		case p.home != leader && (since > begin || !p.online.Load() || p.suspected.Load()):
 			cut++
 		case p.home == leader && (since < begin || !p.online.Load()):
 			away++
@@ -275,6 +304,9 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 	back, p99 := fmt.Sprintf("%.1f s", last.Seconds()), gauge.Digits(outage.Latencies.Summary().P99)+" ms"
 	if away > 0 {
 		back = fmt.Sprintf("%d are not", away)
+	}
+	if lacking > 0 {
+		back += fmt.Sprintf(", and %d lack messages", lacking)
 	}
 	if missing > 0 {
 		p99 += fmt.Sprintf(", and %d are missing", missing)

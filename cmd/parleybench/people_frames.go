@@ -71,6 +71,14 @@ func (f frame) classOf(call uint64) string {
 	return f.replies.after(fmt.Sprintf(`{"id":%d,"class":"`, call)).quoted()
 }
 
+// refusals counts the replies with an error code, but for those to probes.
+func (f frame) refusals() (n int64) {
+	if f.replies.after(`"code":"E_`) == nil {
+		return 0
+	}
+	return int64(bytes.Count(f.replies, []byte(`"code":"E_`)) - bytes.Count(f.replies, []byte(`{"id":0,"class":`)))
+}
+
 type message struct {
 	conversation chat.ConversationID
 	seq          uint64

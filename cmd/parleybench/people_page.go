@@ -17,14 +17,17 @@ import (
 	"parley/core/chat"
 )
 
-// A page sends what realnet/web/page does, at its intervals. It draws nothing, and does not read the directory when it is opened.
+// A page sends on its socket what realnet/web/page does, at its intervals. It draws nothing, does not read the directory when it is
+// opened, and makes no HTTP requests for a newer version of itself.
 const (
 	probeVisible = 2 * time.Second  // failover.js
 	probeHidden  = 30 * time.Second // the same
 	ackAfter     = 7 * time.Second  // or up to twice that: connection.js
 	ackEvents    = 32
 	markAfter    = 400 * time.Millisecond
-	refreshEvery = 25 * time.Second // people.js: who of those in sight is online
+	refreshEvery = 25 * time.Second        // people.js: who of those in sight is online
+	roleEvery    = 30 * time.Second        // main.js
+	suspectAfter = 1600 * time.Millisecond // failover.js: so long a server may be silent while a command is open
 	peopleShown  = 20
 )
 
@@ -41,16 +44,19 @@ type page struct {
 
 	online      atomic.Bool
 	onlineSince atomic.Int64 // on the clock
+	suspected   atomic.Bool  // a real page would have looked for another server
 
-	mu       sync.Mutex
-	ws       *pageSocket // nil: it has none
-	seen     map[chat.ConversationID]uint64
-	lastCall uint64
-	commands []string // the first is open, as in outbox.js
-	dseq     uint64   // of the first
-	awaited  uint64   // the call that carries it
-	marking  bool
-	n, acked uint64 // the last event, and the last one that was acknowledged
+	mu         sync.Mutex
+	ws         *pageSocket // nil: it has none
+	seen       map[chat.ConversationID]uint64
+	lastCall   uint64
+	commands   []string      // the first is open, as in outbox.js
+	dseq       uint64        // of the first
+	awaited    uint64        // the call that carries it
+	quietSince time.Duration // of the socket, while awaited is open
+	whoami     uint64        // the call whose answer lets the page attach its feed
+	marking    bool
+	n, acked   uint64 // the last event, and the last one that was acknowledged
 }
 
 func newPage(d *workday, i int) *page {
@@ -106,28 +112,28 @@ func (p *page) post(ctx context.Context, origin, body string) (*http.Response, [
 // stayOnline connects again after any trouble, to another server.
 func (p *page) stayOnline(ctx context.Context) {
 	for at, failures, search := p.home, 0, true; ctx.Err() == nil; failures++ {
-		if p.connect(ctx, p.day.origins[at], search); p.online.Swap(false) {
-			failures, search = 0, false
-		} else {
-			search = true
+		told := p.connect(ctx, p.day.origins[at], search)
+		worked := p.online.Swap(false)
+		if search = told || !worked; worked {
+			failures = 0
 		}
 		at = (at + 1 + rand.IntN(len(p.day.origins)-1)) % len(p.day.origins)
 		wait(ctx, time.Duration(float64(min(100*time.Millisecond<<min(failures, 5), 2*time.Second))*(0.5+rand.Float64())), nil)
 	}
 }
 
-// connect returns when the socket has ended. As the page does, it first asks who is signed in, unless its last socket has worked.
-func (p *page) connect(ctx context.Context, origin string, search bool) {
+// connect returns when the socket has ended, and says whether the server has told why. With search it first asks who is signed in.
+func (p *page) connect(ctx context.Context, origin string, search bool) (told bool) {
 	if search {
 		asked, err := get(ctx, origin+"/api/session", p.header(origin), http.StatusOK)
 		if err != nil {
-			return
+			return false
 		}
 		_ = asked.Close()
 	}
 	ws, err := dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin)) // a cookie begins with the device's id
 	if err != nil {
-		return
+		return false
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -135,19 +141,19 @@ func (p *page) connect(ctx context.Context, origin string, search bool) {
 	p.locked(func() {
 		p.ws = ws
 		p.call(`"whoami":{}`)
-		p.send(`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true,"reads":true,"live":true,"level":%d}]}`, chat.NewestLevel)
+		p.whoami = p.lastCall
 	})
 	defer p.locked(func() { p.ws = nil })
 	p.repeatCalls(ctx)
 	take := func(text []byte) {
-		if f := skimFrame(text); f.ends {
-			cancel()
-		} else {
+		f := skimFrame(text)
+		if told = f.ends; !told {
 			p.locked(func() { p.take(f) })
 		}
 	}
-	for ctx.Err() == nil && ws.read(take) == nil {
+	for !told && ws.read(take) == nil {
 	}
+	return told
 }
 
 // repeatCalls sends what a page sends by itself, until ctx ends.
@@ -168,6 +174,7 @@ func (p *page) repeatCalls(ctx context.Context) {
 		return
 	}
 	repeat(probeVisible, probe)
+	repeat(roleEvery, func() { p.call(`"whoami":{}`) })
 	repeat(refreshEvery, func() {
 		var names []string
 		for _, other := range p.teams[p.open].pages[:min(len(p.teams[p.open].pages), peopleShown)] {
@@ -178,6 +185,15 @@ func (p *page) repeatCalls(ctx context.Context) {
 }
 
 func (p *page) take(f frame) {
+	if p.awaited != 0 && clock()-p.quietSince > suspectAfter {
+		p.suspected.Store(true)
+	}
+	p.quietSince = clock()
+	p.day.refused.Add(f.refusals())
+	if f.classOf(p.whoami) != "" {
+		p.whoami = 0
+		p.send(`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true,"reads":true,"live":true,"level":%d}]}`, chat.NewestLevel)
+	}
 	if len(f.attached) > 0 {
 		p.onlineSince.Store(int64(clock()))
 		p.online.Store(true)
@@ -289,7 +305,7 @@ func (p *page) command(format string, args ...any) {
 func (p *page) sendCommand() {
 	if p.awaited = 0; len(p.commands) > 0 {
 		p.call(`"dseq":%d,"through":%d,%s`, p.dseq, p.dseq-1, p.commands[0])
-		p.awaited = p.lastCall
+		p.awaited, p.quietSince = p.lastCall, clock()
 	}
 }
 

@@ -74,6 +74,14 @@ func (m *Machine) diskPatience() time.Duration {
 	return m.patience(&m.disk.pace)
 }
 
+// hungAt is when the Save that is out counts as hung.
+func (m *Machine) hungAt() time.Duration {
+	if m.role == Leader {
+		return m.disk.since + max(m.diskPatience(), m.cfg.SlowSave)
+	}
+	return m.disk.since + m.diskPatience()
+}
+
 // patience is how long to wait now.
 func (m *Machine) patience(p *pace) time.Duration {
 	return min(max(m.cfg.Base, 3*m.lately(p)), mostPatience*m.cfg.Base)

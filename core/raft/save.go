@@ -38,7 +38,7 @@ func (d *disk) installing() bool { return d.install.Index != 0 }
 
 // diskHung says that the Save that is out should long have come back.
 func (m *Machine) diskHung() bool {
-	return m.disk.out && m.now-m.disk.since >= m.diskPatience()
+	return m.disk.out && m.now >= m.hungAt()
 }
 
 // termSaved says that this server may speak in its term.

@@ -19,6 +19,7 @@ var rewrite = flag.Bool("rewrite", false, "write testdata/*.txt anew from what h
 //
 //	cluster N              machines n1 … nN, with their disks
 //	cluster N prefer       … with Config.Prefer
+//	cluster N slow-save    … with a Config.SlowSave of a second
 //	join n1                one more machine starts, and n1 is asked to make it a learner
 //	change n1 n2 n3        n1 is asked to make n2 and n3 the voters
 //	quietly …              any command, without what is said and done
@@ -80,6 +81,7 @@ type stage struct {
 	voters   []ID // all machines
 	founders int
 	prefer   bool
+	slowSave time.Duration
 	configs  []*Members // that were applied
 	actors   map[ID]*actor
 	wires    []Message
@@ -165,6 +167,9 @@ func (s *stage) command(words []string) {
 		s.step(a, Change{to})
 	case "cluster":
 		s.founders, s.prefer = int(s.number(args[0])), slices.Contains(args, "prefer")
+		if slices.Contains(args, "slow-save") {
+			s.slowSave = time.Second
+		}
 		for i := range s.number(args[0]) {
 			s.voters = append(s.voters, ID(i+1))
 		}
@@ -248,7 +253,7 @@ func (s *stage) start(a *actor) {
 	a.life++
 	rec := Recovered{Hard: a.store.hard, Compact: a.store.compact, Entries: slices.Clone(a.store.entries), Applied: a.store.applied}
 	rec.Members = configAt(s.configs, rec.Applied)
-	m, err := New(Config{ID: a.id, Voters: s.voters[:s.founders], Joined: int(a.id) > s.founders, Prefer: s.prefer,
+	m, err := New(Config{ID: a.id, Voters: s.voters[:s.founders], Joined: int(a.id) > s.founders, Prefer: s.prefer, SlowSave: s.slowSave,
 		Seed: uint64(a.id) + a.life<<8, Chain: testChain}, rec, s.now)
 	if err != nil {
 		s.t.Fatal(err)

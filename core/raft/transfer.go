@@ -131,7 +131,7 @@ func (m *Machine) transferDeadline() time.Duration {
 	case l.transfer.to != 0:
 		return l.transfer.until
 	case m.disk.out && m.disk.saved < m.log.last.Index && !m.alone():
-		return m.disk.since + m.diskPatience()
+		return m.hungAt()
 	}
 	return never
 }

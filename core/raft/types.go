@@ -83,6 +83,10 @@ type Config struct {
 
 	Joined bool // this server is no founder
 	Prefer bool // the winner of an election hands over to a lower voter: see preference.go
+
+	// SlowSave is how long a leader's save may take at least, before it hands over for a disk that hangs. A save can be late for lack of
+	// processor time. Its followers commit without it meanwhile, whereas a new leader makes all clients connect anew. 0: Base.
+	SlowSave time.Duration
 }
 
 // Input is one thing that happens to a Machine; the set is closed.

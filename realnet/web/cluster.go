@@ -10,6 +10,7 @@ import (
 
 	"parley/realnet"
 	"parley/realnet/internal/pages"
+	"parley/realnet/wire"
 )
 
 // A page keeps its origin, and turns to other servers when its own fails. Each server has an address of its own for that:
@@ -75,18 +76,22 @@ func (h *handler) isMembersPage(r *http.Request, origin string) bool {
 func (h *handler) servers(r *http.Request, view *pages.View) []string {
 	list := []string{}
 	for _, id := range slices.Sorted(maps.Keys(view.Notes)) {
-		var address string
-		switch note := view.Notes[id]; {
-		case h.atOwnPort(r):
-			address = h.spelledLike(r, note.GetAddress())
-		case h.underDomain(r) && note.GetShared() == h.shared():
-			address = note.GetAddress()
-		}
-		if address != "" && !slices.Contains(list, address) {
+		if address := h.addressFor(r, view.Notes[id]); address != "" && !slices.Contains(list, address) {
 			list = append(list, address)
 		}
 	}
 	return list
+}
+
+// addressFor is where that page reaches the server of a note; empty: it does not.
+func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
+	switch {
+	case h.atOwnPort(r):
+		return h.spelledLike(r, note.GetAddress())
+	case h.underDomain(r) && note.GetShared() == h.shared():
+		return note.GetAddress()
+	}
+	return ""
 }
 
 // tellServers writes a frame whenever the list of servers changes, until ctx ends. Pages of version 0.2 skip it.
@@ -95,7 +100,7 @@ func (h *handler) tellServers(ctx context.Context, r *http.Request, write func(o
 	for view := range h.gateway.Pages().Watch(ctx) {
 		if list := h.servers(r, view); !slices.Equal(list, told) {
 			told = list
-			_ = write(object{"servers": list}) // the reader notices an end, too
+			_ = write(object{"servers": list, "address": h.addressFor(r, view.Own())}) // the reader notices an end, too
 		}
 	}
 }

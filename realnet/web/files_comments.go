@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// withoutComments removes indentation from a script or style sheet, and the comments that begin or end a line. These are over a quarter
+// withoutComments removes indentation from a script or style sheet, the comments that begin or end a line, and types within one. These are over a quarter
 // of the page's source, and no browser needs them. Line numbers stay, so a stack trace fits the source.
 //
 // It knows no strings, so no string may span lines. ESLint checks that.
@@ -15,7 +15,7 @@ func withoutComments(source string) string {
 	for line := range strings.Lines(source) {
 		code := strings.TrimSpace(line)
 		if !inBlock && !strings.HasPrefix(code, "/*") && !strings.HasPrefix(code, "//") {
-			kept.WriteString(withoutLastComment(code) + "\n")
+			kept.WriteString(inlineType.ReplaceAllString(withoutLastComment(code), "") + "\n")
 			continue
 		}
 		rest := ""
@@ -28,6 +28,8 @@ func withoutComments(source string) string {
 	}
 	return kept.String()
 }
+
+var inlineType = regexp.MustCompile(`/\*\* @type \{[^*]*\} \*/ `)
 
 var lastComment = regexp.MustCompile(`^(.*?[;{},]) (?://[^*]*|/\*[^*]*\*/)$`)
 

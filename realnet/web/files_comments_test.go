@@ -10,6 +10,7 @@ func TestWithoutComments(t *testing.T) {
 		"/**\n * f does it.\n * @param {T} x\n */\nf\n": "\n\n\n\nf\n",
 		"/** @type {T} */ (x).y = 1;\n":                 " (x).y = 1;\n",
 		"/* a\n// b */ f();\n":                          "\n f();\n",
+		"f(/** @type {T} */ (x));\n":                    "f((x));\n",
 		"// a /* b\nf();\n":                             "\nf();\n",
 		"f('https://a.example/*'); // why\n* 2\n":       "f('https://a.example/*');\n* 2\n",
 		"a { b: c; } /* why */\n":                       "a { b: c; }\n",

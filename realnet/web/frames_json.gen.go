@@ -210,6 +210,7 @@ func appendPolicyJSON(b []byte, m *wire.Policy) []byte {
 	b = append(strconv.AppendUint(append(b, `"minPassword":`...), uint64(m.GetMinPassword()), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"inviteOnly":`...), m.GetInviteOnly()), ',')
 	b = append(appendText(append(b, `"contact":`...), m.GetContact()), ',')
+	b = append(strconv.AppendUint(append(b, `"maxQueue":`...), m.GetMaxQueue(), 10), ',')
 	return closeJSON(b, '}')
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -28,8 +27,13 @@ var errNoPong = errors.New("the browser has not answered a ping in time")
 
 // traffic is what has passed through a socket.
 type traffic struct {
-	bytes        atomic.Int64 // of frames that were written since the last ping
-	heard, wrote moment       // the last frame in each direction
+	heard, wrote moment // the last frame in each direction
+	arrived      moment // when all that was written has passed the slowest line
+}
+
+func (t *traffic) writes(bytes int) {
+	t.wrote.set()
+	t.arrived.postpone(time.Duration(bytes) * time.Second / slowestLine)
 }
 
 // moment is when something has last happened. It is safe for concurrent use.
@@ -44,12 +48,24 @@ func (m *moment) set() {
 	m.at = time.Now()
 }
 
+// postpone moves the moment by d into the future, but no further than a backlog counts for a ping.
+func (m *moment) postpone(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	m.at = now.Add(min(max(m.at.Sub(now), 0)+d, pingEvery+mostBacklog))
+}
+
+func (m *moment) get() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.at
+}
+
 // awaitQuiet waits until nothing has happened for so long; false: ctx has ended.
 func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 	for {
-		m.mu.Lock()
-		left := time.Until(m.at.Add(quiet))
-		m.mu.Unlock()
+		left := time.Until(m.get().Add(quiet))
 		if left <= 0 || !pause(ctx, left) {
 			return ctx.Err() == nil
 		}
@@ -59,7 +75,7 @@ func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 // pingUntilSilent returns when a ping gets no answer, or when ctx ends.
 func pingUntilSilent(ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64) error {
 	for t.heard.set(); t.heard.awaitQuiet(ctx, pingInterval(sockets())); t.heard.set() {
-		backlog := min(time.Duration(min(t.bytes.Swap(0), 1<<30))*time.Second/slowestLine, mostBacklog)
+		backlog := min(max(time.Until(t.arrived.get()), 0), mostBacklog)
 		if !answered(ctx, ping, pongWithin+backlog) {
 			return errNoPong
 		}

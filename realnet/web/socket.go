@@ -118,8 +118,7 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 	}
 	frame := b.Bytes()[longestHead-len(head):]
 	copy(frame, head)
-	p.traffic.bytes.Add(int64(len(frame)))
-	p.traffic.wrote.set()
+	p.traffic.writes(len(frame))
 	_, err := p.stream.Write(frame)
 	return err
 }

@@ -608,6 +608,7 @@ declare namespace Received {
     minPassword: number;
     inviteOnly: boolean;
     contact: string;
+    maxQueue: number;
   };
 
   type Ancestor = {

@@ -9393,6 +9393,7 @@ type Policy struct {
 	MinPassword        uint32                 `protobuf:"varint,5,opt,name=min_password,json=minPassword,proto3" json:"min_password,omitempty"` // characters of a new one
 	InviteOnly         bool                   `protobuf:"varint,6,opt,name=invite_only,json=inviteOnly,proto3" json:"invite_only,omitempty"`    // a signup needs an invite
 	Contact            string                 `protobuf:"bytes,140,opt,name=contact,proto3" json:"contact,omitempty"`                           // whom to ask for a reset link, as an administrator wrote it; may be empty
+	MaxQueue           uint64                 `protobuf:"varint,300,opt,name=max_queue,json=maxQueue,proto3" json:"max_queue,omitempty"`        // events that may wait for a device's acknowledgement
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -9474,6 +9475,13 @@ func (x *Policy) GetContact() string {
 		return x.Contact
 	}
 	return ""
+}
+
+func (x *Policy) GetMaxQueue() uint64 {
+	if x != nil {
+		return x.MaxQueue
+	}
+	return 0
 }
 
 // Reply answers a call.
@@ -16701,7 +16709,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\xf1\x01\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\x8f\x02\n" +
 	"\x06Policy\x12\x1b\n" +
 	"\topen_auth\x18\x01 \x01(\bR\bopenAuth\x12\x1f\n" +
 	"\vmulti_login\x18\x02 \x01(\bR\n" +
@@ -16711,7 +16719,8 @@ const file_parley_proto_rawDesc = "" +
 	"\fmin_password\x18\x05 \x01(\rR\vminPassword\x12\x1f\n" +
 	"\vinvite_only\x18\x06 \x01(\bR\n" +
 	"inviteOnly\x12\x19\n" +
-	"\acontact\x18\x8c\x01 \x01(\tR\acontact\"\x9f\t\n" +
+	"\acontact\x18\x8c\x01 \x01(\tR\acontact\x12\x1c\n" +
+	"\tmax_queue\x18\xac\x02 \x01(\x04R\bmaxQueue\"\x9f\t\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +

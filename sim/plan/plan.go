@@ -89,6 +89,9 @@ type Knobs struct {
 	StaleFor    Span `json:"stale_for,omitempty"`     // stale reads end so long after the last contact with a majority; 0: never
 
 	PurgeAfter Span `json:"purge_after,omitempty"` // how long the log keeps an erased text; 0: as in production, and nobody waits for that
+
+	BusyDelay Span `json:"busy_delay,omitempty"` // row changes wait so much longer after a batch with many hot rows
+	SlowSave  Span `json:"slow_save,omitempty"`  // a leader hands over for its disk after so long at the earliest
 }
 
 // Op is one thing that a client does when it has done the one before.

@@ -50,9 +50,9 @@ type page struct {
 
 	memory, watch, search goja.Value // search is nil while there is none
 	current               string
-	leaving               bool
-	socket                int // its number; 0: there is none
-	server                int // of the socket
+	leaving, standby      bool // standby: a working socket has just been closed
+	socket                int  // its number; 0: there is none
+	server                int  // of the socket
 	open                  bool
 	lineFreeAt            int // frames on the socket arrive in order
 	busySince             int
@@ -124,6 +124,8 @@ func (p *page) runUntil(end int) {
 		}
 		if p.socket != 0 {
 			consider(p.due("watchDue", p.watch, map[string]any{"busySince": p.busySince, "visible": p.visible}), p.checkSocket)
+		} else if p.search == nil && p.standby {
+			consider(p.retryAt, p.takeStandby)
 		} else if p.search == nil {
 			consider(p.retryAt, p.reconnect)
 		}
@@ -190,10 +192,31 @@ func (p *page) take(found goja.Value) {
 	if device := p.cookies[p.current]; device != "ada" {
 		p.wrong = fmt.Errorf("the page takes the cookie %q of %s", device, p.current)
 	}
+	p.connect(p.field(found, "tripMs"))
+}
+
+// takeStandby follows a socket to n1, which has told the page its own name.
+func (p *page) takeStandby() {
+	p.standby = false
+	address := p.call("standby", p.memory, ownNames[0], p.random.Float64())
+	if goja.IsUndefined(address) {
+		return
+	}
+	if p.current = address.String(); p.serverAt(p.current) == 0 {
+		p.wrong = fmt.Errorf("the standby is %s, which has failed", p.current)
+	}
+	p.connect(p.field(p.watch, "tripMs"))
+}
+
+func (p *page) connect(tripMs goja.Value) {
 	p.sockets++
 	p.socket, p.server, p.leaving, p.lineFreeAt = p.sockets, p.serverAt(p.current), true, 0
-	p.watch = p.call("newWatch", p.now, p.field(found, "tripMs"), p.watch)
+	p.watch = p.call("newWatch", p.now, tripMs, p.watch)
 	p.arrive(p.trips(3), func() {
+		if p.cookies[p.current] != "ada" { // the server refuses the socket
+			p.drop()
+			return
+		}
 		p.call("opened", p.watch, p.now)
 		p.open, p.search, p.leaving = true, nil, false
 		p.ask()
@@ -212,6 +235,7 @@ func (p *page) arrive(ms int, do func()) {
 		}
 		switch p.outageOf(p.server) {
 		case killed:
+			p.standby = p.open
 			p.drop()
 		case frozen:
 		default:

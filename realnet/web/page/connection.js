@@ -11,7 +11,7 @@ import { base64, utf8 } from './text.js';
 export { isSignedOut };
 export { request } from './servers.js';
 
-/** @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[]}>} Frame socket.go adds the last two */
+/** @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[], address: string}>} Frame package web adds the last three */
 
 /**
  * @typedef {object} Answers the field of a reply that answers each query
@@ -42,7 +42,7 @@ export { request } from './servers.js';
 const ANSWER_MS = 20000;
 // so long askNow repeats a query that a server cannot answer yet
 const ACTION_MS = 3000;
-// Events of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
+// Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
 // the id of a whoami that only asks whether the server is of use
@@ -75,6 +75,7 @@ let watch = null;
 let search = null;
 // the last server was silent or of no use, so the others are asked first
 let leaving = false;
+let own = ''; // the address of the socket's server alone. The socket may lead there through a name that all share
 let lastID = 0;
 // the last event, the last one that was acknowledged, and the position at which the feed was attached
 let feed = { n: 0, acked: 0, since: 0 };
@@ -86,6 +87,7 @@ export function connect() {
   const { address, tripMs } = chosenServer();
   const mine = newWatch(performance.now(), tripMs, watch);
   watch = mine;
+  own = address;
   leaving = true; // until the feed is attached
   socket = new WebSocket(`${address.replace('http', 'ws')}/api/socket?device=${state.device}`);
   state.connection = crypto.randomUUID();
@@ -103,7 +105,7 @@ export function connect() {
   socket.onclose = () => {
     const worked = state.online;
     drop();
-    if (worked) after(50 + 100 * Math.random(), () => search || socket || (takeStandby() ? connect() : reconnect()));
+    if (worked) after(50 + 100 * Math.random(), () => over || search || socket || (takeStandby(own) ? connect() : reconnect()));
   };
   keepWatch();
 }
@@ -213,7 +215,7 @@ export function send(frame) {
 }
 
 /** @param {Frame} frame */
-function receive({ error, hello, servers, attached = [], pushes = [], replies = [], closings = [] }) {
+function receive({ error, hello, servers, address, attached = [], pushes = [], replies = [], closings = [] }) {
   if (error) return drop(`The connection has ended: ${error}.`);
   if (hello && hello.epoch !== state.hello.epoch) {
     if (Outbox.supersedes(hello.epoch, state.hello, Date.now())) return location.reload(); // nothing on the screen can be relied on
@@ -223,6 +225,7 @@ function receive({ error, hello, servers, attached = [], pushes = [], replies = 
   if (hello) state.hello = hello;
   if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
   if (servers) learnServers(servers);
+  own = address || own;
   for (const { index, check } of [...attached, ...pushes, ...replies]) {
     if (index > state.index && (check || !state.check)) Object.assign(state, { index, check });
   }
@@ -248,16 +251,11 @@ function receive({ error, hello, servers, attached = [], pushes = [], replies = 
 
 /** @param {Received.Push[]} pushes */
 function takePushes(pushes) {
-  const mine = feed;
   const settled = feed.n === feed.acked;
+  // So many events may wait. Rooms stop at half of the queue, and a server of 0.2 does not say how long that is.
+  let patience = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
   /** @type {Map<number, number>} */
   const marks = new Map();
-  const acknowledge = () => {
-    if (feed !== mine || !state.online || feed.acked === feed.n) return;
-    feed.acked = feed.n;
-    send({ acks: [{ sub: 1, n: feed.n, marks: [...marks].map(([conversation, seq]) => ({ conversation, seq })) }] });
-    marks.clear();
-  };
   for (const push of pushes) {
     if (push.read) emit('summary', push.read, push.index);
     if (push.activity) emit('activity', push.activity);
@@ -269,11 +267,21 @@ function takePushes(pushes) {
     if (n !== ++feed.n) return drop('The server has skipped an event.');
     if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
-    if (marks.size === 100) acknowledge(); // more do not fit into a frame
+    if (!push.room || !push.message) patience = 0; // an author waits for the mark, or a notice would be shown again after a reload
+    if (marks.size === 100) acknowledge(marks); // more do not fit into a frame
   }
-  if (marks.size > 0 || feed.n - feed.acked >= ACK_EVENTS) acknowledge(); // marks tell the author that a message has arrived
-  else if (settled && feed.n > feed.acked) setTimeout(acknowledge, ACK_MS * (1 + Math.random())); // not all members at once
+  if (feed.n - feed.acked > patience) acknowledge(marks);
+  else if (settled && feed.n > feed.acked) setTimeout(() => acknowledge(), ACK_MS * (1 + Math.random())); // not all members at once
 }
+
+/** @param {Map<number, number>} marks how far the page has each direct conversation; it is emptied */
+function acknowledge(marks = new Map()) {
+  if (!state.online || feed.acked === feed.n) return;
+  feed.acked = feed.n;
+  send({ acks: [{ sub: 1, n: feed.n, marks: [...marks].map(([conversation, seq]) => ({ conversation, seq })) }] });
+  marks.clear();
+}
+addEventListener('pagehide', () => acknowledge());
 
 /**
  * call makes one attempt, and always gives a reply.

@@ -120,12 +120,12 @@ export function setDevice(memory, home, address, device) {
 }
 
 /**
- * standby is a server to connect to without a search, after the current one has closed a working socket. All its pages come at once
+ * standby is a server to connect to without a search, after one has closed a working socket. All its pages come at once
  * then, and a search would cost each of them several handshakes. If the socket is refused there, the page searches after all.
- * @param {Memory} memory @param {string} current @param {number} chance from 0 to below 1 @returns {string | undefined}
+ * @param {Memory} memory @param {string} failed its own address @param {number} chance from 0 to below 1 @returns {string | undefined}
  */
-export function standby({ servers, outdated }, current, chance) {
-  const others = servers.filter((address) => address !== current && !outdated.includes(hostOf(address)));
+export function standby({ servers, outdated }, failed, chance) {
+  const others = servers.filter((address) => address !== failed && !outdated.includes(hostOf(address)));
   return others[Math.floor(chance * others.length)];
 }
 

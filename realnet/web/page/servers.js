@@ -236,9 +236,9 @@ export async function request(method, path, body) {
   return (await exchangeTwice(method, path, body)).answer;
 }
 
-// takeStandby chooses another server without a search, and says whether there is one.
-export function takeStandby() {
-  const address = standby(recall(), current.address, Math.random());
+/** takeStandby chooses another server without a search, and says whether there is one. @param {string} failed */
+export function takeStandby(failed) {
+  const address = standby(recall(), failed, Math.random());
   if (address) current = { ...current, address };
   return Boolean(address);
 }

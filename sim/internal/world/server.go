@@ -143,6 +143,9 @@ func (w *World) config(s *Server) replica.Config {
 		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(),
 		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(), PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
 	}
+	if !s.Older {
+		cfg.BusyDelay, cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.BusyDelay), time.Duration(w.Plan.Knobs.SlowSave)
+	}
 	if w.crowd != nil { // it asks much at once, so it gets the limits of production
 		cfg.OpenCalls, cfg.AnswerBytes, cfg.Share = 0, 0, 0
 	}
