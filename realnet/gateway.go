@@ -164,6 +164,9 @@ type GatewayConn struct {
 // Close also gives the connection's place back.
 func (c *GatewayConn) Close() error { return c.guest.Close() }
 
+// Flush waits until the socket has taken what was written without waiting: see GatewaySession.Serve.
+func (c *GatewayConn) Flush() error { return c.spiller.Flush() }
+
 // Hold counts so many bytes more, or fewer, against Limits.Buffers.
 func (c *GatewayConn) Hold(bytes int) { c.guest.hold(bytes) }
 

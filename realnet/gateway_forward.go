@@ -38,7 +38,7 @@ type leaderStream struct {
 	greeted chan struct{} // closed when the leader's hello is set
 	hello   *wire.ServerHello
 
-	sending  sync.Mutex
+	sending  chan struct{}     // has a value while nobody sends
 	ownHello *wire.ClientHello // nil: it is sent
 
 	mu      sync.Mutex
@@ -76,9 +76,10 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		return s, nil
 	}
 	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
-		ownHello: gatewayHello(hello.GetCluster()), waiting: map[uint64]chan *wire.Reply{}}
-	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(context.Background(), originHeader, origin))
-	g.running.Go(s.read) // ends with cc at the latest
+		sending: make(chan struct{}, 1), ownHello: gatewayHello(hello.GetCluster()), waiting: map[uint64]chan *wire.Reply{}}
+	s.sending <- struct{}{}
+	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(g.ending, originHeader, origin))
+	g.running.Go(s.read)
 	g.running.Go(func() {
 		defer s.end()
 		g.server.awaitOtherLeader(s.ctx, leader)
@@ -117,7 +118,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	}
 	// A server of version 0.2 ends the stream at a call that it does not know, and the page would repeat that for ever.
 	if level := uint32(wire.LevelOf(call)); level > uint32(chat.Rooms) {
-		s.send()
+		s.send(ctx)
 		if _, err := await(ctx, s, s.greeted); err != nil {
 			return nil, err
 		}
@@ -132,7 +133,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	own.Id, s.waiting[s.lastID] = s.lastID, answer
 	s.mu.Unlock()
 	defer s.forget(own.GetId())
-	s.send(own)
+	s.send(ctx, own)
 	r, err := await(ctx, s, answer)
 	if err == nil {
 		r.Id = call.GetId()
@@ -140,11 +141,13 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	return r, err
 }
 
-// send has no error: read notices the end of the stream. It waits while the leader takes nothing, at most until another one leads
-// or gRPC gives the connection up.
-func (s *leaderStream) send(calls ...*wire.Call) {
-	s.sending.Lock()
-	defer s.sending.Unlock()
+// send has no error: read notices the end of the stream. If the leader takes nothing for forwardWithin, the stream ends.
+func (s *leaderStream) send(ctx context.Context, calls ...*wire.Call) {
+	if _, err := await(ctx, s, s.sending); err != nil {
+		return
+	}
+	defer func() { s.sending <- struct{}{} }()
+	defer time.AfterFunc(forwardWithin, s.end).Stop()
 	if f := (&wire.ClientFrame{Hello: s.ownHello, Calls: calls}); f.Hello != nil || len(calls) > 0 {
 		s.ownHello = nil
 		_ = s.stream.Send(f)

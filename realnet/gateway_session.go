@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -65,7 +64,7 @@ func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) 
 	forget := context.AfterFunc(g.ending, func() { c.finish(g.server.stopping()) })
 	context.AfterFunc(ctx, func() {
 		forget()
-		c.finish(status.Error(codes.Canceled, context.Cause(ctx).Error()))
+		c.finish(context.Cause(ctx))
 	})
 	if s.leave, s.noRoom = c.begin(); s.noRoom != nil {
 		time.AfterFunc(comeAgain, func() { c.finish(s.noRoom) })
@@ -84,12 +83,12 @@ func (s *GatewaySession) sendNow() bool {
 func (s *GatewaySession) unwritten() bool { return s.delivering.Load() || s.conn.Behind() }
 
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
-// The session keeps the frame's calls until they are answered.
 // A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	c, size := s.session, proto.Size(f)
-	f = &wire.ClientFrame{Hello: f.GetHello(), Calls: slices.Clone(f.GetCalls()), Attaches: f.GetAttaches(), Acks: f.GetAcks(),
-		Detaches: f.GetDetaches(), Screen: f.GetScreen()} // the session takes parts out of it
+	if !s.served.Load() {
+		f = proto.CloneOf(f)
+	}
 	handle := c.frame
 	if !s.greeted {
 		s.greeted, f.Hello, handle = true, gatewayHello(nil), c.greet
@@ -138,7 +137,6 @@ func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error 
 }
 
 // Receive waits for the next frame and hands it to deliver. Until that returns, the frame counts as not taken by the client.
-// Sessions share the messages in their frames, so deliver must not change one.
 func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	for len(s.frames) == 0 {
 		if s.ended != nil {
@@ -152,16 +150,23 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	s.frames[0], s.frames = outFrame{}, s.frames[1:]
 	s.delivering.Store(true)
 	defer s.delivering.Store(false)
-	return s.hand(next, deliver)
+	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(proto.CloneOf(f)) })
 }
 
 // Serve is for a session that lasts, instead of Receive. It hands all frames to deliver, and returns why the session has ended, or the
 // first error of deliver. That is called for one frame at a time, by goroutines that all sessions share, so it must not wait. It may
 // write to the session's connection: meanwhile no write to that waits, and no frame is delivered while the client lags.
+//
+// Nothing is copied meanwhile: deliver must not change a frame, and Send keeps the one that it is given.
 func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 	s.conn.Spill(true)
 	defer s.conn.Spill(false)
-	s.deliver = deliver
+	s.deliver = func(f *wire.ServerFrame) error {
+		if f.Hello == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
+			return nil // its only reply has gone on to the leader
+		}
+		return deliver(f)
+	}
 	s.served.Store(true)
 	defer s.writing.Lock() // for good
 	for {
@@ -178,10 +183,13 @@ func (s *GatewaySession) await() error {
 	if !c.finished() {
 		<-c.out.wake // finish wakes it, too
 	}
-	if c.finished() {
-		return errors.New(status.Convert(c.why).Message())
+	if !c.finished() {
+		return nil
 	}
-	return nil
+	if ours, ok := status.FromError(c.why); ok {
+		return errors.New(ours.Message())
+	}
+	return c.why
 }
 
 // deliverAll empties the outbox as fast as the client reads.
@@ -225,9 +233,6 @@ func (s *GatewaySession) hand(next outFrame, deliver func(*wire.ServerFrame) err
 	}
 	f := next.encoded()
 	f.Replies = slices.DeleteFunc(f.Replies, s.forwards)
-	if f.Hello == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
-		return nil
-	}
 	return deliver(f)
 }
 

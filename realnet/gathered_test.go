@@ -58,6 +58,20 @@ func TestGroupCommit(t *testing.T) {
 	}
 }
 
+// On a server with many sessions, a group of several commands is followed by a pause. A lone script and a small team have none to speak of.
+func TestGroupsKeepADistanceInACrowd(t *testing.T) {
+	for _, c := range []struct {
+		commands, sessions int
+		want               time.Duration
+	}{{1, 5000, 0}, {2, 20, 300 * time.Microsecond}, {2, 1000, 15 * time.Millisecond}, {2, 5000, mostSpacing}} {
+		var g gathered
+		g.space(time.Second, c.commands, c.sessions)
+		if g.add(time.Second, replica.Call{Command: chat.Send{}}); g.wait(time.Second) != c.want {
+			t.Errorf("%+v: the next group waits %v", c, g.wait(time.Second))
+		}
+	}
+}
+
 // Clients that send at their own pace are not waited for ever longer.
 func TestGroupsStaySmallAtASteadyRate(t *testing.T) {
 	const every, commit = 125 * time.Microsecond, 2 * time.Millisecond

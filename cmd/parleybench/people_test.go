@@ -18,7 +18,7 @@ func TestWorkdayDeliversEverything(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if cells := strings.Split(rows[len(rows)-1], " | "); len(rows) != 3 || cells[5] != "0" || strings.Contains(rows[2], "missing") {
+	if cells := strings.Split(rows[len(rows)-1], " | "); len(rows) != 3 || cells[5] != "0" || strings.Contains(rows[2], ", and ") {
 		t.Errorf("the table is\n%s", &out)
 	}
 }

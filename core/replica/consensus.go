@@ -188,7 +188,7 @@ func (l *logSize) cut(to raft.Index) {
 // take turns with their batches, so a majority goes on meanwhile.
 func (m *Machine) mayCut(now time.Duration) raft.Index {
 	s := &m.store
-	quiet := now >= s.since+2*m.cfg.EffectDelay
+	quiet := now >= m.sealAt()+m.cfg.EffectDelay
 	long := m.log.bytes > 2*m.cfg.KeepLog || int(s.durable)-int(m.log.compact) > 2*m.cfg.KeepEntries
 	if !m.cfg.CutWithRows || quiet || m.room.short || long {
 		return cutAtOnce

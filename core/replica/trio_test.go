@@ -242,6 +242,26 @@ func TestTheLogIsCutWithRows(t *testing.T) {
 	}
 }
 
+// After a batch with many hot rows, the next one waits longer for company.
+func TestBusyRowsAreWrittenLessOften(t *testing.T) {
+	batches := func(people int, delay time.Duration) int {
+		c := newTrio(t, 8000, func(cfg *replica.Config) { cfg.DigestEvery, cfg.BusyDelay = 400, delay })
+		senders := c.signup(people)
+		for range 10 {
+			c.send(senders)
+			c.pass(300 * time.Millisecond)
+			c.pass(300 * time.Millisecond)
+		}
+		return len(c.wrote)
+	}
+	if with, without := batches(50, 2*time.Second), batches(50, 0); 3*with > 2*without {
+		t.Errorf("50 people make %d batches, and %d without the delay", with, without)
+	}
+	if with, without := batches(5, 2*time.Second), batches(5, 0); with != without {
+		t.Errorf("5 people make %d batches, and %d without the delay", with, without)
+	}
+}
+
 // A leader keeps its log for a peer that may be restarting, but not for one that stays away.
 func TestTheLogIsKeptForAPeerThatRestarts(t *testing.T) {
 	c := newTrio(t, 500, func(cfg *replica.Config) { cfg.KeepAway = 5 * time.Second })

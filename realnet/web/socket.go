@@ -50,7 +50,10 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
 		return
 	}
-	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // ownPageOnly has checked the origin
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
+		InsecureSkipVerify: true,                                                                   // ownPageOnly has checked the origin
+		OnPingReceived:     func(context.Context, []byte) bool { return connOf(r).Flush() == nil }, // pongs must not pile up
+	})
 	if err != nil {
 		return // Accept has answered
 	}
@@ -123,9 +126,12 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 	return err
 }
 
+// readAll waits after each frame while the page does not read. So refusals do not pile up, and a page that only writes counts as silent.
 func (p *relay) readAll() (err error) {
 	for err == nil {
-		err = p.read()
+		if err = p.read(); err == nil {
+			err = p.conn.Flush()
+		}
 	}
 	return err
 }

@@ -40,3 +40,12 @@ func TestHeapBudget(t *testing.T) {
 		}
 	}
 }
+
+// Only a crowd of sessions lets a heap more than double, and by a bounded amount.
+func TestHeapOfACrowd(t *testing.T) {
+	for sessions, want := range map[int64]int{0: 0, crowd: 0, 1256: 100, 1667: 200, 16000: 200} {
+		if got := crowdPercent(80<<20, sessions); got != want {
+			t.Errorf("80 MiB and %d sessions: %d %%, want %d", sessions, got, want)
+		}
+	}
+}

@@ -15,6 +15,7 @@ type Spiller struct {
 	drained  sync.Cond
 	spilling bool
 	draining bool
+	drains   int    // that have ended
 	spilled  []byte // behind what drain writes at the moment
 	err      error  // of drain; every later write has it
 }
@@ -84,7 +85,7 @@ func (s *Spiller) drain() {
 		s.mu.Lock()
 		s.err = err
 	}
-	s.draining = false
+	s.draining, s.drains = false, s.drains+1
 	s.drained.Broadcast()
 }
 
@@ -95,11 +96,11 @@ func (s *Spiller) Behind() bool {
 	return s.draining
 }
 
-// Flush waits until the socket has taken all, or never will.
+// Flush waits until the socket has taken all that was written before, or never will.
 func (s *Spiller) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.draining {
+	for before := s.drains; s.draining && s.drains == before; {
 		s.drained.Wait()
 	}
 	return s.err
