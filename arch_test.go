@@ -134,14 +134,14 @@ var rooms = []room{
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
 		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
-		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
+		modules: "google.golang.org/grpc google.golang.org/protobuf golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
-	{name: "realnet/web", ours: "realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json google.golang.org/protobuf",
+	{name: "realnet/web", ours: "realnet/emoji realnet/slack realnet/trust core/chat realnet/internal/certs core/replica core/session realnet/internal/media realnet/internal/pages realnet/internal/transfer realnet/internal/words realnet realnet/wire", modules: websocket + " github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests: "core/chat core/raft realnet/realnettest"},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},

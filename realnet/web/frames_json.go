@@ -28,7 +28,7 @@ func appendText[T string | []byte](b []byte, text T) []byte {
 }
 
 func appendBase64(b, value []byte) []byte {
-	if len(value) == 0 {
+	if value == nil {
 		return append(b, "null"...)
 	}
 	return append(base64.StdEncoding.AppendEncode(append(b, '"'), value), '"')
