@@ -245,7 +245,7 @@ func (p *page) show(m message) {
 			in.latencies.Add(clock() - due)
 		}
 	}
-	if !p.visible || p.marking || m.conversation != p.teams[p.open].id || m.author == p.uid {
+	if !p.visible || p.day.o.messagesOnly || p.marking || m.conversation != p.teams[p.open].id || m.author == p.uid {
 		return
 	}
 	p.marking = true
