@@ -185,7 +185,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 	f.StringVar(&o.push, "push", "", "with --start: print a table on Web Push, of `KIND` channel or silent")
 	o.people = 1000
 	o.list(f, &o.people, "people", 1, 9999, "`LIST` people are online; with --push they have two devices each, and are mentioned")
-	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types or scrolls")
+	f.BoolVar(&o.messagesOnly, "messages-only", false, "with people: nobody reacts, types, scrolls or marks as read")
 	f.BoolVar(&o.noKill, "no-kill", false, "with people: do not kill the leader after the measurement")
 	f.BoolVar(&o.ramp, "ramp", false, "with people: look for the most messages a second at a p99 below 100 ms, and print a JSON object a step")
 	o.list(f, &o.serviceMs, "service-ms", 0, 5000, "with --push: the push service answers after `LIST` milliseconds")

@@ -56,7 +56,7 @@ type workday struct {
 
 	steady, outage atomic.Pointer[phase] // nil: not yet
 	killed         atomic.Int32          // the server's place in origins; -1: none is
-	refused        atomic.Int64          // calls
+	refused        atomic.Value          // the code of the last refused call, once messages are written
 }
 
 // phase is a day.Phase, with the names by which pages count in it.
@@ -229,8 +229,8 @@ func (d *workday) measure(ctx context.Context, own *cluster) (row string, err er
 	if s.Latency.Count == 0 {
 		return "", fmt.Errorf("none of %d messages was delivered", d.steady.Load().Messages.Load())
 	}
-	if n := d.refused.Load(); n > 0 {
-		return "", fmt.Errorf("%d calls were refused, so the servers have done less than a day's work", n)
+	if code := d.refused.Load(); code != nil {
+		return "", fmt.Errorf("a call was refused with %s, so the servers have done less than a day's work", code)
 	}
 	outage, err := d.kill(ctx, own)
 	memory := 0.0

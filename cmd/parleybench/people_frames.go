@@ -71,12 +71,17 @@ func (f frame) classOf(call uint64) string {
 	return f.replies.after(fmt.Sprintf(`{"id":%d,"class":"`, call)).quoted()
 }
 
-// refusals counts the replies with an error code, but for those to probes.
-func (f frame) refusals() (n int64) {
+// refusal is the first error code of a reply, but for those to probes; empty: there is none.
+func (f frame) refusal() string {
 	if f.replies.after(`"code":"E_`) == nil {
-		return 0
+		return ""
 	}
-	return int64(bytes.Count(f.replies, []byte(`"code":"E_`)) - bytes.Count(f.replies, []byte(`{"id":0,"class":`)))
+	for reply := range f.replies.each(`{"id":`) {
+		if code := reply.after(`"code":"`).quoted(); code != "" && reply[0] != '0' {
+			return code
+		}
+	}
+	return ""
 }
 
 type message struct {

@@ -189,7 +189,9 @@ func (p *page) take(f frame) {
 		p.suspected.Store(true)
 	}
 	p.quietSince = clock()
-	p.day.refused.Add(f.refusals())
+	if code := f.refusal(); code != "" && p.day.steady.Load() != nil {
+		p.day.refused.Store(code)
+	}
 	if f.classOf(p.whoami) != "" {
 		p.whoami = 0
 		p.send(`{"attaches":[{"sub":1,"fromCursor":true,"rooms":true,"reads":true,"live":true,"level":%d}]}`, chat.NewestLevel)

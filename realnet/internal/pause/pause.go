@@ -16,6 +16,8 @@ import (
 const (
 	// Long is the shortest pause that leaves evidence.
 	Long = time.Second
+	// Crowd is how many clients take about that long to move to a new leader.
+	Crowd = 500
 
 	lookEvery = Long / 4
 	recordFor = time.Hour   // after a pause
@@ -55,10 +57,10 @@ func (w *Watch) Note(of string, took time.Duration) {
 	}
 }
 
-// Deposed takes that the others have replaced this server as their leader, unasked. A short silence is enough for that, but all
-// clients must then connect anew, which is a long pause for them. It never waits.
+// Deposed takes that this server has lost the lead while it had a Crowd. A short delay is enough for that, but its clients must then
+// connect anew, which is a long pause for them. It never waits.
 func (w *Watch) Deposed() {
-	w.add(pause{"a long pause: this server led, and has lost touch with the others. Its clients move to the next leader", nil})
+	w.add(pause{"a long pause: this server has lost the lead, and its clients move to the next leader", nil})
 }
 
 func (w *Watch) add(p pause) {
