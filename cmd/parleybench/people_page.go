@@ -23,6 +23,7 @@ const (
 	probeVisible = 2 * time.Second  // failover.js
 	probeHidden  = 30 * time.Second // the same
 	ackAfter     = 7 * time.Second  // or up to twice that: connection.js
+	hiddenReturn = 4 * time.Second
 	ackEvents    = 32
 	markAfter    = 400 * time.Millisecond
 	refreshEvery = 25 * time.Second        // people.js: who of those in sight is online
@@ -118,7 +119,11 @@ func (p *page) stayOnline(ctx context.Context) {
 			failures = 0
 		}
 		at = (at + 1 + rand.IntN(len(p.day.origins)-1)) % len(p.day.origins)
-		wait(ctx, time.Duration(float64(min(100*time.Millisecond<<min(failures, 5), 2*time.Second))*(0.5+rand.Float64())), nil)
+		delay := time.Duration(float64(min(100*time.Millisecond<<min(failures, 5), 2*time.Second)) * (0.5 + rand.Float64()))
+		if !search && !p.visible {
+			delay = 50*time.Millisecond + rand.N(hiddenReturn)
+		}
+		wait(ctx, delay, nil)
 	}
 }
 

@@ -45,6 +45,8 @@ const ACTION_MS = 3000;
 // Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement costs a server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
+// A hidden page that has lost its socket comes back within this time, so that those which people look at come first.
+const HIDDEN_RETURN_MS = 4000;
 // the id of a whoami that only asks whether the server is of use
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_UNAVAILABLE' });
@@ -105,7 +107,8 @@ export function connect() {
   socket.onclose = () => {
     const worked = state.online;
     drop();
-    if (worked) after(50 + 100 * Math.random(), () => over || search || socket || (takeStandby(own) ? connect() : reconnect()));
+    const delayMs = 50 + (document.hidden ? HIDDEN_RETURN_MS : 100) * Math.random();
+    if (worked) after(delayMs, () => over || search || socket || (takeStandby(own) ? connect() : reconnect()));
   };
   keepWatch();
 }

@@ -11,7 +11,7 @@ import (
 	"parley/core/session"
 )
 
-// The rules for devices, from docs/operating/backups.md and core/session/epoch.go. A pending command runs once in the new history, and what
+// The rules for devices, from docs/operating/recovery.md and core/session/epoch.go. A pending command runs once in the new history, and what
 // a caller is told of it is true. A device is told of each loss, follows the newest history that it meets, and never goes back.
 
 // command is what a person has given, and what they were told of it.
