@@ -1,6 +1,7 @@
 package web
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -28,14 +29,14 @@ func TestScreenLeavesOutTypists(t *testing.T) {
 	c := start(t, Config{}, realnettest.Options{})
 	c.Upgraded()
 	ada, bob := visit(t, c, 0).signUp("ada").socket(), visit(t, c, 0).signUp("bob")
-	contains(t, ada.call(`"dseq":2,"send":{"to":"bob","body":"aGk="}`), `"conversation":1,`)
-	pages := map[string]*testSocket{"": bob.socket(), `"screen":{"conversations":[1]},`: bob.socket(), `"screen":{},`: bob.socket()}
+	id := regexp.MustCompile(`"conversation":(\d+)`).FindStringSubmatch(ada.call(`"dseq":2,"send":{"to":"bob","body":"aGk="}`))[1]
+	pages := map[string]*testSocket{"": bob.socket(), `"screen":{"conversations":[` + id + `]},`: bob.socket(), `"screen":{},`: bob.socket()}
 	for screen, s := range pages {
 		check(t, s.Write(s.ctx, websocket.MessageText, []byte(`{`+screen+`"attaches":[{"sub":1,"live":true,"level":7}]}`)))
 		s.readUntil(`"body":"hi"`)
 	}
-	contains(t, ada.call(`"typing":{"in":{"id":1}}`), "CLASS_APPLIED")
-	contains(t, ada.call(`"dseq":3,"react":{"in":{"id":1},"seq":1,"emoji":"👍"}`), "CLASS_APPLIED")
+	contains(t, ada.call(`"typing":{"in":{"id":`+id+`}}`), "CLASS_APPLIED")
+	contains(t, ada.call(`"dseq":3,"react":{"in":{"id":`+id+`},"seq":1,"emoji":"👍"}`), "CLASS_APPLIED")
 	for screen, s := range pages { // the hidden page's reaction comes by itself, after two seconds
 		if typist := strings.Contains(s.readUntil("👍"), `"typist":{`); typist != (screen != `"screen":{},`) {
 			t.Errorf("with %s the typist has come: %t", screen, typist)
