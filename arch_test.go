@@ -126,7 +126,7 @@ var rooms = []room{
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "realnet/wire"},
 	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "core/chat realnet/wire", modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
-	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc"},
+	{name: "realnet/internal/transport", ours: inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
 	{name: "realnet/trust", ours: inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "core/raft core/replica realnet/trust"},
 	{name: "realnet/client", ours: inRealnet("filelock fingerprint hostport transport words") + machines + " realnet/trust realnet/wire",
@@ -134,7 +134,7 @@ var rooms = []room{
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
 	{name: "realnet", ours: inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages password pasted pause socket succession transport webpush") +
 		machines + " realnet/client realnet/trust realnet/search realnet/sqlite realnet/wire realnet/progress",
-		modules: "google.golang.org/grpc google.golang.org/protobuf golang.org/x/crypto/argon2",
+		modules: "google.golang.org/grpc golang.org/x/crypto/argon2",
 		tests: inRealnet("testport webpush/pushtest") + "core/replica/storagetest linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/session realnet/client realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",

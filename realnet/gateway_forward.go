@@ -10,11 +10,11 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/proto"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
 
@@ -127,7 +127,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 			return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer), Why: why}, nil
 		}
 	}
-	own, answer := proto.CloneOf(call), make(chan *wire.Reply, 1)
+	own, answer := transport.Copy(call), make(chan *wire.Reply, 1)
 	s.mu.Lock()
 	s.lastID++
 	own.Id, s.waiting[s.lastID] = s.lastID, answer

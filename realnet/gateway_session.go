@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"parley/core/replica"
 	"parley/realnet/internal/socket"
@@ -85,9 +84,9 @@ func (s *GatewaySession) unwritten() bool { return s.delivering.Load() || s.conn
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
 // A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
-	c, size := s.session, proto.Size(f)
+	c, size := s.session, transport.Size(f)
 	if !s.served.Load() {
-		f = proto.CloneOf(f)
+		f = transport.Copy(f)
 	}
 	handle := c.frame
 	if !s.greeted {
@@ -150,7 +149,7 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	s.frames[0], s.frames = outFrame{}, s.frames[1:]
 	s.delivering.Store(true)
 	defer s.delivering.Store(false)
-	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(proto.CloneOf(f)) })
+	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
 }
 
 // Serve is for a session that lasts, instead of Receive. It hands all frames to deliver, and returns why the session has ended, or the

@@ -71,7 +71,7 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
 		// How many pieces a snapshot has, and how many entries fit a limit of bytes, depends on the length of dates.
-		p.Knobs.SnapshotChunk, p.Knobs.MaxAppend, p.Knobs.MaxUncommitted = 0, 1<<20, 0
+		p.Knobs.SnapshotChunk, p.Knobs.MaxAppend, p.Knobs.MaxInflight, p.Knobs.MaxUncommitted = 0, 1<<20, 0, 0
 		p.Liveness = plan.Liveness{} // its steps follow each other by events, and a fault is one
 		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return without[f.Kind] })
 		calm := seen(p)
