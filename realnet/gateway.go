@@ -139,7 +139,6 @@ type gatewayListener struct {
 }
 
 func (l gatewayListener) Accept() (net.Conn, error) {
-	l.gateway.giveWay()
 	conn, err := l.guestListener.Accept()
 	if err != nil {
 		return nil, err
@@ -148,7 +147,9 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 	c.encrypted = true // package web refuses clear text from other machines
 	bare := c.Conn
 	if p, ok := bare.(proxyConn); ok {
-		bare = p.Conn
+		bare = p.Conn // a proxy has done the handshake, and its health checks must not wait
+	} else {
+		l.gateway.giveWay()
 	}
 	spiller := socket.NewSpiller(bare, c.hold)
 	return &GatewayConn{spiller, c, spiller}, nil

@@ -79,7 +79,9 @@ func (s *GatewaySession) sendNow() bool {
 	return false
 }
 
-func (s *GatewaySession) unwritten() bool { return s.delivering.Load() || s.conn.Behind() }
+func (s *GatewaySession) unwritten() bool {
+	return s.delivering.Load() || s.served.Load() && s.conn.Behind()
+}
 
 // Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says why.
 // A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.

@@ -64,10 +64,10 @@ func (w *frameWriters) close() {
 const (
 	acceptCrowd = 1000 // sessions
 	acceptEvery = 8 * time.Millisecond
-	busyAbove   = 100 * time.Microsecond // that the goroutines take which are ready to run
+	busyAbove   = 100 * time.Microsecond // a server is busy if runtime.Gosched takes longer: other goroutines were waiting to run
 )
 
-// giveWay lets those who are connected go before the next connection.
+// giveWay lets those who are connected go before a new connection.
 func (g *Gateway) giveWay() {
 	if g.server.sessions.Load() < acceptCrowd {
 		return

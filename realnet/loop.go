@@ -541,7 +541,7 @@ func (l *loop) note(n replica.Note) {
 		l.log.Info("leader elected", "leader", NodeName(n.Peer), "term", n.Term)
 	case replica.LeaderLost:
 		l.log.Info("leader lost", "leader", NodeName(n.Peer), "term", n.Term)
-		if n.Peer == l.home.ID && len(l.conns) >= pause.Crowd && !l.machine.Status().Resigning {
+		if n.Peer == l.home.ID && l.streamSessions() >= pause.Crowd && !l.machine.Status().Resigning {
 			l.pauses.Deposed()
 		}
 	case replica.AccountMade:

@@ -29,3 +29,13 @@ func (l *loop) noteRound() {
 		w.commit = now
 	}
 }
+
+// streamSessions counts the clients that follow a change of leader. Pages stay where they are.
+func (l *loop) streamSessions() (n int) {
+	for _, s := range l.conns {
+		if _, is := s.line.(*streamSession); is {
+			n++
+		}
+	}
+	return n
+}

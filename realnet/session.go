@@ -63,7 +63,7 @@ type chatSession struct {
 
 // sessionLine takes a session's frames to its client: a gRPC stream (session_stream.go), or a gateway (gateway_session.go).
 type sessionLine interface {
-	// sendNow sends what is in the outbox if that needs no waiting, and says whether all has left.
+	// sendNow has the outbox emptied without waiting; false: the session's own goroutine must do that.
 	sendNow() bool
 	// unwritten says whether frames have left the outbox that the connection has not taken.
 	unwritten() bool

@@ -70,9 +70,9 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	}
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
-		// How many pieces a snapshot has, and how many entries fit a limit of bytes, depends on the length of dates.
-		p.Knobs.SnapshotChunk, p.Knobs.MaxAppend, p.Knobs.MaxInflight, p.Knobs.MaxUncommitted = 0, 1<<20, 0, 0
-		p.Liveness = plan.Liveness{} // its steps follow each other by events, and a fault is one
+		p.Knobs.SnapshotChunk = 0                  // how many pieces a snapshot has depends on the length of dates
+		p.Liveness = plan.Liveness{}               // its steps follow each other by events, and a fault is one
+		p.Knobs.BusyDelay, p.Knobs.SlowSave = 0, 0 // they would make other worlds, in one of which a date's length decides what fits an append
 		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return without[f.Kind] })
 		calm := seen(p)
 		for i := range uint64(20) {
