@@ -106,7 +106,9 @@ func TestBots(t *testing.T) {
 	second := ada.shownSecret()
 	postTo(t, hooks+first, `{"channel":"@ada","text":"replaced"}`, http.StatusNotFound)
 	postTo(t, hooks+second, `{"channel":"@ada","text":"deployed"}`, http.StatusOK)
-	ada.clicks("deploy bot", "Revoke token", "Revoke")
+	ada.sees("#people a", "deploy") // it has the same words as the row
+	ada.clickAmong("button.row", "deploy bot")
+	ada.clicks("Revoke token", "Revoke")
 	ada.sees(".row .tag", "No token")
 	postTo(t, hooks+second, `{"channel":"@ada","text":"revoked"}`, http.StatusNotFound)
 
