@@ -46,7 +46,7 @@ func (w *World) limits() limits {
 		tired = (timing.SlowPeerMemory + 2*timing.LongestTimeout) * (1_000_000 + timing.MaxDriftPpm) / 1_000_000
 	}
 	// Without one who has yet to catch up there may be no majority for a first entry, or for a call.
-	l.leader = leftovers + tired + base + time.Duration(w.lostRounds(far+save)+1)*round + l.catchUp
+	l.leader = leftovers + time.Duration(w.Plan.Knobs.SlowSave) + tired + base + time.Duration(w.lostRounds(far+save)+1)*round + l.catchUp
 	if w.Plan.Prefer {
 		l.leader += 2*timing.PreferWithin + round
 	}

@@ -34,6 +34,9 @@ func (s *Server) save(save *replica.Save) {
 	if s.slow > 0 && !w.healed || w.exiles.how[s.ID] == plan.WornDisk {
 		d += r.Between(50*time.Millisecond, 700*time.Millisecond)
 	}
+	if w.exiles.how[s.ID] == plan.WornDisk { // slow enough for a leader to hand over
+		d += time.Duration(w.Plan.Knobs.SlowSave)
+	}
 	s.saving = w.nameSave(s, save)
 	d = w.saveTime(s, d)
 	if d > time.Duration(w.Plan.Knobs.SaveMax) {
