@@ -35,7 +35,7 @@ type Gateway struct {
 	server  *Server
 	ending  context.Context // ends when the server begins to hang up
 	running sync.WaitGroup  // the writers, and the goroutines of streams to the leader
-	writers frameWriters
+	writers *frameWriters
 
 	mu     sync.Mutex
 	leader *grpc.ClientConn // to whom the last command was forwarded; nil: none was
@@ -55,7 +55,7 @@ func (s *Server) runGateway(ctx context.Context) {
 		return
 	}
 	ending, end := context.WithCancel(ctx)
-	g := &Gateway{server: s, ending: ending}
+	g := &Gateway{server: s, ending: ending, writers: &frameWriters{}}
 	g.running.Go(func() {
 		defer end()
 		select {

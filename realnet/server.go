@@ -72,7 +72,9 @@ type ServerConfig struct {
 	// OpenBucket gives a client for a place in a bucket. It is called for each job there. nil: this server cannot use buckets.
 	OpenBucket func(url string) (Bucket, error)
 
-	RecordPauses bool // the first long pause leaves an execution trace in Dir/pauses, too, and not only those that follow it
+	// Long pauses are always logged. With TracePauses, those that follow another also leave an execution trace of the whole process
+	// in Dir/pauses. With RecordPauses, all do.
+	TracePauses, RecordPauses bool
 }
 
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
@@ -225,7 +227,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	}
 	s.aborted, s.abort = context.WithCancel(context.Background())
 	s.pages, s.certs = openPages(s), newCerts(s)
-	s.pauses = pause.NewWatch(filepath.Join(cfg.Dir, "pauses"), s.log, cfg.RecordPauses)
+	s.pauses = pause.NewWatch(filepath.Join(cfg.Dir, "pauses"), s.log, pause.Tracing{AfterPause: cfg.TracePauses, Always: cfg.RecordPauses})
 	s.bucket.init()
 	s.roster = newRoster(s)
 	s.guests = newGuests(s)

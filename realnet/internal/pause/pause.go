@@ -31,7 +31,7 @@ const (
 type Watch struct {
 	dir    string
 	log    *slog.Logger
-	always bool
+	when   Tracing
 	pauses chan pause
 
 	// Of Run:
@@ -45,9 +45,12 @@ type pause struct {
 	attrs []any
 }
 
-// NewWatch writes its traces into dir. With always, it records from the start.
-func NewWatch(dir string, log *slog.Logger, always bool) *Watch {
-	return &Watch{dir: dir, log: log, always: always, pauses: make(chan pause, 8)}
+// Tracing says when the flight recorder runs. It traces the whole process, so the zero value is never.
+type Tracing struct{ AfterPause, Always bool }
+
+// NewWatch writes its traces into dir.
+func NewWatch(dir string, log *slog.Logger, when Tracing) *Watch {
+	return &Watch{dir: dir, log: log, when: when, pauses: make(chan pause, 8)}
 }
 
 // Note takes how long something has taken that others wait for. It never waits.
@@ -74,7 +77,7 @@ func (w *Watch) add(p pause) {
 func (w *Watch) Run(ctx context.Context) {
 	defer w.record(false)
 	for {
-		w.record(w.always || !w.last.IsZero() && time.Since(w.last) < recordFor)
+		w.record(w.when.Always || w.when.AfterPause && !w.last.IsZero() && time.Since(w.last) < recordFor)
 		due := time.Now().Add(lookEvery)
 		select {
 		case <-ctx.Done():

@@ -29,7 +29,7 @@ func TestSecondPauseLeavesATrace(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w := NewWatch(dir, slog.New(slog.NewTextHandler(log, nil)), false)
+	w := NewWatch(dir, slog.New(slog.NewTextHandler(log, nil)), Tracing{AfterPause: true})
 	w.Note("a short save", Long-1)
 	w.Note("a save", Long)
 	w.Note("a commit", 1500*time.Millisecond)
