@@ -37,3 +37,11 @@ func TestErasureUnderFaults(t *testing.T) {
 	}
 	t.Logf("the last seed was %d", seed-1)
 }
+
+// One feed shows an edit whose author it does not name, and a later one shows that event as erased. The judge takes them for the same.
+func TestEditWithoutAuthorMayBeErasedLater(t *testing.T) {
+	t.Parallel()
+	if r := Run(Generate(1355734503, Lite)); r.Failure != nil {
+		t.Error(r.Failure)
+	}
+}
