@@ -37,3 +37,11 @@ func TestImportsAndPostsUnderFaults(t *testing.T) {
 	}
 	t.Logf("the last seed was %d", seed-1)
 }
+
+// An import makes an account while somebody logs in to it. No password opens it, so that person gives up, and the world ends.
+func TestLoginMeetsAnImportedAccount(t *testing.T) {
+	t.Parallel()
+	if r := Run(Generate(1621121563, Lite)); r.Failure != nil {
+		t.Error(r.Failure)
+	}
+}

@@ -13,6 +13,7 @@ import (
 	lin "parley/linearizability"
 	"parley/linearizability/transcribe"
 	"parley/sim/internal/check"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
@@ -234,12 +235,31 @@ func (c *Client) note(n session.ClientNote) {
 	if n.Kind != session.NeedsSecret || slices.Contains(c.retried, n.DSeq) {
 		return
 	}
+	if !c.member && c.Account != c.Number && c.hasNoPassword() { // an import has made the account since the login began
+		c.Later(guessAgain, "give up", c.giveUpVisit)
+		return
+	}
 	c.retried = append(c.retried, n.DSeq)
 	wait := time.Duration(0)
 	if last := len(c.replies) - 1; last >= 0 && c.replies[last].Code == string(replica.Guesses) {
 		wait, c.World.lastHeldUp = guessAgain, c.World.now
 	}
 	c.Later(wait, "retry", func() { c.retry(n.DSeq) })
+}
+
+// hasNoPassword says that no login to the client's present account can succeed.
+func (c *Client) hasNoPassword() bool {
+	m := c.World.Checks.Ledger.Model
+	a := m.Named(AccountName(c.Account), chatmodel.Now)
+	return a != nil && !m.HasCredential(a)
+}
+
+// giveUpVisit has a person return to their own account, on a new device.
+func (c *Client) giveUpVisit() {
+	if !c.member && c.Account != c.Number {
+		c.Account, c.member, c.relogin, c.signup, c.takeover = c.Number, false, false, false, true
+		c.enter()
+	}
 }
 
 // retry takes up a number again, with the password it needs.
