@@ -45,3 +45,11 @@ func TestLoginMeetsAnImportedAccount(t *testing.T) {
 		t.Error(r.Failure)
 	}
 }
+
+// A follower gets the entry of its post inside a snapshot. It tells the sender to ask again, and does not let it wait.
+func TestPostIsAnsweredAfterASnapshot(t *testing.T) {
+	t.Parallel()
+	if r := Run(Generate(1166869061, Lite)); r.Failure != nil {
+		t.Error(r.Failure)
+	}
+}

@@ -165,6 +165,13 @@ func (m *Machine) answerRelays(out *Output, decided func(*relayWaiter) (Reply, b
 	m.relays.waiting = left
 }
 
+// installed gives up those that wait: a snapshot may hold their entries, which are then never applied here. Their callers repeat them.
+func (r *relays) installed(now time.Duration) {
+	for i := range r.waiting {
+		r.waiting[i].until = now
+	}
+}
+
 func (m *Machine) relayDeadline() time.Duration {
 	d := never
 	for i := range m.relays.waiting {
