@@ -93,6 +93,8 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	}
 	if at.Level >= Teams {
 		s.noteErasure(at)
+	} else if s.level >= Teams { // it was proposed while the Raise was in the log, whose walk may have missed it
+		s.beginWalk(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
 	v.thread.edited = true

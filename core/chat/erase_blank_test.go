@@ -15,3 +15,17 @@ func TestBlankingARemovedMessage(t *testing.T) {
 	w.internal(BlankErased{Walk: w.s.erasure.walk.began, Messages: []Blanked{{Message: read, Text: true}}})
 	equal(t, "edits and removals", [2]int{len(w.store.rows(editedTable)), len(w.store.rows(removalTable))}, [2]int{})
 }
+
+// An edit that was proposed before the upgrade was applied leaves the first text in its row. So a walk has to follow it.
+func TestEditBehindTheUpgradeBeginsAWalk(t *testing.T) {
+	for _, cmd := range []Command{Edit{In: Where{Name: "bob"}, Seq: 1, Body: "second"}, Unsend{In: Where{Name: "bob"}, Seq: 1}} {
+		w := administeredAt(t, Teams-1)
+		w.send("ada", "bob", "first")
+		w.internal(Raise{Level: Teams})
+		_, walking := w.s.Sweeps()
+		equal(t, "a walk before anything is edited", walking, false)
+		w.must(dev("ada"), cmd)
+		_, walking = w.reload().Sweeps()
+		equal(t, "a walk after the "+InfoOf(cmd).Name, walking, true)
+	}
+}
