@@ -245,6 +245,11 @@ func (k *Checks) AllErased() {
 	}
 }
 
+// proposedBelowTeams goes by an entry's own level, its first byte. One that is proposed just behind a Raise has the level before it.
+func (k *Checks) proposedBelowTeams(index uint64) bool {
+	return k.LevelAt(raft.Index(index)) < chat.Teams || k.Log[index-1].Data[0] < chat.Teams
+}
+
 // isLeftOver goes by the names of columns, so it also knows tables that come later.
 func (k *Checks) isLeftOver(r row.Row) bool {
 	column := func(name string) uint64 {
@@ -261,7 +266,7 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 		return false
 	case r.Table.Name == "post": // a repeat must find its key, or it would bring the text back
 		return false
-	case r.Table.Name == "edit_log" && k.LevelAt(raft.Index(column("index"))) < chat.Teams: // nothing leads there, and no more of them come
+	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")): // nothing leads there, and no more of them come
 		return false
 	case msg != nil:
 		id, seq = msg.Conversation, msg.Seq
