@@ -293,8 +293,8 @@ func (m *Machine) installed(now time.Duration, snap *Snapshot, saved Saved, out 
 	m.feeds.closeAll(m, Resume, out)
 	m.fetches.restart(m, out)
 	m.door.installed(m, snap.Mark.Term, out)
-	m.relays.installed(now)
 	m.installedSnapshot(snap, out)
 	out.Notes = append(out.Notes, Note{Kind: SnapshotInstalled, Index: index})
 	m.refilled(now, index, out)
+	m.relays.installed(now)
 }
