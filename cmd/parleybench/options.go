@@ -163,8 +163,7 @@ func (o *options) define(f *flag.FlagSet) *typed {
 
 	o.connections = 64
 	o.list(f, &o.connections, "connections", 1, 20_000, "`LIST` accounts, each with a device and requests of its own")
-	o.list(f, &o.rate, "rate", 0, 10_000_000, "`LIST` requests a second in all, due at fixed times (0: each when the one before is answered);\n"+
-		"with people: messages a second (0: one for 50 people)")
+	o.list(f, &o.rate, "rate", 0, 10_000_000, "`LIST` requests a second in all, due at fixed times (0: each when the one before is answered; with people: a message for every 50)")
 	f.IntVar(&o.inflight, "inflight", 1, "without --rate: requests in flight on each connection")
 	f.IntVar(&o.size, "size", 256, "bytes of a body")
 	o.mix = mix{send: 1}
