@@ -19,19 +19,21 @@ import (
 // conn is one connection to a database, used by one goroutine at a time. It speaks with SQLite itself: the driver for
 // database/sql wants every argument boxed, looks up its name, and copies it into memory of its own.
 type conn struct {
-	tls   *libc.TLS
-	db    uintptr
-	out   uintptr // where SQLite puts an address
-	wiper uintptr // its gapWiper; 0: it only reads
-	stmts map[string]*stmt
-	verbs map[*row.Table]*verbs
-	known *known
-	shed  int64 // bytes that cold rows have lost by deletions and updates, for repack
+	tls       *libc.TLS
+	db        uintptr
+	out       uintptr // where SQLite puts an address
+	wiper     uintptr // its gapWiper; 0: it only reads
+	walBuffer uintptr // 0 until its first commit
+	stmts     map[string]*stmt
+	verbs     map[*row.Table]*verbs
+	known     *known
+	shed      int64 // bytes that cold rows have lost by deletions and updates, for repack
 	// The text of statements on ranges, of each alone and of several at once.
 	ranges  map[rangeKind]string
 	several map[*row.Table]string
 	buf     []byte            // for the bytes of one row
 	made    map[string]uint32 // the tables that it has seen: see lacks
+	madeAt  int64             // the schema version at which it listed them
 }
 
 // uri is the name of a file with what SQLite must know to open it.
@@ -295,6 +297,7 @@ func (c *conn) close() error {
 	}
 	if err == nil { // else the file is still open
 		libc.Xfree(c.tls, c.wiper)
+		libc.Xfree(c.tls, c.walBuffer)
 	}
 	libc.Xfree(c.tls, c.out)
 	c.tls.Close()

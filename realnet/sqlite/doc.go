@@ -14,6 +14,7 @@
 //
 //   - A Save is one transaction and one sync: WAL, synchronous=FULL. Statements are
 //     prepared, and run without database/sql and its driver, which cost as much as the work itself.
+//     Its frames go into the WAL with few system calls (commit.go).
 //   - Tables come from the catalogue, so any sqlite3 shell reads them. Every row, local ones too,
 //     has its row.Sum beside it, which is compared whenever the row is read.
 //   - The digest of all replicated rows is kept in the same transaction: plus the new row, minus the

@@ -10,9 +10,16 @@ func (c *conn) lacks(t *row.Table) (bool, error) {
 	if !t.Later || c.made[t.Name] != 0 {
 		return false, nil
 	}
-	var err error
-	c.made, err = c.roots()
-	return c.made[t.Name] == 0, err
+	version, err := c.number("PRAGMA schema_version") // far cheaper than the list, and a read may ask for each of its ranges
+	if err != nil || c.made != nil && version == c.madeAt {
+		return err == nil, err
+	}
+	made, err := c.roots()
+	if err != nil {
+		return false, err
+	}
+	c.made, c.madeAt = made, version
+	return made[t.Name] == 0, nil
 }
 
 // provide makes t if it is not made yet.

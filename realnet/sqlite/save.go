@@ -67,7 +67,7 @@ func (s *Store) save(v replica.Save) (replica.Saved, error) {
 		s.w.exec("ROLLBACK") // to let go of the file, if that did not happen; there is nobody left to tell if it fails
 		return replica.Saved{}, err
 	}
-	if err := s.w.run("COMMIT"); err != nil {
+	if err := s.w.commit(); err != nil {
 		return replica.Saved{}, err
 	}
 	s.head = h

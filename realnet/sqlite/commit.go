@@ -1,0 +1,92 @@
+package sqlite
+
+import (
+	"unsafe"
+
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+)
+
+// SQLite writes each frame of the WAL with two system calls, one for its header and one for its page. For a Save these cost
+// more processor time than its sync. So while a Save commits, writes that follow each other in the WAL are joined into one.
+// They reach the file before anything else is done with it, and a commit ends with a sync: nobody can tell the difference.
+
+// walBuffer is SQLite's table of methods for the WAL, with those replaced that touch its bytes. It lies in SQLite's memory.
+type walBuffer struct {
+	methods lib.Tsqlite3_io_methods // first, so that the file's pointer to it leads to the rest
+	plain   uintptr                 // the table that it replaces
+	offset  int64                   // where data belongs in the file
+	n       int32
+	data    [124 << 10]byte // SQLite writes less than 128 KiB at once
+}
+
+// commit commits the open transaction through a walBuffer.
+func (c *conn) commit() error {
+	if c.walBuffer == 0 {
+		if c.walBuffer = libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(walBuffer{}))); c.walBuffer == 0 {
+			return errNoMemory
+		}
+	}
+	if err := c.fault(lib.Xsqlite3_file_control(c.tls, c.db, 0, lib.SQLITE_FCNTL_JOURNAL_POINTER, c.out)); err != nil {
+		return err
+	}
+	address := *at[uintptr](c.out)
+	file, b := at[lib.Tsqlite3_file](address), at[walBuffer](c.walBuffer)
+	b.methods, b.plain, b.n = *at[lib.Tsqlite3_io_methods](file.FpMethods), file.FpMethods, 0
+	*typed[writeMethod](&b.methods.FxWrite) = writeJoined
+	*typed[writeMethod](&b.methods.FxRead) = readFlushed
+	*typed[syncMethod](&b.methods.FxSync) = syncFlushed
+	file.FpMethods = c.walBuffer
+	defer func() { file.FpMethods = b.plain }()
+	if err := c.run("COMMIT"); err != nil {
+		return err
+	}
+	return c.fault(flushWAL(c.tls, address)) // with synchronous=FULL nothing is left
+}
+
+type syncMethod = func(tls *libc.TLS, file uintptr, flags int32) int32
+
+// typed gives an entry of a table of methods its type.
+func typed[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
+
+func bufferOf(file uintptr) (*walBuffer, *lib.Tsqlite3_io_methods) {
+	b := at[walBuffer](at[lib.Tsqlite3_file](file).FpMethods)
+	return b, at[lib.Tsqlite3_io_methods](b.plain)
+}
+
+func writeJoined(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
+	b, _ := bufferOf(file)
+	if offset != b.offset+int64(b.n) || int(b.n+n) > len(b.data) {
+		if rc := flushWAL(tls, file); rc != lib.SQLITE_OK {
+			return rc
+		}
+		b.offset = offset
+	}
+	b.n += int32(copy(b.data[b.n:b.n+n], bytesAt(from, n))) // no page is larger than 64 KiB
+	return lib.SQLITE_OK
+}
+
+func flushWAL(tls *libc.TLS, file uintptr) int32 {
+	b, plain := bufferOf(file)
+	offset, n := b.offset, b.n
+	if b.offset, b.n = offset+int64(n), 0; n == 0 {
+		return lib.SQLITE_OK
+	}
+	return (*typed[writeMethod](&plain.FxWrite))(tls, file, uintptr(unsafe.Pointer(&b.data)), n, offset)
+}
+
+func readFlushed(tls *libc.TLS, file, to uintptr, n int32, offset int64) int32 {
+	if rc := flushWAL(tls, file); rc != lib.SQLITE_OK {
+		return rc
+	}
+	_, plain := bufferOf(file)
+	return (*typed[writeMethod](&plain.FxRead))(tls, file, to, n, offset)
+}
+
+func syncFlushed(tls *libc.TLS, file uintptr, flags int32) int32 {
+	if rc := flushWAL(tls, file); rc != lib.SQLITE_OK {
+		return rc
+	}
+	_, plain := bufferOf(file)
+	return (*typed[syncMethod](&plain.FxSync))(tls, file, flags)
+}

@@ -1,0 +1,49 @@
+package sqlite_test
+
+import (
+	"testing"
+
+	"parley/core/replica"
+	"parley/realnet/sqlite"
+)
+
+// A commit writes its frames with few calls. If its pages do not fit SQLite's cache, some are written twice, and SQLite reads
+// the frames back to mend their checksums. Either way all is there after a crash.
+func TestCommitJoinsWrites(t *testing.T) {
+	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(40, 900) })
+	for _, spills := range []bool{false, true} {
+		p := sqlite.NewPlatter()
+		defer p.Scrap()
+		if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
+			t.Fatal(err)
+		}
+		s, err := sqlite.OpenOn(p, identity, tables)
+		if err == nil {
+			_, err = s.Recover()
+		}
+		if err == nil && spills {
+			err = s.Exec("PRAGMA cache_size=5")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		before := p.Done(sqlite.Writing)
+		for _, v := range tr.saves {
+			save(t, s, v)
+		}
+		if writes := p.Done(sqlite.Writing) - before; !spills && writes > 4*len(tr.saves) {
+			t.Errorf("%d saves took %d writes", len(tr.saves), writes)
+		}
+		p.Kill()
+		s.Close()
+
+		if s, err = sqlite.OpenOn(p, identity, tables); err != nil {
+			t.Fatalf("spills %t: %v", spills, err)
+		}
+		got, err := contentOf(s)
+		if what := got.differs(tr.states[len(tr.saves)]); err != nil || what != "" {
+			t.Errorf("spills %t: %s, %v", spills, what, err)
+		}
+		s.Close()
+	}
+}
