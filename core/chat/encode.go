@@ -53,10 +53,18 @@ func appendUIDs(b []byte, list []UID) []byte {
 	return b
 }
 
+// endsWithToken has Info.FirstContact for each kind of command.
+var endsWithToken = func() (is [256]bool) {
+	for kind, c := range byKind {
+		is[kind] = InfoOf(c).FirstContact
+	}
+	return is
+}()
+
 // Fingerprint tells commands apart that were sent under one number: the first half of the checksum of the
 // command's bytes, without the token at their end, so that nothing made of a secret is kept.
 func Fingerprint(command []byte) uint64 {
-	if len(command) > len(Token{}) && InfoOf(byKind[command[0]]).FirstContact {
+	if len(command) > len(Token{}) && endsWithToken[command[0]] {
 		command = command[:len(command)-len(Token{})]
 	}
 	return checksum.Of(command)[0]

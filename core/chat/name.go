@@ -105,6 +105,9 @@ func (s *State) ListFor(viewer UID, prefix, after string, limit int) (names []st
 		if len(names) >= limit {
 			return names, true
 		}
+		if names == nil {
+			names = make([]string, 0, min(limit, len(s.byKey)-from))
+		}
 		names = append(names, a.name)
 	}
 	return names, false

@@ -109,7 +109,10 @@ type touchedRow struct {
 
 // touchRow notes for the next Flush that a row was made, changed or removed.
 func (s *State) touchRow(t *row.Table, key rowKey) {
-	s.changed.rows = append(s.changed.rows, touchedRow{t, key})
+	touched := touchedRow{t, key}
+	if n := len(s.changed.rows); n == 0 || s.changed.rows[n-1] != touched { // every entry touches the newest stretch
+		s.changed.rows = append(s.changed.rows, touched)
+	}
 }
 
 // flush appends an effect for each changed row of a hot table, by key.

@@ -245,9 +245,17 @@ func (t *trunk) flush() error {
 func (t *trunk) ready() (n int) {
 	most := min(len(t.calls), wire.MaxItems-1, transport.MaxOpenCalls-1-t.open)
 	for size := 0; n < most && size < maxCallBytes && !t.awaitsHello(t.calls[n]); n++ {
-		size += 128 + proto.Size(t.calls[n])
+		size += 128 + roughSize(t.calls[n])
 	}
 	return n
+}
+
+// roughSize is about how many bytes a call has. Most are plain sends, and measuring one costs as much as encoding it.
+func roughSize(c *wire.Call) int {
+	if s := c.GetSend(); s != nil && len(s.GetFiles()) == 0 {
+		return len(s.GetTo()) + len(s.GetBody())
+	}
+	return proto.Size(c)
 }
 
 // sent makes ready for the next frame: gRPC has encoded the last one.

@@ -101,7 +101,8 @@ func (r *reader) reply() *Reply {
 			m.Result = &both.result
 			in.result(m.Result)
 		case 12<<3 | block:
-			m.Page = once(&in, m.Page, &Page{})
+			in.odd = in.odd || m.Page != nil
+			m.Page = in.page()
 		case 13<<3 | block:
 			m.Thread = once(&in, m.Thread, &Thread{})
 		case 14<<3 | block:
@@ -189,6 +190,29 @@ func (r *reader) result(m *Result) {
 		}
 	}
 	r.odd = r.odd || in.odd
+}
+
+func (r *reader) page() *Page {
+	m, in := &Page{}, r.inner()
+	all := string(in.b) // the names are parts of it
+	for in.more() {
+		switch in.tag() {
+		case 1<<3 | block:
+			name := in.bytes()
+			in.odd = in.odd || !utf8.Valid(name)
+			if m.Names == nil {
+				m.Names = make([]string, 0, 16)
+			}
+			end := len(all) - len(in.b)
+			m.Names = append(m.Names, all[end-len(name):end])
+		case 2<<3 | number:
+			m.More = in.bool()
+		default:
+			in.odd = true
+		}
+	}
+	r.odd = r.odd || in.odd
+	return m
 }
 
 func (r *reader) push() *Push {

@@ -82,7 +82,7 @@ func (w *writer) reply(m *Reply) {
 		w.result(m.Result)
 	}
 	if m.Page != nil {
-		w.rare(12, m.Page)
+		w.page(m.Page)
 	}
 	if m.Thread != nil {
 		w.rare(13, m.Thread)
@@ -156,6 +156,16 @@ func (w *writer) result(m *Result) {
 	w.bytes(14, m.Chain)
 	w.bool(15, m.Sent)
 	w.uint(16, m.Discarded)
+	w.close(at)
+}
+
+func (w *writer) page(m *Page) {
+	at := w.open(12)
+	for _, name := range m.Names { // an empty one, too
+		w.odd = w.odd || !utf8.ValidString(name)
+		w.b = protowire.AppendString(protowire.AppendTag(w.b, 1, protowire.BytesType), name)
+	}
+	w.bool(2, m.More)
 	w.close(at)
 }
 
