@@ -1,6 +1,7 @@
 package sqlite_test
 
 import (
+	"fmt"
 	"testing"
 
 	"parley/core/replica"
@@ -11,7 +12,8 @@ import (
 // the frames back to mend their checksums. Either way all is there after a crash.
 func TestCommitJoinsWrites(t *testing.T) {
 	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(40, 900) })
-	for _, spills := range []bool{false, true} {
+	const roomy = 1000
+	for _, pages := range []int{roomy, 5, 10, 20, 30} {
 		p := sqlite.NewPlatter()
 		defer p.Scrap()
 		if err := sqlite.InitOn(p, identity, birth.Genesis, tables); err != nil {
@@ -21,8 +23,8 @@ func TestCommitJoinsWrites(t *testing.T) {
 		if err == nil {
 			_, err = s.Recover()
 		}
-		if err == nil && spills {
-			err = s.Exec("PRAGMA cache_size=5")
+		if err == nil {
+			err = s.Exec(fmt.Sprint("PRAGMA cache_size=", pages))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -31,18 +33,18 @@ func TestCommitJoinsWrites(t *testing.T) {
 		for _, v := range tr.saves {
 			save(t, s, v)
 		}
-		if writes := p.Done(sqlite.Writing) - before; !spills && writes > 4*len(tr.saves) {
+		if writes := p.Done(sqlite.Writing) - before; pages == roomy && writes > 4*len(tr.saves) {
 			t.Errorf("%d saves took %d writes", len(tr.saves), writes)
 		}
 		p.Kill()
 		s.Close()
 
 		if s, err = sqlite.OpenOn(p, identity, tables); err != nil {
-			t.Fatalf("spills %t: %v", spills, err)
+			t.Fatalf("a cache of %d pages: %v", pages, err)
 		}
 		got, err := contentOf(s)
 		if what := got.differs(tr.states[len(tr.saves)]); err != nil || what != "" {
-			t.Errorf("spills %t: %s, %v", spills, what, err)
+			t.Errorf("a cache of %d pages: %s, %v", pages, what, err)
 		}
 		s.Close()
 	}
