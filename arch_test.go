@@ -198,7 +198,7 @@ var rooms = []room{
 
 	{name: "cmd/parleyd", ours: machines + " cmd/internal/backupfiles cmd/internal/bucket cmd/internal/invites cmd/internal/overview cmd/internal/place cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport cmd/internal/textio linearizability linearizability/transcribe realnet realnet/backup realnet/diary realnet/monitor realnet/web realnet/trust realnet/wire realnet/sqlite realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term", tests: "github.com/johannesboyne/gofakes3 internal/refpage cmd/internal/helppage cmd/internal/hinttest cmd/internal/slacktest cmd/parleybench/gauge realnet/client realnet/realnettest realnet/recording"},
-	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica realnet/diary realnet/wire sim sim/explore realnet/progress",
+	{name: "cmd/parleysim", ours: "core/chat core/raft core/replica core/row realnet/diary realnet/wire sim sim/explore realnet/progress",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf", tests: "core/chat core/raft"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},

@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 
-	"parley/core/chat"
-	"parley/core/replica"
 	"parley/realnet/diary"
 )
 
@@ -40,10 +37,10 @@ func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
 		var differs *diary.Different
 		switch {
 		case err == nil:
-			fmt.Fprintf(log, "%8d %v %s\n", p.Steps, p.Now, words(in))
+			fmt.Fprintf(log, "%8d %v %s\n", p.Steps, p.Now, redacted(in))
 			continue
 		case errors.As(err, &differs):
-			fmt.Fprintf(c.out, "%s\nFAIL %v\nnow  %+v\n", stands(p), differs, shownOutput(p.Out))
+			fmt.Fprintf(c.out, "%s\nFAIL %v\nnow  %s\n", stands(p), differs, redacted(p.Out))
 			return said(exitNo)
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			end = "the input log is cut off here"
@@ -58,43 +55,6 @@ func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
 	}
 	fmt.Fprintln(c.out, stands(p))
 	return nil
-}
-
-// words are an input in one line.
-func words(in replica.Input) string {
-	if p, ok := in.(replica.Peer); ok && p.Message.Raft != nil {
-		return fmt.Sprintf("replica.Peer %v", *p.Message.Raft)
-	}
-	return fmt.Sprintf("%T %+v", in, withoutPushSecrets(in))
-}
-
-// withoutPushSecrets leaves out what would let a reader notify a device: the cluster's key, subscriptions, and the rows that hold them.
-func withoutPushSecrets(input replica.Input) replica.Input {
-	switch in := input.(type) {
-	case replica.SpareKey:
-		return replica.SpareKey{}
-	case replica.Stored:
-		in.Saved.Hot = nil
-		return in
-	case replica.Calls:
-		in.List = slices.Clone(in.List)
-		for i := range in.List {
-			if _, ok := in.List[i].Command.(chat.Subscribe); ok {
-				in.List[i].Command = chat.Subscribe{}
-			}
-		}
-		return in
-	}
-	return input
-}
-
-// shownOutput leaves the same out of an output.
-func shownOutput(out replica.Output) replica.Output {
-	out.Notifications = slices.Clone(out.Notifications)
-	for i, n := range out.Notifications {
-		out.Notifications[i] = replica.Notification{ID: n.ID, Account: n.Account, Service: n.Service, Short: n.Short, Content: n.Content}
-	}
-	return out
 }
 
 // stands says how a replica stands.

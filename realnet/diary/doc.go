@@ -10,7 +10,8 @@
 // the beginning of the life (configuration, time, what the store held), an input with its time, or a sum over
 // all that the replica has asked for since the last such sum. A life that was cut short may end inside a frame.
 //
-// It holds what people wrote, hashes of passwords and tokens, and the keys and endpoints of Web Push. Only its owner may read it.
+// It holds what people wrote, hashes of passwords and tokens, the private keys of the domain, and the keys and endpoints of Web Push.
+// Only its owner may read it.
 package diary
 
 import (

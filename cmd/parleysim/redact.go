@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"parley/core/raft"
+	"parley/core/row"
+)
+
+// A real server's inputs and outputs carry private keys in commands, log entries, rows and pieces of snapshots. So a text or a run
+// of bytes is shown only by its length, unless its field is known to be harmless. A new field is then hidden without anybody's help.
+
+// harmlessFields are the names of the fields whose texts and bytes are shown.
+var harmlessFields = []string{"Device", "Name", "To", "Code", "Why", "Fatal"}
+
+// redacted describes an input or an output in one line, without the fields that are zero.
+func redacted(value any) string { return redactedValue(reflect.ValueOf(&value).Elem(), false) }
+
+func redactedValue(v reflect.Value, harmless bool) string {
+	if v.CanInterface() && !v.IsZero() {
+		switch known := v.Interface().(type) {
+		case *raft.Message:
+			return known.String() // it names entries only by their indexes
+		case *row.Table:
+			return known.Name
+		}
+	}
+	switch v.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		if v.IsNil() {
+			return "nil"
+		}
+		if v.Kind() == reflect.Interface {
+			return v.Elem().Type().String() + " " + redactedValue(v.Elem(), false)
+		}
+		return redactedValue(v.Elem(), false)
+	case reflect.Struct:
+		return redactedStruct(v)
+	case reflect.Slice, reflect.Array:
+		if v.Type().Elem().Kind() == reflect.Uint8 {
+			return redactedBytes(v, "%x", harmless)
+		}
+		var items []string
+		for i := range v.Len() {
+			items = append(items, redactedValue(v.Index(i), false))
+		}
+		return "[" + strings.Join(items, " ") + "]"
+	case reflect.String:
+		return redactedBytes(v, "%q", harmless)
+	case reflect.Map:
+		return fmt.Sprintf("(%d items)", v.Len())
+	}
+	return fmt.Sprint(v)
+}
+
+func redactedStruct(v reflect.Value) string {
+	var fields []string
+	for i := range v.NumField() {
+		if name := v.Type().Field(i).Name; !v.Field(i).IsZero() {
+			fields = append(fields, name+":"+redactedValue(v.Field(i), slices.Contains(harmlessFields, name)))
+		}
+	}
+	return "{" + strings.Join(fields, " ") + "}"
+}
+
+func redactedBytes(v reflect.Value, format string, harmless bool) string {
+	if harmless {
+		return fmt.Sprintf(format, v)
+	}
+	return fmt.Sprintf("(%d bytes)", v.Len())
+}
