@@ -107,6 +107,9 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 			leftOut++
 			continue
 		}
+		if c.Group && c.Archived {
+			c.Members = r.withoutOutsiders(&c, all.Accounts)
+		}
 		from.Conversations = append(from.Conversations, slackexport.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived, Members: c.Members, Owners: c.Owners})
 		spans[c.ID], messages = [2]uint64{c.First, c.Last}, messages+int64(c.Last+1-c.First)
@@ -117,6 +120,26 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 		return r.messages(ctx, c.ID, spans[c.ID][0], spans[c.ID][1])
 	}
 	return from, messages, leftOut
+}
+
+// withoutOutsiders corrects the members of an archived group, which the state finds by their names. An importer lets each living one
+// read the group. So a living account that is no member gives way to the last deleted one of its name, or else is left out.
+func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation, accounts []chat.ExportedAccount) (members []chat.UID) {
+	for _, uid := range group.Members {
+		name, deleted := r.state.Name(uid)
+		if deleted || slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool { return s.Conversation == group.ID }) {
+			members = append(members, uid)
+			continue
+		}
+		for _, a := range slices.Backward(accounts) {
+			if a.Role == chat.AsDeleted && uint64(a.UID) < uint64(group.ID) && chat.Key(a.Name) == chat.Key(name) {
+				members = append(members, a.UID)
+				break
+			}
+		}
+	}
+	slices.Sort(members)
+	return members
 }
 
 func exportedType(c *chat.ExportedConversation) slackexport.Type {
