@@ -16,6 +16,7 @@ import (
 	"parley/cmd/internal/slackarchive"
 	"parley/cmd/internal/slackimport"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/trust"
@@ -115,6 +116,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 }
 
 func (f *importFlags) options() (o slackimport.Options, err error) {
+	o.Erased = f.allErased
 	if f.download {
 		o.Download = http.DefaultTransport
 	}
@@ -130,6 +132,17 @@ func (f *importFlags) options() (o slackimport.Options, err error) {
 		return o, &exitError{exitUsage, fmt.Errorf("read the matches in %s: %w", f.match, err), importHint(err)}
 	}
 	return o, nil
+}
+
+// allErased says that no deleted account of that name is left to erase. The cluster does not tell more of an account that is gone.
+func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) {
+	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	_, err := realnet.PreviewErasure(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true})
+	if refusalOf(err) == chat.NoSuchUser {
+		return true, nil
+	}
+	return false, err
 }
 
 // logProgress is for a log or a pipe, which has no line that could show progress.

@@ -56,4 +56,16 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	o.sees("room list", exitOK, "#ops")
 	o.sees("import slack "+export, exitOK, "2 were there already")
 	o.sees("import slack "+export, exitOK, "ada ada@example.com ")
+
+	// The file of a deleted account comes again with its room. That of an erased account does not reach the cluster.
+	o.sees("user delete ada --yes", exitOK, "")
+	o.sees("room delete ops --confirm ops", exitOK, "")
+	o.sees("import slack "+export, exitOK, "Files: 1 imported")
+	o.sees("user delete ada --erase --confirm ada", exitOK, "and 1 file")
+	o.sees("room delete ops --confirm ops", exitOK, "")
+	before := c.Status(0).GetFiles().GetAll().GetFiles()
+	o.sees("import slack "+export, exitOK, "Files: 1 not available")
+	if now := c.Status(0).GetFiles().GetAll().GetFiles(); now > before {
+		t.Errorf("the cluster had %d files, and has %d", before, now)
+	}
 }

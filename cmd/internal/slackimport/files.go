@@ -116,6 +116,39 @@ func (b *builder) findSource(f *file, shared *slackarchive.Shared) {
 	}
 }
 
+// erasures gives a function that says whether somebody's account is erased, and remembers the answers.
+func (o Options) erasures(ctx context.Context) func(*person) (bool, error) {
+	known := map[chat.UID]bool{}
+	return func(who *person) (bool, error) {
+		if erased, asked := known[who.uid]; asked || o.Erased == nil || !who.made || who.role.Lives() {
+			return erased, nil
+		}
+		erased, err := o.Erased(ctx, who.name)
+		if err != nil {
+			return false, fmt.Errorf("ask whether %s is erased: %w", who.name, err)
+		}
+		known[who.uid] = erased
+		return erased, nil
+	}
+}
+
+// dropErasedFiles keeps the files of an erased author from being fetched, stored or named in the report. The cluster blanks the message,
+// but an upload comes before that, and would stay on the disks until it expires. The parts stay, because they give the numbers.
+func (b *builder) dropErasedFiles(e *entry, parts []part) error {
+	if e.author == nobody || len(parts[len(parts)-1].files) == 0 {
+		return nil
+	}
+	if erased, err := b.isErased(b.people.all[e.author]); !erased {
+		return err
+	}
+	for _, part := range parts {
+		for _, f := range part.files {
+			*f = file{name: f.name, in: f.in}
+		}
+	}
+	return nil
+}
+
 // countFiles takes it that all will be stored. isThere says that an earlier run has sent their message.
 func (b *builder) countFiles(files []*file, isThere bool) {
 	for _, f := range files {

@@ -24,6 +24,8 @@ type Cluster interface {
 type Options struct {
 	Matches  []Match
 	Download http.RoundTripper // fetches files from Slack; nil: none are fetched
+	// Erased, unless it is nil, says whether all deleted accounts with a name are erased. Their files are then left out.
+	Erased func(ctx context.Context, name string) (bool, error)
 	// Progress, unless it is nil, is told after each batch how many of the messages are converted.
 	Progress func(done, total int)
 }

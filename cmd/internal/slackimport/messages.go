@@ -30,6 +30,7 @@ type batch struct {
 type builder struct {
 	*plan
 	downloads bool
+	isErased  func(*person) (bool, error)
 	batch     batch
 	send      func(batch) error
 	pins      map[*conversation]map[int64]slackarchive.String // who pinned which ts, as the lists tell
@@ -47,7 +48,7 @@ func (p *plan) importMessages(ctx context.Context, to Cluster, o Options) error 
 	tasks.Go(func() error {
 		defer close(batches)
 		done := 0
-		b := builder{plan: p, downloads: o.Download != nil, pins: listedPins(p.conversations), send: func(full batch) error {
+		b := builder{plan: p, downloads: o.Download != nil, isErased: o.erasures(ctx), pins: listedPins(p.conversations), send: func(full batch) error {
 			if o.Progress != nil {
 				o.Progress(done, len(order))
 			}
@@ -119,6 +120,9 @@ func listedPins(conversations []*conversation) map[*conversation]map[int64]slack
 // add makes the messages of one record. The first has its reactions, its pin and its thread, and the last has its files.
 func (b *builder) add(t *target, e *entry, m *slackarchive.Message) error {
 	msg, parts := b.convert(t, e, m)
+	if err := b.dropErasedFiles(e, parts); err != nil {
+		return err
+	}
 	e.seq = uint32(t.messages + 1)
 	for i, part := range parts {
 		t.messages++

@@ -79,7 +79,7 @@ type Files struct {
 	Imported    int `json:"imported"`
 	AtSlack     int `json:"at_slack"`    // they were not to be downloaded
 	External    int `json:"external"`    // links to other services
-	Unavailable int `json:"unavailable"` // deleted, hidden, empty, too large, or refused
+	Unavailable int `json:"unavailable"` // deleted, erased, hidden, empty, too large, or refused
 	Earlier     int `json:"earlier"`     // at Slack, in messages of an earlier run: only its report says what became of them
 }
 
