@@ -52,3 +52,16 @@ func TestServersWithoutATerminal(t *testing.T) {
 	empty.sees("join --token-file "+filepath.Join(root, "typo", "token"), exitConfig, "read the token")
 	empty.sees("join --web :80 --token-file "+file, exitUsage, "clear text")
 }
+
+// A token does not go into a file that somebody has left under the name of its draft, and can still read.
+func TestTokenIsNotWrittenIntoALeftoverFile(t *testing.T) {
+	dir := t.TempDir()
+	file, other := filepath.Join(dir, "token"), filepath.Join(dir, "other")
+	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o644), os.Link(other, file+".new"), replaceFile(file, []byte("secret"))); err != nil {
+		t.Fatal(err)
+	}
+	written, _ := os.ReadFile(file)
+	if left, err := os.ReadFile(other); string(left) != "other" || string(written) != "secret" {
+		t.Errorf("the token's file has %q, and the other %q: %v", written, left, err)
+	}
+}
