@@ -88,8 +88,9 @@ func chooseBucket(ctx context.Context, io stdio, data, url string, yes bool) err
 		if err := tryBucket(ctx, data, next.Place(), false); err != nil {
 			return err
 		}
-		o.Bucket.URL = url
-		if err := askWhetherReplaces(ctx, io, o, yes, "--replaces-old-cluster"); err != nil {
+		confirmed := o
+		confirmed.Bucket.URL = url
+		if err := askWhetherReplaces(ctx, io, confirmed, yes, "--replaces-old-cluster"); err != nil {
 			return err
 		}
 	}

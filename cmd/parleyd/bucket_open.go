@@ -4,7 +4,6 @@ import (
 	"sync"
 
 	"parley/cmd/internal/bucket"
-	"parley/cmd/internal/place"
 	"parley/realnet"
 )
 
@@ -15,15 +14,6 @@ func openBucket(data, url string) (*bucket.Bucket, error) {
 		return nil, err
 	}
 	return bucket.Open(at, bucket.CredentialsOf(data)), nil
-}
-
-// openFileBucket is openBucket for who reads the cluster's files.
-func openFileBucket(data, url string) (place.Place, error) {
-	b, err := openBucket(data, url)
-	if err != nil {
-		return nil, err
-	}
-	return b.Place(), nil
 }
 
 // bucketOpener is ServerConfig.OpenBucket. It keeps the latest bucket, so that the server's jobs share connections.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/internal/backupfiles"
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -63,6 +64,32 @@ func TestFilesBucketCommand(t *testing.T) {
 	o.sees(choose, exitUsage, "add --replaces-old-cluster")
 	o.sees(choose+" --replaces-old-cluster", exitOK, "files are kept in the bucket")
 	o.sees(choose, exitOK, "files are kept in the bucket")
+	inherit()
+	o.sees("files bucket "+s3.url+"/other?region=test --replaces-old-cluster", exitOK, "until all have moved")
+}
+
+// Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in the server's directory.
+func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
+	t.Parallel()
+	s3, data := newFakeS3(t), t.TempDir()
+	giveCredentials(t, data, bucketSecret)
+	file := chat.File{ID: 1, Size: 1, Sum: sha256.Sum256([]byte("x"))}
+	b, err := openBucket(data, s3.url+"/backups?region=test")
+	if err == nil {
+		err = b.Put(t.Context(), "parley-files/01/"+file.Key().String(), 1, strings.NewReader("x"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"", "/monday.backup", "/parley-files"} {
+		from := fileSources{data: data}
+		if err := from.addNamed(t.Context(), []string{s3.url + "/backups" + name + "?region=test"}); err != nil {
+			t.Fatal(err)
+		}
+		if missing, err := backupfiles.Copy(t.Context(), "", []chat.File{file}, from.list, backupfiles.Discard); len(missing) > 0 || err != nil {
+			t.Errorf("backups%s: %v, %v", name, missing, err)
+		}
+	}
 }
 
 // A bucket that can be read but not written fails uploads with the reason, and status has it. Later uploads work, and clear it.

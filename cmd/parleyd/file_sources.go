@@ -22,6 +22,7 @@ import (
 
 // fileSources are the places where a command looks for copies of files, in the order in which they were added.
 type fileSources struct {
+	data    string // the server whose credentials open a bucket of backups; empty: they are the environment's
 	list    backupfiles.Sources
 	closers []func()
 }
@@ -57,12 +58,12 @@ func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 			continue
 		}
 		added[url] = true
-		p, err := openFileBucket(data, url)
+		b, err := openBucket(data, url)
 		if err != nil {
 			s.addFailed("the bucket", err)
 			continue
 		}
-		remote := backupfiles.Remote("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) { return p.Get(ctx, f.Key().String()) })
+		remote := backupfiles.Remote("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) { return b.Get(ctx, f.Key().String()) })
 		s.list = append(s.list, backupfiles.Source{Name: remote.Name, Get: func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 			if rows.Bucket(f) != url {
 				return nil, fs.ErrNotExist
@@ -83,12 +84,7 @@ func (s *fileSources) addBackup(file string, b *backup.Backup) error {
 	case b.Contents != backup.Beside:
 		s.list = append(s.list, backupfiles.InBackup("the backup", b))
 	case bucket.IsURL(file):
-		at, err := bucket.Parse(file)
-		if err != nil {
-			return usage("%v", err)
-		}
-		folder, _ := at.Split()
-		return s.addBackupBucket(folder.String())
+		return s.addBackupBucket(file)
 	case file != "-":
 		if real, err := filepath.EvalSymlinks(file); err == nil && !holds(filepath.Dir(file), backupfiles.FolderName) {
 			file = real
@@ -102,12 +98,17 @@ func (s *fileSources) addFolder(dir string) {
 	s.list = append(s.list, backupfiles.InFolder(dir, place.Dir(dir), ""))
 }
 
+// addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files beside them.
 func (s *fileSources) addBackupBucket(url string) error {
-	p, err := openFileBucket("", url)
+	at, err := bucket.Parse(url)
 	if err != nil {
 		return usage("%v", err)
 	}
-	s.list = append(s.list, backupfiles.Remote(url, backupfiles.InFolder(url, p, backupfiles.FolderName).Get))
+	if folder, name := at.Split(); strings.HasSuffix(name, ".backup") || name == backupfiles.FolderName {
+		at = folder
+	}
+	p := bucket.Open(at, bucket.CredentialsOf(s.data)).Place()
+	s.list = append(s.list, backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get))
 	return nil
 }
 

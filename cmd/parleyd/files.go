@@ -237,7 +237,7 @@ func importFiles(ctx context.Context, io stdio, data, scratch string, sources []
 	if data == "" {
 		return errNoData
 	}
-	var from fileSources
+	from := fileSources{data: data}
 	defer from.close()
 	if err := from.addNamed(ctx, sources); err != nil {
 		return err

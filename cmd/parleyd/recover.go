@@ -104,7 +104,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err := r.mustOwnFiles(old, address); err != nil {
 		return err
 	}
-	var from fileSources
+	from := fileSources{data: r.data}
 	defer from.close()
 	if err := from.addNamed(ctx, r.sources); err != nil {
 		return err

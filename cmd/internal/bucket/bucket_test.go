@@ -204,19 +204,19 @@ func TestStreamIsReadToItsEnd(t *testing.T) {
 	}
 }
 
-// The parts of a killed process go after a day. Younger ones may be another server's.
+// The parts of a killed process go after a day. Younger ones may be another server's, and those of another program are left alone.
 func TestAbandonedPartsAreDeleted(t *testing.T) {
-	clock := gofakes3.FixedTimeSource(time.Now().Add(-25 * time.Hour))
+	clock := gofakes3.FixedTimeSource(time.Now().Add(-37 * time.Hour))
 	f := newFake(t, gofakes3.WithTimeSource(clock), gofakes3.WithTimeSkewLimit(0))
 	f.put(t, "x", "x")
-	for _, name := range []string{"old", "young"} {
+	for _, name := range []string{"foreign", "parley-old", "parley-young"} {
 		if _, err := f.client.NewMultipartUpload(t.Context(), "chat", f.at.key(name), putOptions); err != nil {
 			t.Fatal(err)
 		}
 		clock.Advance(12 * time.Hour)
 	}
-	if f.put(t, "x", strings.Repeat("x", 3000)); f.unfinished(t) != 1 {
-		t.Errorf("%d unfinished uploads, want the young one", f.unfinished(t))
+	if f.put(t, "x", strings.Repeat("x", 3000)); f.unfinished(t) != 2 {
+		t.Errorf("%d unfinished uploads, want the foreign and the young one", f.unfinished(t))
 	}
 }
 

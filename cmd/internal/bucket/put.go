@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -99,6 +100,7 @@ func (b *Bucket) abort(ctx context.Context, key, upload string) {
 }
 
 // abortAbandoned deletes the parts that killed processes have left in this folder. No listing shows them, but they cost money.
+// Other programs may share the folder. All that Parley writes has a name, or lies in a folder, that begins with "parley-".
 func (b *Bucket) abortAbandoned(ctx context.Context) {
 	var found minio.ListMultipartUploadsResult
 	_ = b.request(ctx, func(c *minio.Core) (err error) { // the keys may lack this right
@@ -106,7 +108,7 @@ func (b *Bucket) abortAbandoned(ctx context.Context) {
 		return err
 	})
 	for _, u := range found.Uploads {
-		if ctx.Err() == nil && !u.Initiated.IsZero() && time.Since(u.Initiated) > abandoned {
+		if ctx.Err() == nil && strings.Contains("/"+u.Key, "/parley-") && !u.Initiated.IsZero() && time.Since(u.Initiated) > abandoned {
 			b.abort(ctx, u.Key, u.UploadID)
 		}
 	}

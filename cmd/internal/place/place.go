@@ -56,7 +56,7 @@ func (d Dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	if err != nil {
 		return err
 	}
-	n, err := io.Copy(f, Until(ctx, r))
+	n, err := io.Copy(f, until{ctx, r})
 	if err == nil && n != size {
 		err = fmt.Errorf("write %s: %d bytes came, want %d", path, n, size)
 	}
@@ -132,9 +132,7 @@ func (d Dir) Remove(_ context.Context, name string) error {
 	return nil
 }
 
-// Until gives a reader that fails once ctx has ended.
-func Until(ctx context.Context, r io.Reader) io.Reader { return until{ctx, r} }
-
+// until is a reader that fails once ctx has ended.
 type until struct {
 	ctx context.Context
 	r   io.Reader
