@@ -30,8 +30,8 @@ func newBackup(io stdio) *cobra.Command {
 		Use:   "backup",
 		Short: "Make, check and restore backups",
 		Long: "A backup holds accounts, messages, files, devices and settings as they were at one moment. The\n" +
-			"cluster's secret is not in it, but password hashes and all messages are: keep it as you would keep\n" +
-			"them. It also keeps what is erased after it was made.",
+			"cluster's secret is not in it, but password hashes, all messages and the private keys of the domain\n" +
+			"and of Web Push are: keep it secret. It also keeps what is erased after it was made.",
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
