@@ -103,7 +103,7 @@ func (s *State) raiseAlerts(msg *Message, out *Outcome) {
 	}
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
-		alert.Reasons = Reasons{Shared: v.isShared(), Mentioned: v.isMentioned(msg), Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread}
+		alert.Reasons = Reasons{InRoom: v.inRoom(), Mentioned: v.isMentioned(msg), Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread}
 		if v.viewer.uid != msg.Author && !msg.Notice && s.wants(v.viewer, &alert) {
 			s.addAlert(v.viewer, alert)
 		}
@@ -267,7 +267,7 @@ func (s *State) loadAlert(v []row.Value) error {
 	if !ok || alert.Seq == 0 || alert.Seq > in.thread.last || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
 		return fmt.Errorf("account %d cannot wait for message %d of conversation %d", v[1].Int, v[4].Int, v[3].Int)
 	}
-	alert.Reasons = Reasons{Shared: in.isShared(), Mentioned: v[7].Int != 0, Followed: v[8].Int != 0, InThread: v[9].Int != 0}
+	alert.Reasons = Reasons{InRoom: in.inRoom(), Mentioned: v[7].Int != 0, Followed: v[8].Int != 0, InThread: v[9].Int != 0}
 	n := in.viewer.editNotifying()
 	n.alerts = insert(n.alerts, alert, alert.Message, compareAlert)
 	s.alertCount++

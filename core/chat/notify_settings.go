@@ -163,7 +163,7 @@ func (l NotifyLevel) Known() bool { return l <= NotifyNothing }
 
 // Reasons is what a level needs to know of a message and its reader.
 type Reasons struct {
-	Shared    bool // the conversation is a room, and no group
+	InRoom    bool // a group does not count as a room
 	Mentioned bool // a warning of the servers counts as a mention
 	Followed  bool // it is a reply in a thread that the reader follows
 	InThread  bool // it is shown only in its thread
@@ -171,7 +171,7 @@ type Reasons struct {
 
 // Notifies is the rule for a message of somebody else that is no notice, and whose author the reader does not block.
 func (l NotifyLevel) Notifies(r Reasons) bool {
-	everything := l == NotifyEverything || l == NotifyDefault && !r.Shared
+	everything := l == NotifyEverything || l == NotifyDefault && !r.InRoom
 	return l != NotifyNothing && (r.Mentioned || r.Followed || everything && !r.InThread)
 }
 
@@ -251,7 +251,7 @@ func (s *State) Badge(uid UID) (n uint64) {
 	a := s.byUID(uid)
 	add := func(v view) {
 		switch level, mark := a.notifyLevel(v.thread.id), v.mark(); {
-		case level.Notifies(Reasons{Shared: v.isShared()}):
+		case level.Notifies(Reasons{InRoom: v.inRoom()}):
 			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read)) // mentions in threads count too
 		case level != NotifyNothing:
 			n += mark.mentions.countAfter(mark.read)
@@ -268,7 +268,7 @@ func (s *State) Badge(uid UID) (n uint64) {
 	return n
 }
 
-func (v view) isShared() bool { return v.room != nil && !v.room.isGroup() }
+func (v view) inRoom() bool { return v.room != nil && !v.room.isGroup() }
 
 // notifySettingTable has a row for each living account whose settings are not zero.
 var notifySettingTable = &row.Table{

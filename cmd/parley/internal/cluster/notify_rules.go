@@ -63,7 +63,7 @@ func (n NotifyRules) SilentAt(now time.Time) bool {
 // Notifies reports whether an event that comes at that time calls for attention.
 func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
 	return mayNotify(e) && !n.SilentAt(now) && n.Level(e.Conversation).Notifies(chat.Reasons{
-		Shared: chat.IsRoom(e.Peer()), Mentioned: mentionsReader(e), Followed: e.Followed, InThread: e.Placement == chat.InThread,
+		InRoom: chat.IsRoom(e.Peer()), Mentioned: mentionsReader(e), Followed: e.Followed, InThread: e.Placement == chat.InThread,
 	})
 }
 
