@@ -17,7 +17,8 @@ const (
 )
 
 var tokens = []string{invite, noCode, link, "https://chat.example/join", "parleyd://a.example:2056/#" + keys + "." + code,
-	"parley2-" + base64.RawURLEncoding.EncodeToString([]byte(`{"name":"a}","peers":{"n1":"a:1"}}sum!`))}
+	"parley2-" + base64.RawURLEncoding.EncodeToString([]byte(`{"name":"a}","peers":{"n1":"a:1"}}sum!`)),
+	"parley3-" + base64.RawURLEncoding.EncodeToString([]byte(`{"settings":{}}sum!`))}
 
 func wrap(text string, width int, between string) string {
 	var lines []string

@@ -39,12 +39,12 @@ const (
 )
 
 var (
-	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley[12]-`)
+	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley\d-`)
 
 	withCode    = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
 	resetLink   = regexp.MustCompile(`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/reset(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`)
 	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
-	founder     = regexp.MustCompile(`^(parley[12]-)([\w-]*)`)
+	founder     = regexp.MustCompile(`^(parley\d-)([\w-]*)`)
 	extent      = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?") // up to where no token can go on
 
 	// lineEnds unifies line ends, and removes what shells and quoted-printable mail put before them.
