@@ -34,7 +34,9 @@ func (c *Client) Kept(epoch uint64) uint64 {
 // boundToHistory tells whether a command names its target by a number that another history gives to something else, and does what
 // cannot be undone: it destroys, or lets others read.
 func boundToHistory(cmd chat.Command) bool {
-	switch cmd.(type) {
+	switch c := cmd.(type) {
+	case chat.ConfigureRoom:
+		return c.Room.ID != 0
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
 		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook:
 		return true

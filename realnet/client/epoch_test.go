@@ -4,8 +4,18 @@ import (
 	"errors"
 	"testing"
 
+	"parley/core/chat"
 	"parley/core/session"
 )
+
+// A restore may give a room's id to another room, whose history must not be shared in its place. A name still means what was typed.
+func TestConfiguringByIDIsBoundToHistory(t *testing.T) {
+	for room, want := range map[chat.Where]bool{{Name: "#ops", ID: 12}: true, {Name: "#ops"}: false} {
+		if got := boundToHistory(chat.ConfigureRoom{Op: chat.ShareHistory, Room: room}); got != want {
+			t.Errorf("sharing the history of %+v: bound is %t, want %t", room, got, want)
+		}
+	}
+}
 
 // When one process takes the outbox into a new epoch, keys follow their lines, and the other process has to load again.
 func TestOutboxChangesEpoch(t *testing.T) {
