@@ -91,6 +91,8 @@ func TestRenamingRooms(t *testing.T) {
 	p.says("ada", 0, "room free OPS", "is free")
 	p.as("bob", exit.NoSuch, "room info ops")
 	p.typesLines("ada", 0, "\\create #pläne\n\\rename später\nhello\n\\free #pläne\n", "S[#später] hello\n#pläne is free")
+	p.typesLines("ada", exit.Usage, "#später\n\\rename 運用 neu\n", "is not a command") // without its #, the first word is no room
+	p.says("bob", 0, "room info 運用", "#運用: ")
 }
 
 // A plain name is enough to unarchive a room, unless several rooms had it.

@@ -60,7 +60,8 @@ func (v configureVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.A
 	if v.inPrompt && len(words) < v.words && chat.IsRoom(d.Conversation()) {
 		words = slices.Insert(words, 0, d.Conversation())
 	}
-	if len(words) != v.words {
+	// At a room's prompt only a # names another room: \rename dev ops must not rename #dev, nor \share all share #all.
+	if len(words) != v.words || v.inPrompt && chat.IsRoom(d.Conversation()) && !chat.IsRoom(words[0]) {
 		return d.Invalid(c.Line, "it is "+v.usage)
 	}
 	do, err := v.job(words)
@@ -145,13 +146,14 @@ type roomConfiguredJSON struct {
 
 func configureRoom(c chat.ConfigureRoom) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
+		sameHistory := s.SameHistory()
 		if c.Op == chat.UnarchiveRoom && c.Room.ID == 0 {
 			if c.Room.ID, err = findArchived(ctx, s, c.Room.Name); err != nil {
 				return r, err
 			}
 		}
 		l, err := s.Listing(ctx, replica.ListMembers{Room: c.Room}, c.Room.Name)
-		if err != nil {
+		if err = cmp.Or(err, sameHistory()); err != nil {
 			return r, err
 		}
 		room := l.Conversations[0]
