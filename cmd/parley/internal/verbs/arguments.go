@@ -90,9 +90,22 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 		case len(list) == 1:
 			text = fmt.Sprintf("%q is one argument too many", list[0])
 		}
-		return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
-			Hint: cmd.CommandPath() + " --help"}
+		return wrongArguments(cmd, text)
 	}
+}
+
+// noneEmpty is for commands in which an argument that is left out means something wider, or a default. An empty one is most likely
+// a shell variable that is not set, so it must not mean that.
+func noneEmpty(cmd *cobra.Command, list []string) error {
+	if slices.Contains(list, "") {
+		return wrongArguments(cmd, "an argument is empty")
+	}
+	return nil
+}
+
+func wrongArguments(cmd *cobra.Command, text string) error {
+	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
+		Hint: cmd.CommandPath() + " --help"}
 }
 
 // tooFew reports whether a command that does not take n arguments takes a few more.

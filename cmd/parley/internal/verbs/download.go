@@ -56,6 +56,8 @@ bytes have come.`,
 			switch {
 			case err != nil:
 				return err
+			case output == "":
+				return problem.Usage("--output is empty")
 			case output == "-" && a.Settings.JSON:
 				return problem.Usage("--output - and --json both need standard output: give one")
 			case output == "-" && a.StdoutIsTerminal():

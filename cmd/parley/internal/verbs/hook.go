@@ -77,7 +77,7 @@ func (job hookJob) with(words []string) (cluster.Job, error) {
 
 func (job hookJob) command(a *app.App, least, most int) *cobra.Command {
 	return &cobra.Command{
-		Args: args(cobra.RangeArgs(least, most)),
+		Args: cobra.MatchAll(args(cobra.RangeArgs(least, most)), noneEmpty),
 		RunE: func(cmd *cobra.Command, list []string) error {
 			do, err := job.with(list)
 			if err != nil {

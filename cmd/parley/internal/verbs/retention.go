@@ -31,7 +31,7 @@ type retentionJSON struct {
 func retentionCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
 	cmd := &cobra.Command{
-		Args: args(cobra.MaximumNArgs(2)),
+		Args: cobra.MatchAll(args(cobra.MaximumNArgs(2)), noneEmpty),
 		Long: `Print for how long messages and files are kept: in the cluster and in those of your rooms that differ, or in
 one room. The cluster's retention also holds for direct conversations and groups.
 
@@ -41,7 +41,7 @@ goes now, and asks; a script needs --yes. Erasing cannot be undone.`,
 		Example:     "  parley retention\n  parley retention 90\n  parley retention '#legal' off\n  parley retention '#ops' 7 --yes",
 		Annotations: map[string]string{takesText: "ROOM"}, // so that -1 is refused as a retention, and not as a flag
 		RunE: func(cmd *cobra.Command, list []string) error {
-			planner, err := planRetention(list)
+			planner, err := planRetention(list, given)
 			if err != nil {
 				return err
 			}
@@ -58,7 +58,7 @@ func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if len(words) > 2 {
 		return d.Invalid(c.Line, `it is \retention [#ROOM] [DAYS|off|cluster]`)
 	}
-	planner, err := planRetention(words)
+	planner, err := planRetention(words, given)
 	if err != nil {
 		return d.Refuse(err)
 	}
@@ -66,13 +66,16 @@ func typedRetention(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 // planRetention reads [ROOM] [VALUE]. A room needs its # only if its name could be a value.
-func planRetention(words []string) (cluster.Planner, error) {
+func planRetention(words []string, given cluster.Consent) (cluster.Planner, error) {
 	var room string
 	if len(words) > 0 && !isRetention(words[0]) {
 		room, words = format.NormalRoom(format.Room(words[0])), words[1:]
 		if err := checkRoomName(chat.ParseWhere(room).Name); err != nil {
 			return nil, err
 		}
+	}
+	if len(words) == 0 && given.Yes { // a script has lost its value, and would take the exit code for success
+		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes needs a retention to set", Hint: "parley retention --help"}
 	}
 	if len(words) == 0 {
 		return func(context.Context, *cluster.Session) (cluster.Plan, error) {
@@ -96,7 +99,7 @@ func planRetention(words []string) (cluster.Planner, error) {
 
 // isRetention reports whether a word is meant as one, be it wrong.
 func isRetention(word string) bool {
-	return word == "" || strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") || strings.Contains("-+.0123456789", word[:1])
+	return strings.EqualFold(word, "off") || strings.EqualFold(word, "cluster") || strings.IndexAny(word, "-+.0123456789") == 0
 }
 
 // erasureRules asks for the settings of the cluster that everybody may know.
