@@ -46,21 +46,21 @@ type Feed interface {
 	Close()
 }
 
-// dialer makes a cluster out of what a client is told to be.
+// dialer makes a Link with this configuration.
 type dialer func(client.Config) (Link, error)
 
-// Dial is the dialer of the real thing.
+// Dial makes a Link of a real client.
 func Dial(cfg client.Config) (Link, error) {
 	c, err := client.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return realCluster{c}, nil
+	return realLink{c}, nil
 }
 
-type realCluster struct{ *client.Client }
+type realLink struct{ *client.Client }
 
-func (c realCluster) Watch(ctx context.Context, from client.WatchFrom) (Feed, error) {
+func (c realLink) Watch(ctx context.Context, from client.WatchFrom) (Feed, error) {
 	f, err := c.Client.Watch(ctx, from)
 	if err != nil {
 		return nil, err

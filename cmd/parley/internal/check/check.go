@@ -67,8 +67,7 @@ func (c *Checker) Run(ctx context.Context, files []string) error {
 	if done, err := c.judgeApart(ctx, files); done || err != nil {
 		return err
 	}
-	switch {
-	case c.join != "":
+	if c.join != "" {
 		return c.judgeJoined(files)
 	}
 	return c.judgeAll(files)

@@ -33,7 +33,7 @@ type displayName struct {
 
 // addDisplayNames gives messages the display names of their authors, if people read them and a server answers soon.
 func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
-	if !s.Painter().Quotes {
+	if !s.Painter().People {
 		return
 	}
 	c := &s.displayNames

@@ -17,7 +17,7 @@ import (
 	"parley/realnet/client"
 )
 
-// Login is a first contact, or a login that takes the device up again.
+// Login is what a signup, a login or the use of a reset link needs.
 type Login struct {
 	Signup   bool
 	Name     string

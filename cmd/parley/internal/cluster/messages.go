@@ -162,7 +162,7 @@ func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Repl
 // LastMessage stands for "last" where the number of a message is expected.
 const LastMessage = 0
 
-// lookBack is how many messages lastOf reads at most.
+// lookBack is how many messages LastOf reads at most.
 const lookBack = 1000
 
 // LastOf finds the newest message that fits, of a conversation or, unless root is 0, of that thread. whose says in words which fit.

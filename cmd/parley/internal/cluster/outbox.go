@@ -72,7 +72,7 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 		s.Note("%s", news)
 	}
 	line := p.Sent(render.NameIn(to, &r), "")
-	if p.Quotes && sent.Placement != chat.InConversation {
+	if p.People && sent.Placement != chat.InConversation {
 		line += p.InReplyTo(sent.ReplyTo, sent.Placement, nil)
 	}
 	line += p.Body(sent.Body, files)

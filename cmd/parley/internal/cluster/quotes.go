@@ -18,7 +18,7 @@ func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
 // addQuotes is AddQuotes, but quotes no message of the history that is hidden.
 func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden func(*event.Event) bool) {
 	s.addDisplayNames(ctx, events)
-	known, direct := map[event.Place]*event.Event{}, s.Painter().Quotes
+	known, direct := map[event.Place]*event.Event{}, s.Painter().People
 	var wanted wantedMessages
 	var open []*event.Event
 	for i := range events {

@@ -61,7 +61,7 @@ const (
 	KindSkipped       = "skipped" // messages of a room that are too many for a terminal, or any that are erased
 )
 
-// MembersOf is event.Members, which tells conversations apart.
+// MembersOf gives Event.Members, which tells conversations apart.
 func MembersOf(members [2]chat.UID, id chat.ConversationID) [2]uint64 {
 	if members[0] == 0 {
 		return [2]uint64{0, uint64(id)}

@@ -16,7 +16,7 @@ import (
 type console interface {
 	ask(editor.Question)
 	lines() <-chan editor.Answer
-	// redo withdraws the open question, which is answered with errWithdrawn: something else is to
+	// redo withdraws the open question, which is answered with an error: something else is to
 	// be asked. False: it stays, since the next line of a script is what it is, whatever has happened meanwhile.
 	redo() bool
 	say(text string) error

@@ -42,7 +42,7 @@ type Dialogue struct {
 	draftIn  thread         // where a plain line goes; zero for any other line
 	once     bool           // the draft is from \send: the prompt stays as it is
 	draftFor cluster.Person // who was found under that name for \send
-	question *question      // atNamesake
+	question *question      // atQuestion
 
 	confirming *confirmation // atPlan
 	erases     bool          // the last \delete had --erase
@@ -82,7 +82,7 @@ const (
 	atConfirm              // \delete: y
 	atSecret               // \delete: password
 	atPaste                // several lines: y
-	atNamesake             // a new account with an old name, or @channel in a large room: y
+	atQuestion             // a new account with an old name, or @channel in a large room: y
 	atPlan                 // what cannot be undone: y, or a name
 	atPresent              // \passwd: the present password
 	atNew                  // \passwd: the new one
@@ -247,7 +247,7 @@ func (d *Dialogue) prompt() (text string, secret bool) {
 		return askQuery, false
 	case atConfirm:
 		return render.AskDelete, false
-	case atNamesake:
+	case atQuestion:
 		return d.question.text + " [y]: ", false
 	case atPlan:
 		return d.confirming.plan.Prompt(), false
@@ -379,7 +379,7 @@ func (d *Dialogue) interrupt() []Action {
 		return []Action{quit{exit.Interrupted}}
 	case atPaste:
 		return d.keepPaste()
-	case atNamesake:
+	case atQuestion:
 		return d.answerQuestion("")
 	case atPlan:
 		return d.answerPlan("")
@@ -401,7 +401,7 @@ func (d *Dialogue) typed(line string) []Action {
 	case atText:
 		d.mode = atWork
 		return d.writeOnce(d.draftTo, line)
-	case atNamesake:
+	case atQuestion:
 		return d.answerQuestion(line)
 	case atPlan:
 		return d.answerPlan(line)

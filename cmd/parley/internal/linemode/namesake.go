@@ -23,7 +23,7 @@ func (d *Dialogue) confirmPerson(p cluster.Person, q question) []Action {
 	if p.Namesake == 0 {
 		return q.yes(d)
 	}
-	d.mode, d.question = atNamesake, &q
+	d.mode, d.question = atQuestion, &q
 	return []Action{note{d.paint.Recreated(p.Name, p.Namesake)}}
 }
 

@@ -34,6 +34,6 @@ func (d *Dialogue) membersCounted(in membersCounted) []Action {
 		return yes(d)
 	}
 	no := func(d *Dialogue) []Action { return append(d.unsaid(l.to, l.body), d.dropFiles(l.files)...) }
-	d.mode, d.question = atNamesake, &question{in.question, yes, no}
+	d.mode, d.question = atQuestion, &question{in.question, yes, no}
 	return nil
 }

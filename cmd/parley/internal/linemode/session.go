@@ -23,13 +23,13 @@ func (m *shell) takeUp() error {
 	}
 	m.learnNames()
 	m.step(resumed{m.Profile.Device.Account})
-	m.takeUpLetters()
+	m.takeUpSends()
 	m.attach()
 	return nil
 }
 
-// takeUpLetters shows what an earlier life sent and has no answer to; it is sent again by itself.
-func (m *shell) takeUpLetters() {
+// takeUpSends shows what an earlier life sent and has no answer to; it is sent again by itself.
+func (m *shell) takeUpSends() {
 	for _, line := range m.Link.Pending() {
 		c, ok := line.Command.(chat.Send)
 		switch {
@@ -56,7 +56,7 @@ func (m *shell) enterAs(c cluster.Login) {
 			if err == nil {
 				m.learnNames()
 				m.Link.Resume()
-				m.takeUpLetters()
+				m.takeUpSends()
 				m.attach()
 			}
 		})
@@ -254,7 +254,7 @@ func (m *shell) leaving(do func(context.Context) input) {
 	})
 }
 
-// restored is line mode's tellOfRestore. Messages on the screen may have lost their numbers to new ones.
+// restored tells what a restore or a rollback has lost. Messages on the screen may have lost their numbers to new ones.
 func (m *shell) restored() {
 	if m.dialogue.thread.root != 0 { // the number of its root may belong to another message by now
 		m.step(threadLost{})

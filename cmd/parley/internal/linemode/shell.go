@@ -447,7 +447,7 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 	case showPast:
 		var list []event.Event
 		var begins string
-		if list, begins, err = m.History(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().Quotes}, a.limit); begins != "" {
+		if list, begins, err = m.History(ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().People}, a.limit); begins != "" {
 			acts = append(acts, note{begins})
 		}
 		if err == nil && (len(list) > 0 || begins == "") {

@@ -45,7 +45,7 @@ const activityMark = "   + "
 // ActivityRow is the row that people get below a message with a thread, a pin or reactions. It is empty for other messages.
 func (p Painter) ActivityRow(e *event.Event) string {
 	text := ActivityText(e)
-	if text == "" || !p.Quotes {
+	if text == "" || !p.People {
 		return ""
 	}
 	if p.on {

@@ -16,7 +16,7 @@ type Painter struct {
 	on      bool
 	able    bool   // the output is a terminal that shows attributes and all of Unicode
 	formats bool   // texts are formatted, and not shown as typed
-	Quotes  bool   // people read it: they also get quotes in direct replies, threads, reactions and display names
+	People  bool   // people read it: they also get quotes in direct replies, threads, reactions and display names
 	Flags   string // for a command that a line names, each with a space before it
 	Me      string // the account's name, which people do not get in the name of a group
 	Thread  uint64 // the root of the thread that is being shown: its replies do not name it
@@ -29,7 +29,7 @@ func (p Painter) Conversation(name string) string { return p.Name(p.short(name))
 func (p Painter) Address(name string) string { return safe.Text(format.Address(p.short(name))) }
 
 func (p Painter) short(name string) string {
-	if p.Quotes {
+	if p.People {
 		return format.WithoutMe(name, p.Me)
 	}
 	return name
@@ -42,10 +42,10 @@ const displayRunes = 40
 // close the brackets that it stands in, or pose as a room before the author. People also see that a program wrote it.
 func (p Painter) author(e *event.Event) string {
 	mark := ""
-	if e.Program && p.Quotes && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name has it already
+	if e.Program && p.People && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name has it already
 		mark = programMark
 	}
-	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.Quotes {
+	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.People {
 		return p.Name(e.Author()) + mark
 	}
 	shown := safe.Line(strings.NewReplacer("[", "(", "]", ")").Replace(e.DisplayName), displayRunes)
@@ -89,7 +89,7 @@ func NewPainter(mode string, terminal bool, getenv func(string) string) Painter 
 
 // ForPeople is for output that no program reads: it has quotes, and formatting if the terminal can show it.
 func (p Painter) ForPeople() Painter {
-	p.Quotes, p.formats = true, p.able
+	p.People, p.formats = true, p.able
 	return p
 }
 

@@ -159,7 +159,7 @@ type AccountJSON struct {
 	Label  string `json:"label,omitempty"`
 	Device string `json:"device,omitempty"`
 	Queued uint64 `json:"queued,omitempty"`
-	Role   string `json:"role,omitempty"` // admin; of parley user role also member
+	Role   string `json:"role,omitempty"` // admin or guest; of parley user role also member
 	Bot    bool   `json:"bot,omitempty"`
 }
 

@@ -60,7 +60,7 @@ func (p Painter) body(e *event.Event) string {
 		return "(" + Fate(e.AsQuote()) + ")"
 	}
 	text := p.withFiles(e.Body, e.Files, e.Mention)
-	if p.Quotes || e.InRoom() {
+	if p.People || e.InRoom() {
 		text = p.InReplyTo(e.ReplyTo, e.Placement, e.Quote) + text
 	}
 	if e.Edited && e.Body != chat.ReplacedBody {
@@ -150,7 +150,7 @@ func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote)
 	switch {
 	case seq == 0:
 		return ""
-	case placement != chat.InConversation && p.Quotes:
+	case placement != chat.InConversation && p.People:
 		return p.inThread(seq, q)
 	case q == nil:
 		return fmt.Sprintf("(re message %d) ", seq)

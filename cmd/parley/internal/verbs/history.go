@@ -41,7 +41,7 @@ its reactions. A pipe and --json get every message, with the replies.`,
 		}
 		defer s.Close()
 		q := replica.History{With: format.Bare(list[0]), Before: before, Latest: before == 0, Root: root}
-		q.WithoutReplies = without || root == 0 && !with && s.Painter().Quotes
+		q.WithoutReplies = without || root == 0 && !with && s.Painter().People
 		_, err = printHistory(cmd.Context(), s, q, limit)
 		return err
 	}

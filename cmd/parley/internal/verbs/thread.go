@@ -179,7 +179,7 @@ func listThreads(all bool, limit int) cluster.Job {
 		p := s.Painter()
 		r.AddMessages(p, list)
 		for i := range list {
-			if text := render.ActivityText(&list[i]); text != "" && !p.Quotes { // people have it in a row of its own
+			if text := render.ActivityText(&list[i]); text != "" && !p.People { // people have it in a row of its own
 				r.Lines[i].Text += "  [" + text + "]"
 			}
 		}

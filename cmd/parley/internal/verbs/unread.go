@@ -147,7 +147,7 @@ const nothingUnread = "nothing is unread"
 
 // unreadFor is the count for the reader of standard output. People find replies in their threads.
 func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
-	if s.Painter().Quotes {
+	if s.Painter().People {
 		return c.Unread - c.UnreadReplies
 	}
 	return c.Unread
@@ -177,7 +177,7 @@ func countUnread(name, threads string) cluster.Job {
 				UnreadReplies: c.UnreadReplies}, text)
 		}
 		var news []event.Event
-		if err == nil && p.Quotes {
+		if err == nil && p.People {
 			news, err = s.ThreadsWithNews(ctx, onlyOf(name, list))
 		}
 		if len(news) > 0 {
@@ -203,7 +203,7 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 	if err != nil {
 		return err
 	}
-	people := s.Painter().Quotes
+	people := s.Painter().People
 	var roots []event.Event
 	if people {
 		if roots, err = s.ThreadsWithNews(ctx, onlyOf(name, list)); err != nil {
