@@ -126,14 +126,14 @@ func (c cutter) at(deadline time.Time) error {
 type fileConn struct {
 	mu     sync.Mutex
 	cc     *grpc.ClientConn // nil: there is none now
-	dialed forwardTarget
+	dialed memberTarget
 }
 
 // get makes a new connection if there is none, or if the peer has another address or key.
 func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	to := forwardTarget{p.address(), p.server.keys.of(p.id)}
+	to := memberTarget{p.address(), p.server.keys.of(p.id)}
 	if c.cc != nil && c.dialed == to {
 		return c.cc, nil
 	}
@@ -185,18 +185,28 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 
 // dialMember makes a connection to the server that has a key, and shows it another member's. It does not wait.
 func dialMember(address string, key trust.Key, own tls.Certificate) (*grpc.ClientConn, error) {
-	return transport.DialPeer(address, func(ctx context.Context, _ string) (net.Conn, error) {
-		conn, err := socket.Dial(ctx, address)
-		if err != nil {
-			return nil, err
+	to := memberTarget{address, key}
+	return transport.DialPeer(address, func(ctx context.Context, _ string) (net.Conn, error) { return to.connect(ctx, own) })
+}
+
+// memberTarget is a member as it is known at one moment.
+type memberTarget struct {
+	address string
+	key     trust.Key
+}
+
+// connect fails unless the server shows the member's key.
+func (to memberTarget) connect(ctx context.Context, own tls.Certificate) (net.Conn, error) {
+	conn, err := socket.Dial(ctx, to.address)
+	if err != nil {
+		return nil, err
+	}
+	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
+		if fingerprint.Of(certs[0]) != to.key {
+			return wrongKey(to.address, certs[0], to.key, "")
 		}
-		return startTLS(ctx, conn, address, key, func(certs []*x509.Certificate) error {
-			if fingerprint.Of(certs[0]) != key {
-				return wrongKey(address, certs[0], key, "")
-			}
-			return nil
-		}, own)
-	})
+		return nil
+	}, own)
 }
 
 var (

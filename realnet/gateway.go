@@ -5,26 +5,17 @@ import (
 	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/sha256"
-	"crypto/x509"
 	"log/slog"
 	"net"
 	"net/netip"
 	"runtime"
 	"sync"
+	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
-	grpcpeer "google.golang.org/grpc/peer"
-
-	"parley/core/chat"
-	"parley/core/raft"
-	"parley/core/replica"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/fingerprint"
-	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/socket"
-	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -36,17 +27,7 @@ type Gateway struct {
 	ending  context.Context // ends when the server begins to hang up
 	running sync.WaitGroup  // the writers, and the goroutines of streams to the leader
 	writers *frameWriters
-
-	mu     sync.Mutex
-	leader *grpc.ClientConn // to whom the last command was forwarded; nil: none was
-	dialed forwardTarget
-	shared *leaderStream // nil: there has been none
-}
-
-// forwardTarget is a member as it is known at one moment.
-type forwardTarget struct {
-	address string
-	key     trust.Key
+	leader  leaderConn
 }
 
 // runGateway runs ServerConfig.Web until ctx ends.
@@ -69,9 +50,7 @@ func (s *Server) runGateway(ctx context.Context) {
 	}
 	s.cfg.Web(ctx, g)
 	g.writers.close()
-	if g.leader != nil {
-		_ = g.leader.Close()
-	}
+	g.leader.close()
 	g.running.Wait()
 }
 
@@ -155,6 +134,26 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 	return &GatewayConn{spiller, c, spiller}, nil
 }
 
+// A handshake takes as long as twenty deliveries, and when a server fails, all its pages come to the others at once. So while a server
+// has a crowd and is busy, it takes a new connection only every acceptEvery. The others wait in the kernel.
+const (
+	acceptCrowd = 1000 // sessions
+	acceptEvery = 8 * time.Millisecond
+	busyAbove   = 100 * time.Microsecond // a server is busy if runtime.Gosched takes longer: other goroutines were waiting to run
+)
+
+// giveWay lets those who are connected go before a new connection.
+func (g *Gateway) giveWay() {
+	if g.server.sessions.Load() < acceptCrowd {
+		return
+	}
+	begin := time.Now()
+	runtime.Gosched()
+	if waited := time.Since(begin); waited > busyAbove || g.writers.busy() {
+		time.Sleep(acceptEvery - waited)
+	}
+}
+
 // GatewayConn is a connection that counts against the limits of a server. The server may close it at any time.
 type GatewayConn struct {
 	net.Conn
@@ -192,145 +191,4 @@ type proxyConn struct{ net.Conn }
 
 func (c proxyConn) RemoteAddr() net.Addr {
 	return &net.UnixAddr{Name: "proxy " + c.Conn.RemoteAddr().String()}
-}
-
-func gatewayHello(cluster []byte) *wire.ClientHello {
-	return &wire.ClientHello{Protocol: wire.Protocol, Agent: "page/" + BuildVersion(), Cluster: cluster}
-}
-
-// connTo keeps one connection for all pages, and replaces it when the leader, its address or its key changes.
-func (g *Gateway) connTo(to forwardTarget) (*grpc.ClientConn, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.leader != nil && g.dialed == to {
-		return g.leader, nil
-	}
-	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return g.dial(ctx, to) })
-	if err != nil {
-		return nil, err
-	}
-	if g.leader != nil {
-		_ = g.leader.Close()
-	}
-	g.leader, g.dialed = cc, to
-	return cc, nil
-}
-
-// dial shows this server's key, so that the leader believes originHeader.
-func (g *Gateway) dial(ctx context.Context, to forwardTarget) (net.Conn, error) {
-	if !fingerprint.Known(to.key) && !hostport.IsLoopback(to.address) && !g.server.cfg.Insecure {
-		return nil, &trust.TLSError{Server: to.address, Problem: trust.NoTLS}
-	}
-	conn, err := socket.Dial(ctx, to.address)
-	if err != nil {
-		return nil, err
-	}
-	if !fingerprint.Known(to.key) {
-		return &transport.Conn{Conn: conn}, nil
-	}
-	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
-		if fingerprint.Of(certs[0]) != to.key {
-			return wrongKey(to.address, certs[0], to.key, "")
-		}
-		return nil
-	}, g.server.keys.cert)
-}
-
-// openPages reads what the server knew of the pages when it stopped.
-func openPages(s *Server) *pages.Directory {
-	d, err := pages.Open(s.cfg.Dir, uint64(s.home.ID))
-	if err != nil {
-		s.log.Warn("the addresses of the other servers' pages are learnt again", "err", err)
-	}
-	if s.cfg.Web == nil && d.View().Own() != nil {
-		d.Hear(uint64(s.home.ID), &wire.PageNote{})
-	}
-	return d
-}
-
-// forgetPages drops the pages of servers that were removed.
-func (s *Server) forgetPages(c *raft.Members) {
-	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
-		if advice := pages.DNSAdvice(NodeName(raft.ID(id)), note); advice != "" {
-			s.log.Warn(advice)
-		}
-	}
-}
-
-// savePages writes down what changes, until ctx ends.
-func (s *Server) savePages(ctx context.Context) {
-	for view := range s.pages.Watch(ctx) {
-		if err := s.pages.Save(view); err != nil && s.refusals.IsNews(pages.Name, s.now()) {
-			s.log.Warn("cannot save the addresses of the servers' pages", "err", err)
-		}
-	}
-}
-
-// tellPage keeps a peer told of this server's page, until ctx ends. Older versions skip such frames. The note has a key, so it
-// needs TLS.
-func (s *Server) tellPage(ctx context.Context, link *peerLink) {
-	if acceptor, _ := grpcpeer.FromContext(link.stream.Context()); !fingerprint.Known(transport.ShownKey(acceptor)) {
-		return
-	}
-	var told *wire.PageNote
-	for view := range s.pages.Watch(ctx) {
-		if view.Own() != told {
-			told = view.Own()
-			_ = link.send(&wire.PeerFrame{Page: view.Tell()}) // the link's reader has the error
-		}
-	}
-}
-
-// forwardedOrigin is for whom a session counts that comes from origin. Only a member can name somebody else.
-func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
-	c, named := connOf(ctx), metadata.ValueFromIncomingContext(ctx, originHeader)
-	if c == nil || len(named) != 1 {
-		return origin
-	}
-	for _, m := range s.hello().GetMembers() {
-		if fingerprint.Known(c.key) && c.key == fingerprint.From(m.GetKey()) {
-			return named[0]
-		}
-	}
-	return origin
-}
-
-// newCerts connects package certs to a server.
-func newCerts(s *Server) *certs.Cluster {
-	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log, Warn: s.warn, Look: s.situation}
-	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
-	c.Decide = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
-		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
-		return chat.Code(r.Code), err
-	}
-	c.Publish(nil)
-	return c
-}
-
-// noteDomain lets the page see the domain in force, and watchBucket the bucket. While the rows are fetched again, the last
-// known certificates stay.
-func (s *Server) noteDomain() {
-	if s.machine.Settings() != (chat.Settings{}) {
-		s.certs.Publish(s.machine.Chat().Domain())
-		s.bucket.note(s.machine.Chat().Bucket())
-	}
-}
-
-func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
-	clusterTime := make(chan int64, 1)
-	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})
-	select {
-	case now.Time = <-clusterTime:
-	case <-s.over:
-		return now, false
-	case <-ctx.Done():
-		return now, false
-	}
-	now.Level = uint8(s.level.Load())
-	for _, m := range s.roster.now().Servers {
-		p, note := s.roster.peer(m.ID), s.pages.View().Notes[uint64(m.ID)]
-		up := m.ID == s.home.ID || p != nil && p.linked.Load() > 0
-		now.Members = append(now.Members, certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
-	}
-	return now, true
 }

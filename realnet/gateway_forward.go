@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +15,10 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/hostport"
+	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -27,6 +31,14 @@ const (
 	sharedOrigin  = "pages"         // stands there for the shared stream
 	forwardWithin = 15 * time.Second
 )
+
+// leaderConn is the one connection on which a gateway forwards the commands of all pages.
+type leaderConn struct {
+	mu     sync.Mutex
+	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: none was
+	dialed memberTarget
+	shared *leaderStream // nil: there has been none
+}
 
 // leaderStream is a session of this server at the leader.
 type leaderStream struct {
@@ -60,19 +72,20 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	return s.call(ctx, call)
 }
 
+// streamTo gives the shared stream for sharedOrigin, and otherwise a new one, which the caller ends.
 func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
 	hello := g.Hello()
 	i := slices.IndexFunc(hello.GetMembers(), func(m *wire.Member) bool { return m.GetId() == leader })
 	if i < 0 {
 		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
 	}
-	cc, err := g.connTo(forwardTarget{hello.Members[i].GetAddress(), fingerprint.From(hello.Members[i].GetKey())})
+	g.leader.mu.Lock()
+	defer g.leader.mu.Unlock()
+	cc, err := g.connTo(memberTarget{hello.Members[i].GetAddress(), fingerprint.From(hello.Members[i].GetKey())})
 	if err != nil {
 		return nil, err
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if s := g.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
+	if s := g.leader.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
 		return s, nil
 	}
 	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
@@ -85,9 +98,49 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		g.server.awaitOtherLeader(s.ctx, leader)
 	})
 	if origin == sharedOrigin {
-		g.shared = s
+		g.leader.shared = s
 	}
 	return s, nil
+}
+
+// connTo replaces the connection when the leader, its address or its key changes. The caller holds the lock.
+func (g *Gateway) connTo(to memberTarget) (*grpc.ClientConn, error) {
+	l := &g.leader
+	if l.cc != nil && l.dialed == to {
+		return l.cc, nil
+	}
+	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) { return g.dial(ctx, to) })
+	if err != nil {
+		return nil, err
+	}
+	if l.cc != nil {
+		_ = l.cc.Close()
+	}
+	l.cc, l.dialed = cc, to
+	return cc, nil
+}
+
+func (l *leaderConn) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cc != nil {
+		_ = l.cc.Close()
+	}
+}
+
+// dial shows this server's key, so that the leader believes originHeader. A leader whose key is not known gets clear text.
+func (g *Gateway) dial(ctx context.Context, to memberTarget) (net.Conn, error) {
+	if fingerprint.Known(to.key) {
+		return to.connect(ctx, g.server.keys.cert)
+	}
+	if !hostport.IsLoopback(to.address) && !g.server.cfg.Insecure {
+		return nil, &trust.TLSError{Server: to.address, Problem: trust.NoTLS}
+	}
+	conn, err := socket.Dial(ctx, to.address)
+	if err != nil {
+		return nil, err
+	}
+	return &transport.Conn{Conn: conn}, nil
 }
 
 // read opens the stream, and hands each reply to the call that waits for it.
@@ -199,4 +252,18 @@ func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 			return
 		}
 	}
+}
+
+// forwardedOrigin is the leader's side: for whom a session counts that comes from origin. Only a member can name somebody else.
+func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
+	c, named := connOf(ctx), metadata.ValueFromIncomingContext(ctx, originHeader)
+	if c == nil || len(named) != 1 {
+		return origin
+	}
+	for _, m := range s.hello().GetMembers() {
+		if fingerprint.Known(c.key) && c.key == fingerprint.From(m.GetKey()) {
+			return named[0]
+		}
+	}
+	return origin
 }

@@ -71,6 +71,10 @@ func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) 
 	return s
 }
 
+func gatewayHello(cluster []byte) *wire.ClientHello {
+	return &wire.ClientHello{Protocol: wire.Protocol, Agent: "page/" + BuildVersion(), Cluster: cluster}
+}
+
 func (s *GatewaySession) sendNow() bool {
 	if s.served.Load() {
 		s.gateway.writers.add(s)

@@ -1,10 +1,6 @@
 package realnet
 
-import (
-	"runtime"
-	"sync"
-	"time"
-)
+import "sync"
 
 // frameWriters are the few goroutines that write the frames of all pages. If each page's own goroutine did, a message to a large room
 // would put hundreds into Go's run queue. Every step of the next commit would then wait behind them, and so would an election.
@@ -57,24 +53,4 @@ func (w *frameWriters) close() {
 	defer w.mu.Unlock()
 	w.closed = true
 	w.more.Broadcast()
-}
-
-// A handshake takes as long as twenty deliveries, and when a server fails, all its pages come to the others at once. So while a server
-// has a crowd and is busy, it takes a new connection only every acceptEvery. The others wait in the kernel.
-const (
-	acceptCrowd = 1000 // sessions
-	acceptEvery = 8 * time.Millisecond
-	busyAbove   = 100 * time.Microsecond // a server is busy if runtime.Gosched takes longer: other goroutines were waiting to run
-)
-
-// giveWay lets those who are connected go before a new connection.
-func (g *Gateway) giveWay() {
-	if g.server.sessions.Load() < acceptCrowd {
-		return
-	}
-	begin := time.Now()
-	runtime.Gosched()
-	if waited := time.Since(begin); waited > busyAbove || g.writers.busy() {
-		time.Sleep(acceptEvery - waited)
-	}
 }

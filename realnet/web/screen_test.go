@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/coder/websocket"
-
 	"parley/realnet/realnettest"
 )
 
@@ -32,7 +30,7 @@ func TestScreenLeavesOutTypists(t *testing.T) {
 	id := regexp.MustCompile(`"conversation":(\d+)`).FindStringSubmatch(ada.call(`"dseq":2,"send":{"to":"bob","body":"aGk="}`))[1]
 	pages := map[string]*testSocket{"": bob.socket(), `"screen":{"conversations":[` + id + `]},`: bob.socket(), `"screen":{},`: bob.socket()}
 	for screen, s := range pages {
-		check(t, s.Write(s.ctx, websocket.MessageText, []byte(`{`+screen+`"attaches":[{"sub":1,"live":true,"level":7}]}`)))
+		s.write(`{` + screen + `"attaches":[{"sub":1,"live":true,"level":7}]}`)
 		s.readUntil(`"body":"hi"`)
 	}
 	contains(t, ada.call(`"typing":{"in":{"id":`+id+`}}`), "CLASS_APPLIED")

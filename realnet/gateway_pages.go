@@ -1,0 +1,103 @@
+package realnet
+
+import (
+	"context"
+
+	grpcpeer "google.golang.org/grpc/peer"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/internal/certs"
+	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/pages"
+	"parley/realnet/internal/transport"
+	"parley/realnet/wire"
+)
+
+// What a server keeps for its gateway: the addresses of the members' pages, and the cluster's domain.
+
+// openPages reads what the server knew of the pages when it stopped.
+func openPages(s *Server) *pages.Directory {
+	d, err := pages.Open(s.cfg.Dir, uint64(s.home.ID))
+	if err != nil {
+		s.log.Warn("the addresses of the other servers' pages are learnt again", "err", err)
+	}
+	if s.cfg.Web == nil && d.View().Own() != nil {
+		d.Hear(uint64(s.home.ID), &wire.PageNote{})
+	}
+	return d
+}
+
+// forgetPages drops the pages of servers that were removed.
+func (s *Server) forgetPages(c *raft.Members) {
+	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
+		if advice := pages.DNSAdvice(NodeName(raft.ID(id)), note); advice != "" {
+			s.log.Warn(advice)
+		}
+	}
+}
+
+// savePages writes down what changes, until ctx ends.
+func (s *Server) savePages(ctx context.Context) {
+	for view := range s.pages.Watch(ctx) {
+		if err := s.pages.Save(view); err != nil && s.refusals.IsNews(pages.Name, s.now()) {
+			s.log.Warn("cannot save the addresses of the servers' pages", "err", err)
+		}
+	}
+}
+
+// tellPage keeps a peer told of this server's page, until ctx ends. Older versions skip such frames. The note has a key, so it
+// needs TLS.
+func (s *Server) tellPage(ctx context.Context, link *peerLink) {
+	if acceptor, _ := grpcpeer.FromContext(link.stream.Context()); !fingerprint.Known(transport.ShownKey(acceptor)) {
+		return
+	}
+	var told *wire.PageNote
+	for view := range s.pages.Watch(ctx) {
+		if view.Own() != told {
+			told = view.Own()
+			_ = link.send(&wire.PeerFrame{Page: view.Tell()}) // the link's reader has the error
+		}
+	}
+}
+
+// newCerts connects package certs to a server.
+func newCerts(s *Server) *certs.Cluster {
+	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log, Warn: s.warn, Look: s.situation}
+	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
+	c.Decide = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
+		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
+		return chat.Code(r.Code), err
+	}
+	c.Publish(nil)
+	return c
+}
+
+// noteDomain lets the page see the domain in force, and watchBucket the bucket. While the rows are fetched again, the last
+// known certificates stay.
+func (s *Server) noteDomain() {
+	if s.machine.Settings() != (chat.Settings{}) {
+		s.certs.Publish(s.machine.Chat().Domain())
+		s.bucket.note(s.machine.Chat().Bucket())
+	}
+}
+
+func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
+	clusterTime := make(chan int64, 1)
+	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})
+	select {
+	case now.Time = <-clusterTime:
+	case <-s.over:
+		return now, false
+	case <-ctx.Done():
+		return now, false
+	}
+	now.Level = uint8(s.level.Load())
+	for _, m := range s.roster.now().Servers {
+		p, note := s.roster.peer(m.ID), s.pages.View().Notes[uint64(m.ID)]
+		up := m.ID == s.home.ID || p != nil && p.linked.Load() > 0
+		now.Members = append(now.Members, certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
+	}
+	return now, true
+}
