@@ -243,6 +243,9 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	case err != nil:
 		return err
 	}
+	held := &heldBytes{conn: connOf(r)} // the download's slot is free again
+	defer held.release()
+	held.add(len(preview))
 	kind := http.DetectContentType(preview)
 	describeFile(w.Header(), "preview."+strings.TrimPrefix(kind, "image/"), kind, etag, true)
 	beginAnswer(w)

@@ -2,7 +2,10 @@ package web
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"image"
+	"image/png"
 	"log/slog"
 	"net"
 	"net/http"
@@ -160,6 +163,31 @@ func TestHalfAFrameCounts(t *testing.T) {
 	if _, said, err := s.Read(s.ctx); err == nil || s.ctx.Err() != nil { // the connection may close before the reason is read
 		contains(t, string(said), "--buffers")
 	}
+}
+
+// Large requests and answers count against --buffers, too. One that is larger than all buffers loses its connection.
+func TestRequestsAndAnswersCount(t *testing.T) {
+	t.Parallel()
+	v := uploader(t, start(t, Config{}, realnettest.Options{NoSearch: true, Limits: realnet.Limits{Buffers: 32 << 10}}), 0, "ada")
+	noise, file := image.NewNRGBA(image.Rect(0, 0, 128, 128)), new(strings.Builder)
+	rand.Read(noise.Pix)
+	check(t, png.Encode(file, noise))
+	matches := func(text string) string { return `{"words":"a","texts":["` + text + `"]}` }
+	for what, c := range map[string]struct{ method, path, body string }{
+		"a long text":    {"POST", "/api/matches", matches(strings.Repeat("x", 64<<10))},
+		"many matches":   {"POST", "/api/matches", matches(strings.Repeat("a ", 8<<10))},
+		"a preview":      {"GET", v.upload("noise.png", file.String()).path() + "/preview", ""},
+		"a hook payload": {"POST", "/hooks/token", strings.Repeat("x", 64<<10)},
+	} {
+		r, err := http.NewRequest(c.method, v.url+c.path, strings.NewReader(c.body))
+		check(t, err)
+		r.Header = v.header
+		if answer, err := http.DefaultClient.Do(r); err == nil {
+			t.Errorf("%s: answered with %s", what, answer.Status)
+			check(t, answer.Body.Close())
+		}
+	}
+	v.want(http.StatusOK, "POST", "/api/matches", matches("a"))
 }
 
 // Only administrators see the cluster.

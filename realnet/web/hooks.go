@@ -17,7 +17,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
 	"parley/realnet/trust"
 )
 
@@ -76,9 +75,9 @@ func (h *handler) hook(w http.ResponseWriter, r *http.Request) {
 		tooLarge.write(w, r, false)
 		return
 	}
-	body := &heldBody{from: io.LimitReader(r.Body, maxPayload+1), conn: connOf(r)}
-	defer body.release()
-	switch data, err := io.ReadAll(body); {
+	held := &heldBytes{conn: connOf(r)}
+	defer held.release()
+	switch data, err := io.ReadAll(io.TeeReader(io.LimitReader(r.Body, maxPayload+1), held)); {
 	case len(data) > maxPayload:
 		tooLarge.write(w, r, false)
 	case err != nil:
@@ -87,22 +86,6 @@ func (h *handler) hook(w http.ResponseWriter, r *http.Request) {
 		h.post(r, data).write(w, r, true)
 	}
 }
-
-// heldBody counts what is read against the server's limit on buffers.
-type heldBody struct {
-	from io.Reader
-	conn *realnet.GatewayConn
-	held int
-}
-
-func (b *heldBody) Read(p []byte) (int, error) {
-	n, err := b.from.Read(p)
-	b.held += n
-	b.conn.Hold(n)
-	return n, err
-}
-
-func (b *heldBody) release() { b.conn.Hold(-b.held) }
 
 // post returns when the message is committed or refused, or after postWithin.
 func (h *handler) post(r *http.Request, body []byte) hookAnswer {

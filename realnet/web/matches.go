@@ -1,7 +1,9 @@
 package web
 
 import (
+	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 	"unicode/utf16"
 
@@ -18,26 +20,46 @@ func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}
-	var asked struct {
-		Words string
-		Texts []string
-	}
-	var query words.Query
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxMatching)).Decode(&asked)
+	held := &heldBytes{conn: connOf(r)}
+	defer held.release()
+	request, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxMatching), held))
+	var answer []byte
 	if err == nil {
-		query, err = words.ParseQuery(asked.Words)
+		answer, err = h.findMatches(r.Context(), request)
 	}
 	if err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
 		return
 	}
-	h.matching.Lock()
+	held.add(len(answer))
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(answer) // or the browser has gone
+}
+
+// findMatches waits for its turn until ctx ends. It decodes and encodes within the turn, because that takes many times the request's bytes.
+func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, error) {
+	select {
+	case h.matching <- struct{}{}:
+		defer func() { <-h.matching }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	var asked struct {
+		Words string
+		Texts []string
+	}
+	if err := json.Unmarshal(request, &asked); err != nil {
+		return nil, err
+	}
+	query, err := words.ParseQuery(asked.Words)
+	if err != nil {
+		return nil, err
+	}
 	matches := [][][2]int{}
 	for _, text := range asked.Texts[:min(len(asked.Texts), 100)] {
 		matches = append(matches, inUTF16(text, query.Matches(text)))
 	}
-	h.matching.Unlock()
-	writeJSON(w, http.StatusOK, object{"matches": matches})
+	return json.Marshal(object{"matches": matches})
 }
 
 func inUTF16(text string, spans []words.Span) [][2]int {

@@ -159,17 +159,3 @@ func (p *relay) read() error {
 	}
 	return p.session.Send(f)
 }
-
-// heldBytes counts a frame against the server's buffers while it arrives.
-type heldBytes struct {
-	conn  *realnet.GatewayConn
-	count int
-}
-
-func (h *heldBytes) Write(b []byte) (int, error) {
-	h.count += len(b)
-	h.conn.Hold(len(b))
-	return len(b), nil
-}
-
-func (h *heldBytes) release() { h.conn.Hold(-h.count) }

@@ -208,8 +208,9 @@ type handler struct {
 	cookieKey []byte // seals the cookie of Site.ownName
 	tickets   ticketKeys
 
-	matching   sync.Mutex    // so that finding matches takes one processor at most
-	converting chan struct{} // the same for large payloads of webhooks; it has room for one
+	// Each has room for one, so that this work takes one processor at most, and the memory of one request.
+	matching   chan struct{} // for the matches of a search
+	converting chan struct{} // for large payloads of webhooks
 }
 
 func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
@@ -217,7 +218,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
-	h.page, h.converting = page, make(chan struct{}, 1)
+	h.page, h.matching, h.converting = page, make(chan struct{}, 1), make(chan struct{}, 1)
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+manifestPath, h.manifest)
 	h.routes.HandleFunc("GET "+readyPath, h.ready)
@@ -289,6 +290,26 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(v) // or the browser has gone
 }
+
+// heldBytes counts a frame, a request or an answer against the server's buffers. Above that limit the server closes connections.
+// Whatever a client can make large, and keep in memory by being slow, must be counted.
+type heldBytes struct {
+	conn  *realnet.GatewayConn
+	count int
+}
+
+func (h *heldBytes) add(bytes int) {
+	h.count += bytes
+	h.conn.Hold(bytes)
+}
+
+// Write is for io.TeeReader. It keeps nothing.
+func (h *heldBytes) Write(b []byte) (int, error) {
+	h.add(len(b))
+	return len(b), nil
+}
+
+func (h *heldBytes) release() { h.conn.Hold(-h.count) }
 
 type connKey struct{}
 
