@@ -27,7 +27,9 @@ import (
 //   - file_fetch.go: how one server fetches a file from another.
 //   - file_transfers.go: uploads and downloads, for gRPC and for the page.
 //   - file_service.go: their gRPC streams.
-//   - file_admin.go: what operators ask.
+//   - file_admin.go: the surveys and checks that operators ask for.
+//   - file_operator.go: their uploads and downloads.
+//   - file_tools.go: how backups and repairs reach files without a running server.
 //   - file_owner.go: what keeps a copy of the server's directory from deleting the original's files.
 type files struct {
 	server *Server
@@ -182,7 +184,7 @@ func failureOf(err error) replica.FileFailure {
 	return replica.FileFailed
 }
 
-// plainly is the text of an error for clients, who are told no paths.
+// plainly is the text of an error for clients, who are told no paths. It is valid UTF-8, or no reply or status could carry it.
 func plainly(err error) string {
 	var errno syscall.Errno
 	switch {
@@ -193,7 +195,7 @@ func plainly(err error) string {
 	case (errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))) && errors.As(err, &errno):
 		return "the server's disk: " + errno.Error()
 	}
-	return err.Error()
+	return problemOf(err)
 }
 
 var jobNames = map[replica.FileJobKind]string{

@@ -109,7 +109,7 @@ type Copy struct {
 // List finds all copies, without reading them. It skips what has another name. After an error it gives those that it could find.
 func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), false) }
 
-// Recover is List for the process that changes the directory, once after its start. It removes the drafts of earlier processes,
+// Recover is List for the process that changes the directory, at its start or later. It removes the drafts of other processes,
 // and previews without a copy. It also makes the names durable that it finds: a process may have been killed between a rename and
 // its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
