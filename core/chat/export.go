@@ -105,6 +105,7 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 }
 
 // foundersOf finds the people in the name of a group. For one who has gone, that is the last bearer of the name before the group was made.
+// But an import also brings groups of people who had left before it. So there a living account counts only if no other had its name.
 func (s *State) foundersOf(r *room) (list []UID) {
 	for name := range strings.SplitSeq(r.name, ",") {
 		if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.account.name == name }); i >= 0 {
@@ -112,6 +113,9 @@ func (s *State) foundersOf(r *room) (list []UID) {
 			continue
 		}
 		earlier := slices.DeleteFunc(s.authorsCalled(name), func(a *account) bool { return a.isLabel() || uint64(a.uid) > uint64(r.thread.id) })
+		if n := len(earlier); n > 1 && earlier[n-1].ended == 0 && s.imported(r.thread.id) != nil {
+			earlier = earlier[:n-1]
+		}
 		if len(earlier) > 0 {
 			list = append(list, earlier[len(earlier)-1].uid)
 		}

@@ -174,6 +174,22 @@ func TestImportedRoomHasNoCreator(t *testing.T) {
 	equal(t, "what counts against its member", w.reload().rooms.tallies[w.uid("ada")], tally{})
 }
 
+// An export names those who were in an archived group, and no namesake of one of them.
+func TestExportedGroupHasNoNamesake(t *testing.T) {
+	w := withFiles(t)
+	ada, bob, cy := w.uid("ada"), w.uid("bob"), w.uid("cy")
+	gone := w.operated(ImportAccount{Source: "U1", Name: "ada", Role: AsDeleted}, OK).UID
+	id := w.importing(BeginImport{Source: "G1", Name: "#hidden", Private: true}, ImportMessage{Author: gone, Body: "old"})
+	w.operated(FinishImport{Conversation: id, Members: []UID{gone, bob, cy}}, OK)
+	w.send("bob", "ada,cy", "new")
+	w.must(dev("ada"), LeaveRooms{InvitedBy: "bob"})
+	w.must(dev("cy"), ChangeRoom{Op: LeaveRoom, Room: Where{ID: id}})
+
+	groups := w.s.Exportable().Conversations[1:] // behind #general
+	equal(t, "the imported group", fmt.Sprint(groups[0].Members), fmt.Sprint([]UID{bob, cy, gone}))
+	equal(t, "the group that the living ada has left", fmt.Sprint(groups[1].Members), fmt.Sprint([]UID{ada, bob, cy}))
+}
+
 // A message that does not fit is refused, and leaves nothing.
 func TestImportRefusesWhatDoesNotFit(t *testing.T) {
 	w := withFiles(t)
