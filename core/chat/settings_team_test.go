@@ -42,3 +42,13 @@ func TestSetTeamSettings(t *testing.T) {
 	}
 	equal(t, "min-password", w.reload().Settings().MinPassword, 10)
 }
+
+// Version 0.2 answers E_BAD_SETTING to an administrator who names a later setting, and so must every version that applies its log.
+func TestOlderEntryKnowsNoLaterSetting(t *testing.T) {
+	w := administeredAt(t, Rooms)
+	for _, setting := range w.s.DescribeSettings() {
+		if c := (Set{setting.Name, setting.Value}); LevelOf(c) > Rooms {
+			equal(t, c.Name, w.do(dev("ada"), c).Code, BadSetting)
+		}
+	}
+}
