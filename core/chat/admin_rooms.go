@@ -100,6 +100,8 @@ func (c ChangeRoom) audit(out *Outcome) string {
 	switch {
 	case out.Name == "":
 		return ""
+	case c.Op == CreateRoom:
+		return "created " + out.Name
 	case c.Op == ArchiveRoom:
 		return roomDeed(out.Name, "")
 	case c.Op == SetTopic:

@@ -43,19 +43,25 @@ func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
 // The log tells what an administrator does to a room by that role, and not what an owner does.
 func TestManagingARoomIsLogged(t *testing.T) {
 	w := administeredAt(t, Teams)
-	w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#ops"}})
+	ops, general := Where{Name: "#ops"}, Where{Name: General}
 	for _, step := range []struct {
 		from string
-		cmd  ChangeRoom
+		cmd  Command
 		want string
 	}{
-		{"bob", ChangeRoom{Op: SetTopic}, ""},
-		{"bob", ChangeRoom{Op: SetMemberRole, User: "bob"}, ""},
-		{"ada", ChangeRoom{Op: SetMemberRole, User: "bob", Owner: true}, "made bob an owner of #ops"},
-		{"bob", ChangeRoom{Op: LeaveRoom}, ""},
-		{"ada", ChangeRoom{Op: ArchiveRoom}, "archived #ops"},
+		{"bob", ChangeRoom{Op: CreateRoom, Room: ops}, ""},
+		{"bob", ChangeRoom{Op: SetTopic, Room: ops}, ""},
+		{"bob", ChangeRoom{Op: SetMemberRole, Room: ops, User: "bob"}, ""},
+		{"ada", ChangeRoom{Op: SetMemberRole, Room: ops, User: "bob", Owner: true}, "made bob an owner of #ops"},
+		{"bob", ConfigureRoom{RenameRoom, ops, "#infra"}, ""},
+		{"bob", ChangeRoom{Op: LeaveRoom, Room: ops}, ""},
+		{"ada", ConfigureRoom{RenameRoom, ops, "#ops"}, "changed #infra: renamed the room from #infra to #ops"},
+		{"ada", ConfigureRoom{FreeRoomName, ops, "#infra"}, "changed #ops: freed its old name #infra"},
+		{"ada", ConfigureRoom{FreeRoomName, ops, "#infra"}, ""},
+		{"ada", ChangeRoom{Op: ArchiveRoom, Room: ops}, "archived #ops"},
+		{"ada", ChangeRoom{Op: ArchiveRoom, Room: general}, "archived #general"},
+		{"ada", ChangeRoom{Op: CreateRoom, Room: general}, "created #general"},
 	} {
-		step.cmd.Room.Name = "#ops"
 		w.must(dev(step.from), step.cmd)
 		equal(t, "log", Audit(step.cmd, &w.out), step.want)
 	}

@@ -92,8 +92,6 @@ func (p *program) isHook() bool { return p.room != 0 && p.hasToken() }
 
 func (r *room) hasHook(p *program) bool { return p.room == r.thread.id && p.hasToken() }
 
-func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
-
 // RevokeHook ends a hook. Its messages stay. Whoever manages its room may, and so may every administrator.
 type RevokeHook struct{ ID UID }
 

@@ -103,6 +103,8 @@ func (r *room) managedBy(a *account) bool {
 	return a.admin && !r.isGroup() && !r.importing && !slices.ContainsFunc(r.members, func(m *membership) bool { return m.owner })
 }
 
+func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
+
 // first is the first number that the member may read.
 func (m *membership) first() uint64 {
 	kept := m.room.thread.erasedPart().through + 1
@@ -200,7 +202,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
-	if m := r.member(caller); at.Level >= Teams && c.Op.needsManager() && (m == nil || !m.owner) {
+	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) {
 		out.Name = r.name
 	}
 	wasMember := r.member(user) != nil
@@ -284,6 +286,9 @@ func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	r.topic, r.private = strings.Clone(c.Topic), c.Private
 	s.join(r, caller).owner = true
 	s.post(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
+	if at.Level >= Teams && r.key == General { // only an administrator may
+		out.Name = r.name
+	}
 }
 
 func (s *State) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {

@@ -62,25 +62,27 @@ func (c ConfigureRoom) apply(s *State, x execution) {
 	if x.out.Result.Code = refuseConfiguring(r, caller, c.Op); x.out.Result.Code != OK {
 		return
 	}
-	name := r.name
+	name, oldNames := r.name, len(r.oldNames)
 	notice, refusal := s.configure(x.at, r, c)
 	if x.out.Result = refusal; refusal.Code != OK {
 		return
 	}
 	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}
-	if notice == "" {
-		return
+	if notice != "" {
+		s.post(x.at, r, caller, Message{Notice: true, Body: notice}, x.out)
 	}
-	s.post(x.at, r, caller, Message{Notice: true, Body: notice}, x.out)
-	if m := r.member(caller); m == nil || !m.owner {
+	if changed := notice != "" || len(r.oldNames) != oldNames; changed && !r.ownedBy(caller) {
 		x.out.Name = name
 	}
 }
 
 // audit tells of a change that only the caller's role as an administrator has allowed.
-func (ConfigureRoom) audit(out *Outcome) string {
-	if out.Name == "" {
+func (c ConfigureRoom) audit(out *Outcome) string {
+	switch {
+	case out.Name == "":
 		return ""
+	case c.Op == FreeRoomName:
+		return fmt.Sprintf("changed %s: freed its old name %s", out.Name, c.Name)
 	}
 	return fmt.Sprintf("changed %s: %s", out.Name, out.Message.Body)
 }
