@@ -36,3 +36,8 @@ func validLine(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
 	return text == "" || utf8.ValidString(text) && visible(first) && !strings.ContainsFunc(text, hidden.has)
 }
+
+// printableASCII says whether a text has only ASCII's letters, digits and punctuation, and so no space.
+func printableASCII(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+}

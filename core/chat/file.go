@@ -145,7 +145,7 @@ type file struct {
 	givenUp bool // it is lost, and an operator has said so
 
 	// While it waits:
-	upload uint64 // ReserveFile.Key
+	upload uint64 // Upload.Key
 	until  int64  // cluster time
 
 	// In a message:

@@ -90,8 +90,7 @@ func (c ReserveFile) apply(s *State, x execution) {
 func expiry(at Stamp, lifeNs int64) int64 { return at.Time + min(max(lifeNs, 0), maxFileWaitNs) }
 
 func (f *File) wellFormed() bool {
-	notInType := func(r rune) bool { return r <= ' ' || r > '~' }
-	return f.Size > 0 && f.Size <= maxFileSize && f.Name == FileName(f.Name) && len(f.Type) <= maxFileType && !strings.ContainsFunc(f.Type, notInType)
+	return f.Size > 0 && f.Size <= maxFileSize && f.Name == FileName(f.Name) && len(f.Type) <= maxFileType && printableASCII(f.Type)
 }
 
 // Uploaded finds the file of an upload, as long as it waits. nil: there is none.

@@ -55,7 +55,7 @@ func ValidImportedEmoji(emoji string) bool {
 	return custom || validEmoji(emoji)
 }
 
-// Size is at least how many bytes the command has.
+// Size is an upper bound of how many bytes the command has.
 func (c *ImportMessage) Size() int {
 	n := 100 + len(c.Mark) + len(c.Body) + len(c.Files)
 	for _, r := range c.Reactions {

@@ -128,13 +128,7 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 
 // hasAllInvites says whether an account has reached its own limit. Operators have none, nor has anybody where sending is not limited.
 func (s *State) hasAllInvites(by UID) bool {
-	open := 0
-	for i := range s.invites {
-		if s.invites[i].by == by {
-			open++
-		}
-	}
-	return by != 0 && s.reached(limitInvites, open)
+	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }
 
 // useInvite counts the signup that has made a.

@@ -136,7 +136,8 @@ func (s *State) seen(a *account, name string) *account {
 // IsGuest says whether an account, which must exist, is a guest.
 func (s *State) IsGuest(uid UID) bool { return s.byUID(uid).isGuest() }
 
-// Spans lists what an account may read of its own conversations. For a guest that is all that it may read.
+// Spans lists what an account may read of its own conversations. For a guest that is all that it may read. The span of a direct
+// conversation includes its erased messages: see ErasedThrough.
 func (s *State) Spans(uid UID) (list []Span) {
 	a := s.byUID(uid)
 	for _, c := range a.conversations {

@@ -32,7 +32,7 @@ const (
 	// TooManyReports means that the account has 50 open reports of messages, or the cluster has 1,000. `Result.Label` names the limit.
 	// Rejected: wait until administrators have settled some.
 	TooManyReports Code = "E_TOO_MANY_REPORTS"
-	// NoSuchReport means that no open report has that id. Another administrator may have settled it.
+	// NoSuchReport means that the message has no open report. Another administrator may have settled it.
 	// Rejected: `parley reports` shows the open ones.
 	NoSuchReport Code = "E_NO_SUCH_REPORT"
 )

@@ -175,7 +175,8 @@ func (s *State) checkTallies() error {
 	return nil
 }
 
-// roomCreatorTable has a row for each room whose creator left it at level Teams. One that was imported without messages has the account 0.
+// roomCreatorTable has a row for each room whose creator left it at level Teams, and for each group that a message has made. A room
+// that was imported without messages has a row with the account 0.
 var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "account")}
 
 var roomCreatorState = &table{

@@ -66,10 +66,10 @@ func (s *State) HiddenRooms() (list []ConversationID) {
 	return list
 }
 
-// AuthorsMeant lists the accounts that a viewer's search for a name means, as far as it sees them. The first is that of LastCalled.
+// AuthorsMeant lists the accounts that a viewer's search for a name means, as far as it sees them. The first is that of lastCalled.
 // Unless that is a living person, all accounts of this name that never lived follow: several hooks are often called alike.
 func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
-	last, known := s.LastCalled(name)
+	last, known := s.lastCalled(name)
 	if !known {
 		return nil
 	}
@@ -90,8 +90,8 @@ func (s *State) isHookBeside(member, label UID) bool {
 	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool { return m.room.thread.id == p.room })
 }
 
-// LastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.
-func (s *State) LastCalled(name string) (UID, bool) {
+// lastCalled finds the account that has a name, or else the last one that had it. A deleted account's messages stay.
+func (s *State) lastCalled(name string) (UID, bool) {
 	if uid, lives := s.Lookup(name); lives {
 		return uid, true
 	}

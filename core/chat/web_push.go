@@ -105,10 +105,6 @@ func (k PushKey) wellFormed() bool {
 	return k.Private != "" && k.Public != "" && len(k.Private+k.Public) <= 200 && printableASCII(k.Private+k.Public)
 }
 
-func printableASCII(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
-}
-
 // confirmWebPush lets a restored cluster use the key and the subscriptions that it has inherited.
 func (s *State) confirmWebPush(epoch uint64, out *Outcome) {
 	if w := s.webPush; w.Key != (PushKey{}) && w.Epoch != epoch {
