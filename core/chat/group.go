@@ -117,7 +117,7 @@ func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send)
 func (s *State) openGroup(at Stamp, from *account, people []*account) *room {
 	r := s.openRoom(at, groupName(people))
 	r.private = true
-	r.creatorLeft = true // all members join before the first message, so only a row can say who the creator is
+	r.hasCreatorRow = true // all members join before the first message, so only a row can say who the creator is
 	s.setCreator(r, from.uid)
 	s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	for _, a := range people {

@@ -148,7 +148,7 @@ func (s *State) showRoom(r *room, name string, archived bool, members []*account
 	if r.shared {
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	}
-	if r.creatorLeft = r.thread.last == 0; r.creatorLeft { // or its first member would count as its creator
+	if r.hasCreatorRow = r.thread.last == 0; r.hasCreatorRow { // or its first member would count as its creator
 		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
 	for _, a := range members {

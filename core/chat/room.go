@@ -17,8 +17,8 @@ type room struct {
 	archived bool
 	members  []*membership // by uid
 
-	creator     UID  // 0: none is known. See findCreator
-	creatorLeft bool // the creator has a row
+	creator       UID  // 0: none is known. See findCreator
+	hasCreatorRow bool // its members do not tell who that is: see roomCreatorTable
 
 	shared   bool       // its members read all of it, although it is private
 	oldNames []*oldName // the oldest first

@@ -105,7 +105,7 @@ func (m *membership) chosen() bool {
 
 // findCreator follows a change of the members who joined before the first message.
 func (s *State) findCreator(r *room) {
-	if r.creatorLeft || r.isClusters() {
+	if r.hasCreatorRow || r.isClusters() {
 		return
 	}
 	s.setCreator(r, r.firstMember())
@@ -145,7 +145,7 @@ func (s *State) noteLeft(at Stamp, m *membership) {
 		s.touchMaker(m)
 	}
 	if at.Level >= Teams && r.creator == m.account.uid {
-		r.creatorLeft = true
+		r.hasCreatorRow = true
 		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
 	if m.joined == 0 {
@@ -157,7 +157,7 @@ func (s *State) noteLeft(at Stamp, m *membership) {
 func (s *State) checkTallies() error {
 	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
 	for _, r := range s.rooms.all {
-		if !r.creatorLeft && !r.isClusters() && r.creator != r.firstMember() {
+		if !r.hasCreatorRow && !r.isClusters() && r.creator != r.firstMember() {
 			return fmt.Errorf("room %d has the creator %d, and the first member %d", r.thread.id, r.creator, r.firstMember())
 		}
 		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
@@ -184,7 +184,7 @@ var roomCreatorState = &table{
 	loadRow: (*State).loadCreator, salvage: salvagedAtTeams((*State).loadCreator),
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
-			if r.creatorLeft {
+			if r.hasCreatorRow {
 				each(r.creatorRow())
 			}
 		}
@@ -203,7 +203,7 @@ func (s *State) loadCreator(v []row.Value) error {
 	if r == nil || uid != 0 && s.byUID(uid) == nil {
 		return fmt.Errorf("no room %d, or no account %d", v[0].Int, v[1].Int)
 	}
-	r.creatorLeft = true
+	r.hasCreatorRow = true
 	s.setCreator(r, uid)
 	return nil
 }
