@@ -136,8 +136,12 @@ func (p *tab) hasKept() {
 	p.until(`(await navigator.serviceWorker.getRegistration()).active.state === 'activated' && await caches.match('/icon.svg', {ignoreVary: true})`)
 }
 
-// wakeUp makes a tab look for a new version now, as it does when the user comes back to it.
-const wakeUp = "document.dispatchEvent(new Event('visibilitychange'))"
+// wakeUp makes a tab look for a new version now, as it does when the user comes back to it after an hour.
+const wakeUp = `((now) => {
+	Date.now = () => now() + 3600000;
+	document.dispatchEvent(new Event('visibilitychange'));
+	return Date.now = now, true;
+})(Date.now)`
 
 // While a file fails, the page names it and does not reload. When the file is back, the page starts, with its address whole.
 func TestFileFailsToLoad(t *testing.T) {
@@ -285,6 +289,30 @@ func TestTabTakesNewVersion(t *testing.T) {
 			ada.until("all('textarea')[0].value === 'a draft'")
 		})
 	}
+}
+
+// A tab that is shown again soon does not ask for the version. One that has connected anew asks when its timer ends, and not at once.
+func TestTabAsksForVersionAfterReconnect(t *testing.T) {
+	onlyWithAll(t)
+	f := startFileProxy(t, startCluster(t, 1))
+	f.answer(f.version("first"))
+	ada := openWith(t, f.url, `const later = setTimeout, request = navigator.locks.request.bind(navigator.locks), Socket = WebSocket;
+		window.setTimeout = (f, ...rest) => f.name === 'checkDue' ? (window.due = f, -1) : later(f, ...rest);
+		window.checks = 0;
+		navigator.locks.request = (name, ...rest) => (checks += name === 'update', request(name, ...rest));
+		window.WebSocket = class extends Socket { constructor(url) { super(url); window.socket = this; } };
+		Object.defineProperty(document, 'hidden', {get: () => window.away})`).signUp("ada")
+	const checked = "checks === $[0] && !(await navigator.locks.query()).held.some((lock) => lock.name === 'update')"
+	ada.until(checked+" && window.due", 1)
+	ada.is("due(), !(window.due = null)")
+	ada.until(checked, 2)
+
+	f.answer(f.version("second"))
+	ada.is("window.old = socket, !socket.close()")
+	ada.until("socket !== old && socket.readyState === WebSocket.OPEN && window.due")
+	ada.is("document.dispatchEvent(new Event('visibilitychange')), await new Promise((done) => setTimeout(done)), "+checked, 2)
+	ada.is("window.away = true, !due()")
+	ada.runsVersion("second")
 }
 
 // A tab gets the files that it loads on demand although most answers come from servers of another version.

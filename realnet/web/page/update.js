@@ -1,6 +1,9 @@
 // Keeps the page's files for worker.js, and moves this tab to the version that its server has.
 //
 // During a rolling upgrade one address may answer with two versions. A tab stays with its own while that is among the answers.
+//
+// Each check costs a server a TLS handshake, so a tab checks rarely. A server gets a new version only by a restart, which ends the
+// tab's socket. The other servers may be upgraded later and unnoticed, so the checks go on after that, with pauses that double.
 
 import './installed.js';
 import { unsentTexts } from './sender.js';
@@ -10,8 +13,10 @@ await Start.running; // until then start.js is in charge
 
 const WORKER = '/worker.js';
 const ANSWERS = 12; // in a row must name the other version
-const CHECK_MS = 60000;
-const RECHECK_MS = 10000; // while the server is silent, or has another version
+const MIN_PAUSE_MS = 60000;
+const MAX_PAUSE_MS = 60 * 60000;
+const STALE_MS = 15 * 60000; // a tab that is shown or hidden checks if its last check is so old
+const RECHECK_MS = 10000; // while the server has another version
 const GOING_BACK_MS = 5 * 60000; // an earlier version must last this long: a proxy may just have chosen a server that is not upgraded yet
 const IDLE_MS = 10000;
 
@@ -24,6 +29,9 @@ const expected = sessionStorage.getItem('updating'); // not null if this file ha
 /** @type {{version: string, since: number} | null} the only version that the server has named since then */
 let other = null;
 let lastInput = -Infinity;
+let checkedAt = 0; // by Date.now, which goes on while the device sleeps
+let pauseMs = MIN_PAUSE_MS;
+let dueTimer = 0;
 let wake = () => {};
 
 /** @returns {string[]} the versions that tabs have left, and that of 0.2 */
@@ -113,26 +121,41 @@ async function reloadIfQuiet() {
   }
 }
 
+// The tabs of a server that fails all connect anew at once. They must not all check at once, too.
+const randomPauseMs = () => pauseMs * (0.5 + Math.random());
+
+function checkDue() {
+  dueTimer = 0;
+  wake();
+}
+
+function checkSoon() {
+  pauseMs = MIN_PAUSE_MS;
+  dueTimer ||= setTimeout(checkDue, randomPauseMs());
+}
+
 async function follow() {
-  if (expected !== null && expected !== Start.version) await sleep(CHECK_MS); // the reload has brought another version: no loop
+  if (expected !== null && expected !== Start.version) await sleep(MIN_PAUSE_MS); // the reload has brought another version: no loop
   for (let opened = expected === null; ; opened = false) {
     const woken = new Promise((resolve) => { wake = () => resolve(null); });
-    let pauseMs = RECHECK_MS;
+    checkedAt = Date.now();
+    pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
     try {
       // One tab at a time: they share the cache, and two that take turns at a proxy could each hear one server only.
       if (await (navigator.locks?.request('update', () => check(opened)) ?? check(opened))) await reloadIfQuiet();
-      if (!other) pauseMs = CHECK_MS;
     } catch {
       // The server is away, which the banner says.
     }
-    await Promise.race([sleep(pauseMs), woken]);
+    await Promise.race([sleep(other ? RECHECK_MS : randomPauseMs()), woken]);
   }
 }
 
 for (const type of ['keydown', 'input', 'pointerdown', 'touchmove', 'wheel', 'compositionupdate']) {
   addEventListener(type, () => { lastInput = performance.now(); }, { capture: true, passive: true });
 }
-document.addEventListener('visibilitychange', () => wake());
-on('online', () => wake()); // an upgrade restarts the server
+document.addEventListener('visibilitychange', () => (other || Date.now() - checkedAt > STALE_MS) && wake());
+on('offline', checkSoon); // the new version may refuse this tab's socket
+on('online', checkSoon);
+on('upgraded', checkSoon);
 sessionStorage.removeItem('updating');
 follow();
