@@ -213,6 +213,31 @@ func TestGroupByKeyboard(t *testing.T) {
 	ada.look("new-group-full")
 }
 
+// A group closes when one of its people goes. It does not take the place of a new group with the same names, and it offers no text
+// field after one has left it.
+func TestClosedGroup(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, cy := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "cy"})
+	c.person(chat.Signup{Name: "bob"})
+	closed := cy.say("ada,bob", "hello").Conversation
+	ada.visit("#/c/%d", closed)
+	ada.shows("hello")
+	cy.do(chat.DeleteAccount{}, password)
+	ada.sees(".readonly", "this group is closed")
+
+	c.person(chat.Signup{Name: "cy"})
+	ada.visit("#/to/bob,cy")
+	ada.sees(".readonly", "cy is a new account")
+	ada.is("await (await import('/conversations.js')).loadConversations(), all('textarea').length") // as after each connect
+
+	ada.visit("#/c/%d", closed)
+	ada.shows("hello")
+	ada.clicks("Details", "Leave", "Leave")
+	ada.sees(".readonly", "You are no longer in this group")
+	ada.seesNo("textarea")
+}
+
 // A guest comes by an invite, waits for a room, and is offered nothing that would be refused. Others see who is a guest.
 func TestGuestOnAPhone(t *testing.T) {
 	c, ada := startTeam(t, 1)

@@ -27,9 +27,10 @@ export const NO_CONVERSATION = {
 
 /**
  * isNewsOf says whether c is a later summary of shown. A conversation with a person or a group gets its id with the first message.
+ * A closed group may have the name of a new one.
  * @param {Conversation} c @param {Conversation} shown
  */
-export const isNewsOf = (c, shown) => (shown.id ? c.id === shown.id : shown.group ? c.name === shown.name : shown.partner > 0 && c.partner === shown.partner);
+export const isNewsOf = (c, shown) => (shown.id ? c.id === shown.id : shown.group ? c.name === shown.name && isWritable(c) : shown.partner > 0 && c.partner === shown.partner);
 
 /** @param {Conversation} c */
 export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived : hasAccount(c.name));
@@ -60,11 +61,12 @@ export const pushedMessage = (push) => push.message && messageOf(push.message, p
 /** @param {Received.Thread} thread */
 export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
-/** @param {Received.Summary} summary @param {number} index */
+/** The summary of a conversation that is gone has only the id. @param {Received.Summary} summary @param {number} index */
 function take(summary, index) {
   const known = summaries.get(summary.id);
   if (known && known.index > index) return;
-  const c = { ...summary, index, name: summary.name || known?.name || '#', gone: !summary.name };
+  const name = summary.name || known?.name || '#';
+  const c = { ...summary, index, name, group: isGroup({ name }), gone: !summary.name };
   summaries.set(c.id, c);
   if (state.open && isNewsOf(c, state.open)) state.open = c;
   emit('changed', c);
