@@ -98,6 +98,39 @@ func TestReportAndRemove(t *testing.T) {
 	bob.hasNoCopyOf("kept")
 }
 
+// A text that is taken back leaves a thread that was closed. It also leaves search hits and lists when no event tells of it, as for a
+// room that the user has not joined.
+func TestTakenBackLeavesNoCopy(t *testing.T) {
+	onlyWithAll(t)
+	c := startCluster(t, 1)
+	ada, bob := open(t, c.url).signUp("ada"), c.person(chat.Signup{Name: "bob"})
+	takeBack := func(m chat.Result) { bob.do(chat.Unsend{In: chat.Where{ID: m.Conversation}, Seq: m.Seq}) }
+	root := bob.say("#general", "a regretted root")
+	ada.act("a regretted root", "Reply in thread")
+	ada.sees("#thread .subject", "a regretted root")
+	ada.click("Close the thread")
+	takeBack(root)
+	ada.hasNoCopyOf("a regretted root")
+
+	bob.createRoom("#ops")
+	hit, pinned := bob.say("#ops", "a regretted hit"), bob.say("#ops", "a pinned slip")
+	bob.do(chat.Pin{In: chat.Where{Name: "#ops"}, Seq: pinned.Seq})
+	ada.search("regretted", "a regretted hit")
+	ada.click("Close")
+	takeBack(hit)
+	ada.click("Search")
+	ada.sees(".hits", "This message was taken back")
+	ada.click("Close")
+
+	ada.visit("#/c/%d", pinned.Conversation)
+	ada.click("Pinned messages")
+	ada.sees(".listed", "a pinned slip")
+	ada.is("Object.defineProperty(document, 'hidden', {value: true})") // a visible page would read the room again
+	takeBack(pinned)
+	ada.is("!(await import('/state.js')).emit('listed')") // as after each connect
+	ada.sees(".hint", "Nothing is pinned")
+}
+
 var erasedPicture = sample{"dot.png", "new Promise((done) => Object.assign(document.createElement('canvas'), {width: 120, height: 80}).toBlob(done))"}
 
 // An erased account's messages and reactions leave the timeline, quotes, hits, drafts and conversations that were left. A deleted room

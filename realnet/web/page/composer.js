@@ -6,7 +6,7 @@
 import { filesOf, summaryOf, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
 import { button, confirm, el, fill, reconcile, showError, toast } from './dom.js';
-import { confirmTarget, fetchTarget, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
+import { confirmTarget, fetchAgain, isConfirmed, isDraftKey, joinDrafts, loadDraft, retarget, saveDraft, targetOf } from './drafts.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { finding } from './on_demand.js';
@@ -143,7 +143,7 @@ export class Composer {
 
   // render holds the composer's height while it measures the field. Otherwise the list above would grow for a moment, and lose its end.
   #render() {
-    if (!this.#conversation.name) return;
+    if (!this.#conversation.name) return this.#renderTarget(); // a closed thread keeps no quote
     const input = this.#input;
     const { edit, text } = this.#draft;
     const written = edit?.text ?? text;
@@ -217,7 +217,7 @@ export class Composer {
     const shown = this.#shown;
     const c = this.#conversation;
     for (const target of isWritable(c) ? [this.#draft.edit?.message, this.#draft.replyTo] : []) {
-      const today = target && await fetchTarget(c.id, target).catch(() => null);
+      const today = target && await fetchAgain(c.id, target).catch(() => null);
       if (target && today !== null && this.#shown === shown) this.#retarget(target, today);
     }
   }

@@ -23,7 +23,7 @@ import { position, store, stored } from './state.js';
  */
 const confirmed = new Set();
 
-/** @param {Message} m */
+/** @param {Received.Message} m */
 const identity = (m) => [m.conversation, m.seq, m.index, m.time, m.author].join();
 
 /** @param {Message} m a message that a server has sent to this page */
@@ -135,10 +135,10 @@ export const joinDrafts = (a, b) => ({ ...a, text: [a.text, b.text].filter(Boole
 export const isDraftKey = (key) => /\/(draft|target) /.test(key ?? '');
 
 /**
- * fetchTarget returns m as it is today, or undefined if the conversation does not have it.
- * @param {number} conversation @param {Message} m
+ * fetchAgain returns m as it is today, or undefined if the conversation does not have it.
+ * @param {number} conversation @param {Received.Message} m
  */
-export async function fetchTarget(conversation, m) {
+export async function fetchAgain(conversation, m) {
   if (conversation !== m.conversation) return undefined;
   const [found] = threadMessages((await askNow({ history: { conversation, after: m.seq - 1, limit: 1 } })).thread);
   if (!found || identity(found) !== identity(m)) return undefined;

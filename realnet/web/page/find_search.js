@@ -5,6 +5,7 @@ import { filesOf, renderClip, textOf, whyNoText, withFiles } from './attachments
 import { askNow, request } from './connection.js';
 import { linkTo, pushedMessage } from './conversations.js';
 import { button, checkbox, el, fill, textFields, theDialog } from './dom.js';
+import { fetchAgain } from './drafts.js';
 import { titleOf } from './people.js';
 import { linkToMessage } from './places.js';
 import { Refusal, explain } from './refusals.js';
@@ -38,6 +39,7 @@ export function searchParts() {
   const here = state.open && !state.open.archived && state.open.name;
   if (place && place !== here) clearResults();
   setTimeout(() => followed?.scrollIntoView({ block: 'nearest' }));
+  recheckHits();
   return { onlyHere: here ? checkbox(`Only in ${titleOf(state.open ?? { name: here })}`, 'in', { value: here, checked: place === here }) : '', results };
 }
 
@@ -105,12 +107,27 @@ export function moveFocus(event) {
 
 hits.onclick = (event) => { followed = /** @type {Element} */ (event.target).closest('a'); };
 
+/** @param {Received.Message} m */
+function showEdited(m) {
+  const link = hits.querySelector(`a[href="${linkToMessage(m)}"]`);
+  if (link) fill(link, link.firstChild, m.body ? renderFound(m, []) : el('bdi', whyNoText(m)));
+}
+
+// recheckHits is for edits of which no event has told: the page was offline, or the user has not joined the room.
+async function recheckHits() {
+  for (const row of [...hits.children]) {
+    const old = theDialog().open && row.parentNode && messages.get(row);
+    const m = old && await fetchAgain(old.conversation, old).catch(() => undefined);
+    if (old && m && m.edited > old.edited) showEdited(m);
+  }
+}
+
 // The results show no text that was changed or taken back, or that the account may not see any more.
 on('push', (push) => {
   const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
-  const link = m && hits.querySelector(`a[href="${linkToMessage(m)}"]`);
-  if (m && link) fill(link, link.firstChild, m.body ? renderFound(m, []) : el('bdi', whyNoText(m)));
+  if (m) showEdited(m);
 });
+on('listed', () => results.isConnected && recheckHits());
 on('changed', (c) => c.gone && hits.querySelector(`a[href^="${linkTo(c.id)}/"]`) && clearResults());
 on('erased', (isErased) => {
   erasures++;

@@ -7,6 +7,7 @@ import { fileViews, filesOf, renderBrief } from './attachments.js';
 import { askNow } from './connection.js';
 import { isWritable, joined, pushedMessage } from './conversations.js';
 import { button, el, fill, reconcile, showError } from './dom.js';
+import { fetchAgain } from './drafts.js';
 import { isHidden } from './hidden_mentions.js';
 import { avatarOf, nameOf, titleOf } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
@@ -147,6 +148,17 @@ on('push', (push) => {
   if (!m || !item) return;
   item.m = m;
   shown?.render();
+});
+
+// The page may have missed such events while it was offline.
+on('listed', async () => {
+  const list = shown;
+  for (const item of list?.items ?? []) {
+    const m = list?.isShown() && await fetchAgain(item.m.conversation, item.m).catch(() => undefined);
+    if (!m || m.edited <= item.m.edited) continue;
+    item.m = m;
+    list?.render();
+  }
 });
 
 /** @param {import('./state.js').IsErased} isGone */

@@ -71,6 +71,7 @@ export class ThreadPane {
     [this.#conversation, this.#root] = [NO_CONVERSATION, 0];
     this.#timeline.show(NO_CONVERSATION);
     $('thread').hidden = true;
+    fill(this.#subject); // it would not hear that its message is erased
     this.composer.show(NO_CONVERSATION);
     return { opener: this.#opener, hadFocus };
   }
