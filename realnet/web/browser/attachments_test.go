@@ -240,6 +240,11 @@ func TestFileCardsListAndSearch(t *testing.T) {
 
 	ada.shows("The numbers", "Thanks")
 	ada.sees(".quote", "The numbers __budget__ plan.png")
+	ada.is(`((quote) => { // the names of the files give way to a short text
+		quote.style.width = '260px';
+		const { scrollWidth, clientWidth } = quote.querySelector(':scope > bdi');
+		return quote.style.width = '', scrollWidth <= clientWidth;
+	})(all('.quote')[0])`)
 	ada.sees(".file", "cat.png 33 bytes · Cannot be shown as a picture")
 	ada.sees(".file", "huge.png 33 bytes · Too many pixels")
 	ada.sees(".file", "cut.png 100 bytes · Cannot be shown as a picture")
