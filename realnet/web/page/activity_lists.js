@@ -5,8 +5,7 @@ import { ask } from './connection.js';
 import { joined } from './conversations.js';
 import { $, dialog, el, fill, icon, load, thisDialog } from './dom.js';
 import { loader } from './on_demand.js';
-import { hasProfiles } from './people.js';
-import { on, state } from './state.js';
+import { knowsLevel7, on, state } from './state.js';
 
 const PAGE = 100;
 const lists = loader('lists', () => import('./lists.js'));
@@ -59,8 +58,8 @@ function open(title, show) {
 }
 
 function offer() {
-  $('threads').hidden = $('mentions').hidden = !hasProfiles();
-  files.hidden = $('pins').hidden = !hasProfiles() || !state.open?.id || state.open.gone;
+  $('threads').hidden = $('mentions').hidden = !knowsLevel7();
+  files.hidden = $('pins').hidden = !knowsLevel7() || !state.open?.id || state.open.gone;
 }
 
 fill($('threads'), icon('M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4'), el('span.name', 'Threads'), badge).onclick = () => open('Threads', 'showThreads');
@@ -77,7 +76,7 @@ on('changed', (c) => {
 
 async function countNews() {
   offer();
-  if (!hasProfiles()) return;
+  if (!knowsLevel7()) return;
   const mine = unconfirmed = new Set(news.keys());
   if (await followedThreads().catch(() => null) && mine === unconfirmed) for (const key of mine) news.delete(key);
   renderBadge();

@@ -7,11 +7,11 @@ import { drawCode, nanoseconds, row, searchList, showLink, tag } from './admin_p
 import { askNow } from './connection.js';
 import { button, confirm, dialog, el, form, formDialog, load, thisDialog, toast } from './dom.js';
 import { checkSame, grant } from './namesake.js';
-import { authorOf, avatarOf, directory, hasProfiles, personOf, showFromDirectory } from './people.js';
+import { authorOf, avatarOf, directory, personOf, showFromDirectory } from './people.js';
 import { Refusal, needsUpgrade } from './refusals.js';
 import { runNow } from './sender.js';
 import { newPasswordField } from './signin.js';
-import { hasErasure, state } from './state.js';
+import { hasErasure, knowsLevel7, state } from './state.js';
 import { count } from './text.js';
 
 /** @typedef {Received.Account} Account */
@@ -51,7 +51,7 @@ export function accountsSection() {
       { before: avatarOf(a.name), title: authorOf(a.name, a.bot), text: describe(a), after: stateOf(a) || (a.uid === state.me.uid && tag('You')) }),
   });
   const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
-  return { content: [hasProfiles() && button('Create a bot', createBot), content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
+  return { content: [knowsLevel7() && button('Create a bot', createBot), content, hasErasure() && button('Erase a deleted account', eraseDeleted)], update };
 }
 
 /** @param {string} name @param {number} uid */
@@ -114,7 +114,7 @@ function renderActions(name, uid, a) {
     !a?.admin && offer('Make administrator', `${name} can invite, suspend, change the settings, and reset any password.`, promote, '.primary'),
     (!a || a.admin) && offer('Make member', `${name} is no administrator any more. The invites and reset links that they made end.`, give({ setRole: { name } }, 'is a member')),
     a?.guest && offer('Make member', `${name} sees all public rooms and all people, and can create rooms.`, () => grant(name, 'Make member', give({ setRole: { name } }, 'is a member')), '.primary'),
-    a && !a.guest && hasProfiles() && offer('Make guest', `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
+    a && !a.guest && knowsLevel7() && offer('Make guest', `${name} stays in their rooms, and sees no others. Remove them from those that they should not read, such as #general.`,
       give({ setRole: { name, guest: true } }, 'is a guest')),
     !a?.suspended && offer('Suspend', `${name} is signed out, and cannot sign in. Their messages stay.`, give({ suspend: { name } }, 'is suspended')),
     (!a || a.suspended) && offer('Resume', `${name} can sign in again.`, give({ resume: { name } }, 'can sign in again'), '.primary'),

@@ -4,9 +4,8 @@
 import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './admin_parts.js';
 import { askNow } from './connection.js';
 import { button, checkbox, confirm, dialog, el, field, form, thisDialog, toast } from './dom.js';
-import { hasProfiles } from './people.js';
 import { runNow } from './sender.js';
-import { state } from './state.js';
+import { knowsLevel7, state } from './state.js';
 import { count } from './text.js';
 
 /** idOf is how the commands name an invite. @param {string} hash */
@@ -44,8 +43,8 @@ export function showInvite() {
     field('For how many people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' }),
     field('For how many days', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
     el('fieldset', el('legend', 'They become'), checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
-      hasProfiles() && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }), checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
-      hasProfiles() && el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.')),
+      knowsLevel7() && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }), checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
+      knowsLevel7() && el('small', 'A guest sees only the rooms that somebody adds them to, and the people there.')),
   ];
   dialog('Invite people', form(fields, 'Create a link', async ({ uses, days, role }) => {
     const isShown = thisDialog();

@@ -233,7 +233,7 @@ export class Composer {
     const c = this.#conversation;
     const { maxBody } = state.hello.policy;
     const bytes = utf8(withFiles(body, this.#names())).length;
-    if (!bytes || this.tray?.objects()) return;
+    if (!bytes || this.tray?.blocksSending()) return;
     if (bytes > maxBody) return toast(`This text has ${bytes.toLocaleString()} bytes. A message can have ${maxBody.toLocaleString()}.`);
 
     const target = targetOf(this.#draft);

@@ -5,7 +5,7 @@
 import { heard, isSignedOut, newWatch, opened, probeAnswered, watchDue, watchStep } from './failover.js';
 import { Refusal, explain } from './refusals.js';
 import { NO_ANSWER, chosenServer, findServer, learnServers, takeStandby } from './servers.js';
-import { emit, sleep, state } from './state.js';
+import { emit, knowsLevel7, sleep, state } from './state.js';
 import { base64, utf8 } from './text.js';
 
 export { isSignedOut };
@@ -256,7 +256,7 @@ function receive({ error, hello, servers, address, attached = [], pushes = [], r
 function takePushes(pushes) {
   const settled = feed.n === feed.acked;
   // So many events may wait. Rooms stop at half of the queue, and a server of 0.2 does not say how long that is.
-  let patience = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
+  let mayWait = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
   /** @type {Map<number, number>} */
   const marks = new Map();
   for (const push of pushes) {
@@ -270,10 +270,10 @@ function takePushes(pushes) {
     if (n !== ++feed.n) return drop('The server has skipped an event.');
     if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
-    if (!push.room || !push.message) patience = 0; // an author waits for the mark, or a notice would be shown again after a reload
+    if (!push.room || !push.message) mayWait = 0; // an author waits for the mark, or a notice would be shown again after a reload
     if (marks.size === 100) acknowledge(marks); // more do not fit into a frame
   }
-  if (feed.n - feed.acked > patience) acknowledge(marks);
+  if (feed.n - feed.acked > mayWait) acknowledge(marks);
   else if (settled && feed.n > feed.acked) setTimeout(() => acknowledge(), ACK_MS * (1 + Math.random())); // not all members at once
 }
 
@@ -292,7 +292,7 @@ addEventListener('pagehide', () => acknowledge());
  */
 export function call(fields) {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
-  if (state.hello.level < 7 && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER); // version 0.2 would ignore these
+  if (!knowsLevel7() && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER); // version 0.2 would ignore these
   return new Promise((resolve) => {
     const id = ++lastID;
     const late = setTimeout(abandon, ANSWER_MS, NO_ANSWER);

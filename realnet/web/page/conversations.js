@@ -3,9 +3,9 @@
 import { ask, askNow } from './connection.js';
 import { $, button, el, reconcile, toast } from './dom.js';
 import { erasing } from './on_demand.js';
-import { askAbout, avatarOf, hasAccount, hasProfiles, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
+import { askAbout, avatarOf, hasAccount, headingOf, isOnline, labelOf, onPeople, othersIn, personOf, titleOf } from './people.js';
 import { Refusal } from './refusals.js';
-import { emit, isGroup, isRoom, on, state, stored } from './state.js';
+import { emit, isGroup, isRoom, knowsLevel7, on, state, stored } from './state.js';
 import { count, day } from './text.js';
 
 /** @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation index: when the summary was true; gone: the account may not see it; deleted: nobody can */
@@ -77,7 +77,7 @@ export async function loadConversations() {
   /** @type {import('./connection.js').AnswerTo<'listConversations'> | undefined} */
   let reply;
   do {
-    reply = await ask({ listConversations: { after: reply?.listing.conversations.at(-1)?.id, groups: hasProfiles() || undefined } });
+    reply = await ask({ listConversations: { after: reply?.listing.conversations.at(-1)?.id, groups: knowsLevel7() || undefined } });
     for (const c of reply.listing.conversations) {
       missing.delete(c.id);
       take(c, reply.index);

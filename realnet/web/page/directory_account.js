@@ -4,10 +4,10 @@ import { askNow, request } from './connection.js';
 import { editProfile } from './directory_card.js';
 import { button, checkbox, confirm, dialog, el, field, formDialog, load, thisDialog, toast } from './dom.js';
 import { notifying, showOnDemand } from './on_demand.js';
-import { avatarOf, hasProfiles, labelOf, nameOf } from './people.js';
+import { avatarOf, labelOf, nameOf } from './people.js';
 import { forgetOutbox, run, runNow, unsentTexts } from './sender.js';
 import { newPasswordField } from './signin.js';
-import { forgetDrafts, hasErasure, on, sleep, state } from './state.js';
+import { forgetDrafts, hasErasure, knowsLevel7, on, sleep, state } from './state.js';
 import { count } from './text.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
@@ -20,7 +20,7 @@ export function showAccount() {
   dialog(labelOf(name),
     el('p.hint', labelOf(name) !== name && `@${name} · `, `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${state.hello.clusterName}, on `, el('bdi', state.me.label),
       '. Signing out deletes your drafts in this browser.'),
-    el('div.buttons', hasProfiles() && button('Edit profile', editProfile), button('Notifications', showNotifications),
+    el('div.buttons', knowsLevel7() && button('Edit profile', editProfile), button('Notifications', showNotifications),
       button('Devices', () => showOnDemand('Your devices', 'showDevices')), !openAuth && !bot && button('Change password', changePassword), button('Blocked people', showBlocked),
       !multiLogin && !guest && button('Several devices', offerSeveralDevices)),
     el('div.buttons', button('Sign out', signOut, '.primary'), button('Delete account', deleteAccount, '.quiet')));

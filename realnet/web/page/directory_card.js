@@ -3,9 +3,9 @@
 import { askNow } from './connection.js';
 import { photoField } from './directory_photo.js';
 import { button, closeDialog, dialog, el, field, fill, formDialog, showError, thisDialog, toast } from './dom.js';
-import { askAbout, avatarOf, botMark, hasProfiles, isOnline, oneLine, onPeople, personOf, runNew } from './people.js';
+import { askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf, runLevel7 } from './people.js';
 import { goTo } from './places.js';
-import { state } from './state.js';
+import { knowsLevel7, state } from './state.js';
 
 /** The parts of a profile, in the order of their bits in SetProfile.parts. */
 const PARTS = /** @type {const} */ ([
@@ -38,7 +38,7 @@ export function showCard(name, back) {
   };
   (redraw = draw)();
   askAbout([name], askNow).then(() => {
-    isMissing = hasProfiles();
+    isMissing = knowsLevel7();
     draw();
   }, (/** @type {Error} */ error) => isShown() && !personOf(name) && showError(error));
 }
@@ -66,7 +66,7 @@ export async function editProfile() {
   formDialog('Edit profile', [photoField(), fields, el('p.hint', `Your account name stays ${state.me.name}. You sign in with it, and others mention you by it.`)], 'Save', async (values) => {
     const [displayName, title, status] = PARTS.map(({ name }) => oneLine(values[name]));
     const parts = PARTS.reduce((bits, { name }, i) => bits | Number(values[name] !== (before?.[name] ?? '')) << i, 0);
-    if (parts) await runNew({ setProfile: { parts, displayName, title, status } });
+    if (parts) await runLevel7({ setProfile: { parts, displayName, title, status } });
     toast('Your profile is saved.');
     askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
   });

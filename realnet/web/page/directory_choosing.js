@@ -3,9 +3,9 @@
 import { showCard, writeTo } from './directory_card.js';
 import { PeopleList, renderPerson } from './directory_list.js';
 import { button, clearErrors, dialog, el, fill, showError } from './dom.js';
-import { hasProfiles, labelOf, nameOf } from './people.js';
+import { labelOf, nameOf } from './people.js';
 import { Refusal } from './refusals.js';
-import { state } from './state.js';
+import { knowsLevel7, state } from './state.js';
 
 const MAX_OTHERS = 8;
 
@@ -44,7 +44,7 @@ export function chooseRecipients() {
     label: 'Name', recentFirst: true, stateOf: (name) => chosen.has(name), leaveOut: (name) => chosen.size > 0 && !isOther(name),
     row: (name) => [
       personButton(name, () => (chosen.size > 0 ? toggle(name) : writeTo([name]))),
-      hasProfiles() && isOther(name) && el('label.tick', el('input', {
+      knowsLevel7() && isOther(name) && el('label.tick', el('input', {
         type: 'checkbox', id: `tick-${name}`, checked: chosen.has(name), ariaLabel: `Write to ${labelOf(name)} in a group`, onclick: () => toggle(name),
       })),
     ],
@@ -79,7 +79,7 @@ export function chooseRecipients() {
   }
 
   list.input.addEventListener('beforeinput', (event) => { // the keyboards of phones name no keys
-    if (event.data !== ',' || !hasProfiles()) return;
+    if (event.data !== ',' || !knowsLevel7()) return;
     event.preventDefault();
     tickFirst();
   });
@@ -90,7 +90,7 @@ export function chooseRecipients() {
     if (event.key === 'Enter') go.click();
     else toggle(last);
   }, true);
-  list.field.append(el('small', hasProfiles() && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`));
+  list.field.append(el('small', knowsLevel7() && `For a group, tick 2 to ${MAX_OTHERS} people, or type a comma after each.`));
   dialog('Write to somebody', list.field, bar, list.element);
   draw();
   list.start();

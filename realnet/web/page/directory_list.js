@@ -4,7 +4,7 @@
 import { askNow } from './connection.js';
 import { joined } from './conversations.js';
 import { button, el, field, fill, load, reconcile, textFields, thisDialog } from './dom.js';
-import { avatarOf, everybody, isShort, nameOf, onPeople, personOf, updateDirectory } from './people.js';
+import { avatarOf, everybody, isDirectoryShort, nameOf, onPeople, personOf, updateDirectory } from './people.js';
 import { state } from './state.js';
 import { count, fold } from './text.js';
 
@@ -95,7 +95,7 @@ export class PeopleList {
   // askForPrefix finds those whom the directory in memory lacks, such as new accounts in a long one.
   async #askForPrefix() {
     const prefix = this.typed;
-    if (isShort()) return;
+    if (isDirectoryShort()) return;
     const { page } = await askNow({ list: { prefix, limit: 500 } });
     if (prefix === this.typed) this.#listed = page.names;
   }
@@ -103,7 +103,7 @@ export class PeopleList {
   #typed() {
     this.#wanted = STEP;
     this.draw();
-    if (!isShort()) this.#ask(() => this.#askForPrefix());
+    if (!isDirectoryShort()) this.#ask(() => this.#askForPrefix());
   }
 
   clear() {

@@ -3,7 +3,7 @@
 import { askNow } from './connection.js';
 import { button, clearErrors, el, fill, showError } from './dom.js';
 import { uploading } from './on_demand.js';
-import { askAbout, avatarOf, personOf, runNew } from './people.js';
+import { askAbout, avatarOf, personOf, runLevel7 } from './people.js';
 import { state } from './state.js';
 
 const HINT = 'PNG, JPEG, GIF or WebP. Others see its middle, as a square.';
@@ -15,7 +15,7 @@ export function photoField() {
   const status = el('small', { role: 'status' });
   const input = el('input', { type: 'file', accept: 'image/png,image/jpeg,image/gif,image/webp', hidden: true, ariaLabel: 'Photo' });
   const choose = button('', () => input.click());
-  const remove = button('Remove', () => change('Your photo is removed.', () => runNew({ setPhoto: { file: 0 } })), '.quiet');
+  const remove = button('Remove', () => change('Your photo is removed.', () => runLevel7({ setPhoto: { file: 0 } })), '.quiet');
 
   /** @param {string} text */
   function draw(text) {

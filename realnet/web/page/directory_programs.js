@@ -4,7 +4,7 @@
 import { askNow } from './connection.js';
 import { button, closeDialog, confirm, dialog, el, field, fill, form, inputOf, load, thisDialog, toast } from './dom.js';
 import { checkSame } from './namesake.js';
-import { askAbout, headingOf, runNew, titleOf } from './people.js';
+import { askAbout, headingOf, runLevel7, titleOf } from './people.js';
 import { NAME_RULE, addRefusals } from './refusals.js';
 import { aboutMessage, runNow } from './sender.js';
 import { state } from './state.js';
@@ -94,7 +94,7 @@ function createHook(room) {
     const isShown = thisDialog();
     const name = values.name.trim() || 'webhook';
     const { token, hash } = await drawToken();
-    await runNew({ createHook: { room: { id: room.id }, name, hash } });
+    await runLevel7({ createHook: { room: { id: room.id }, name, hash } });
     if (!isShown()) return toast(`The webhook ${name} was made, but its URL was not shown. Revoke it, and make another.`);
     showSecret(`The webhook ${name}`, {
       label: 'URL', secret: urlOf(token), hint: `Copy it now: it is not shown again. Whoever has it can post to ${titleOf(room)}.`,
@@ -120,7 +120,7 @@ export function createBot() {
     field('Name', 'name', { maxLength: 64 }, NAME_RULE)];
   dialog('Create a bot', form(fields, 'Create bot', async (values) => {
     const name = values.name.trim();
-    await giveToken(name, (hash) => runNew({ createBot: { name, hash } }));
+    await giveToken(name, (hash) => runLevel7({ createBot: { name, hash } }));
     askAbout([name]).catch(() => {}); // or the next refresh does it
   }));
 }

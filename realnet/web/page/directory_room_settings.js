@@ -5,16 +5,16 @@ import { keptFor } from './conversations.js';
 import { showHooks } from './directory_programs.js';
 import { button, confirm, el, field, formDialog, thisDialog } from './dom.js';
 import { administration } from './on_demand.js';
-import { hasProfiles, oneLine, runNew, titleOf } from './people.js';
+import { oneLine, runLevel7, titleOf } from './people.js';
 import { NAME_RULE } from './refusals.js';
-import { hasErasure, state } from './state.js';
+import { hasErasure, knowsLevel7, state } from './state.js';
 
 const RULE = 'Up to 80 letters and digits in any script, with . _ or - between them. Spaces become hyphens.';
 
 /** @param {string} typed */
 export const roomName = (typed) => `#${oneLine(typed).replace(/^# ?/, '').replace(/ - | /g, '-')}`;
 
-export const roomNameField = (value = '') => field('Name', 'name', { maxLength: 161, value }, hasProfiles() ? RULE : NAME_RULE);
+export const roomNameField = (value = '') => field('Name', 'name', { maxLength: 161, value }, knowsLevel7() ? RULE : NAME_RULE);
 
 /**
  * explainName throws a refusal of a name in better words. Servers below feature level 7 refuse a good name without saying why.
@@ -54,7 +54,7 @@ export function renderSettings({ conversations: [c], members, oldNames }, manage
   /** @param {'RENAME' | 'FREE_NAME' | 'UNARCHIVE' | 'SHARE_HISTORY' | 'HIDE_HISTORY'} op @param {string} [name] */
   async function configure(op, name) {
     const isShown = thisDialog();
-    await runNew({ configureRoom: { op: `CONFIGURE_OP_${op}`, room: { id: c.id }, name } });
+    await runLevel7({ configureRoom: { op: `CONFIGURE_OP_${op}`, room: { id: c.id }, name } });
     if (isShown()) await showAgain();
   }
   const title = titleOf(c);

@@ -12,10 +12,10 @@ import { explainName, renderRetention, renderSettings, roomName, roomNameField }
 import { $, button, checkbox, confirm, dialog, el, field, fill, formDialog, load, thisDialog } from './dom.js';
 import { grant } from './namesake.js';
 import { administration, notifying } from './on_demand.js';
-import { avatarOf, hasProfiles, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from './people.js';
-import { changeRoom, online } from './rooms.js';
-import { run } from './sender.js';
-import { isRoom, on, state } from './state.js';
+import { avatarOf, headingOf, labelOf, nameOf, othersIn, personOf, titleOf } from './people.js';
+import { changeRoom } from './rooms.js';
+import { runNow } from './sender.js';
+import { isRoom, knowsLevel7, on, state } from './state.js';
 import { count } from './text.js';
 
 const topicField = (value = '') => field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
@@ -119,7 +119,7 @@ export function renderRoom(listing, showAgain) {
   };
   const inside = new Set(members.map((m) => m.name));
   const add = () => chooseOne(`Add to ${title}`, (user) => inside.has(user),
-    (user) => online(() => grant(user, `Add to ${title}`, change('INVITE', { user })))());
+    (user) => grant(user, `Add to ${title}`, change('INVITE', { user })));
   const setTopic = () => formDialog(`Topic of ${title}`, topicField(c.topic), 'Save', (values) => changeRoom('TOPIC', c, values));
   const archive = () => confirm(`Archive ${title}?`,
     'Members can still read it, but nobody can write. Its names become free, and it can be brought back until another room takes its name.', 'Archive',
@@ -137,11 +137,11 @@ export function renderRoom(listing, showAgain) {
   return [
     el('div.buttons', c.member && !c.archived && !state.me.guest && button('Add people', add), manages && [button('Set topic', setTopic), button('Archive', archive)],
       c.member && button('Leave', leave)),
-    hasProfiles() && renderSettings(listing, isManager && !state.me.guest, showAgain),
+    knowsLevel7() && renderSettings(listing, isManager && !state.me.guest, showAgain),
     el('h3', count(members.length, 'member')),
     el('ul.rows.members', members.map((m) => el('li', cardButton(m.name), m.owner && el('small', 'owner'), manages && el('span.changes',
       m.owner ? button('Make member', () => demote(m.name), '.quiet')
-        : button('Make owner', online(() => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true }))), '.quiet'),
+        : button('Make owner', () => grant(m.name, 'Make owner', change('ROLE', { user: m.name, owner: true })), '.quiet'),
       m.uid !== state.me.uid && button('Remove', () => remove(m.name), '.quiet'))))),
   ];
 }
@@ -158,12 +158,12 @@ function personDetails(c) {
   return load(rest, async () => {
     const blocked = (await askNow({ listBlocked: {} })).page.names.includes(c.name);
     const toggle = async () => {
-      await run(blocked ? { unblock: { name: c.name } } : { block: { name: c.name } });
+      await runNow(blocked ? { unblock: { name: c.name } } : { block: { name: c.name } });
       await Promise.all([loadConversations(), isShown() && personDetails(c)]);
     };
     return [
       el('p.hint', 'Direct messages of people you block do not reach you. They are not told, but can find it out.'),
-      el('div.buttons', button(blocked ? 'Unblock' : 'Block', online(toggle))),
+      el('div.buttons', button(blocked ? 'Unblock' : 'Block', toggle)),
     ];
   });
 }

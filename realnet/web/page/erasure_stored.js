@@ -81,7 +81,7 @@ function revise(old, today) {
   }
 }
 
-async function checkDrafts() {
+async function checkTargets() {
   for (const old of targets().flatMap(([, { replyTo, edit }]) => [replyTo ?? [], edit?.message ?? []].flat())) {
     if (!old.body) continue;
     const [m] = await read(old.conversation, old.seq, 1);
@@ -94,7 +94,7 @@ function checkAll() {
   if (!hasErasure()) return;
   const isDue = performance.now() - checkedAt > RECHECK_MS;
   if (isDue) checkedAt = performance.now();
-  Promise.all([checkDrafts(), isDue && checkReceipts()]).catch(() => { checkedAt = -Infinity; });
+  Promise.all([checkTargets(), isDue && checkReceipts()]).catch(() => { checkedAt = -Infinity; });
 }
 
 on('outbox', (box) => { receipts = box.receipts; });

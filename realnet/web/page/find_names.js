@@ -5,8 +5,8 @@
 import { askNow } from './connection.js';
 import { isWritable, joined, linkTo, unreadIn } from './conversations.js';
 import { el } from './dom.js';
-import { avatarOf, everybody, hasProfiles, othersIn, personOf, titleOf, updateDirectory } from './people.js';
-import { hasBroadcasts, isRoom, sleep, state } from './state.js';
+import { avatarOf, everybody, othersIn, personOf, titleOf, updateDirectory } from './people.js';
+import { hasBroadcasts, isRoom, knowsLevel7, sleep, state } from './state.js';
 import { fold } from './text.js';
 
 /** @typedef {Option & {href: string, fit: number, near: boolean, lastIndex: number}} Name near: a member, or a conversation of the user's */
@@ -135,7 +135,7 @@ export class Directory {
 
   /** formerly gives the room that an old name leads to. No list has these names, so it must be whole. @param {string} typed */
   #formerly(typed) {
-    if (!hasProfiles() || !/^[^\s,]{1,80}$/u.test(typed)) return undefined;
+    if (!knowsLevel7() || !/^[^\s,]{1,80}$/u.test(typed)) return undefined;
     return this.#ask(this.#answers, `old ${typed}`, async () => {
       const { listing } = await askNow({ listConversations: { only: { name: `#${typed}` } } });
       return { items: listing.conversations.filter((c) => !c.archived), more: false };

@@ -10,7 +10,7 @@ import { titleOf } from './people.js';
 import { linkToMessage } from './places.js';
 import { Refusal, explain } from './refusals.js';
 import { renderOrigin } from './row.js';
-import { on, sleep, state } from './state.js';
+import { knowsLevel7, on, sleep, state } from './state.js';
 import { count } from './text.js';
 
 const SNIPPET = 240; // characters
@@ -58,7 +58,7 @@ export async function search({ words, in: here = '' }) {
 
 // needFilters refuses where a server of version 0.2 would ignore the filters, and find too much.
 function needFilters() {
-  if (state.hello.level < 7) throw new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
+  if (!knowsLevel7()) throw new Error('This server runs an older version of Parley. Filters work once it is upgraded.');
 }
 
 /**

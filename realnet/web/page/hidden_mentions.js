@@ -5,9 +5,9 @@
 import { activityOf, onActivity } from './activity.js';
 import { ask } from './connection.js';
 import { $, button, el, reconcile } from './dom.js';
-import { hasProfiles, nameOf } from './people.js';
+import { nameOf } from './people.js';
 import { linkToMessage } from './places.js';
-import { emit, on, state } from './state.js';
+import { emit, knowsLevel7, on, state } from './state.js';
 
 /** @typedef {{m: Received.Message, author: string}} Mention */
 
@@ -44,7 +44,7 @@ async function fetchUnread(c) {
 
 /** hiddenMentions gives those up to c.last, the oldest first. @param {Conversation} c */
 export async function hiddenMentions(c) {
-  if (!c.member || !c.mentions || !hasProfiles()) return [];
+  if (!c.member || !c.mentions || !knowsLevel7()) return [];
   const key = [c.id, c.read, c.mentions, c.mentions >= COUNTED && c.last].join();
   if (asked?.key !== key) asked = { key, unread: fetchUnread(c).catch(() => []) };
   return (await asked.unread).filter(({ m }) => isHidden(m));

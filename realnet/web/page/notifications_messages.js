@@ -7,7 +7,7 @@ import { ask } from './connection.js';
 import { alertsOf, joined, levelOf, linkTo, pushedMessage, threadMessages } from './conversations.js';
 import { isSilent, onSettings, settings, whenFresh } from './notifications_account.js';
 import { hasWebPush, isOn } from './notifications_device.js';
-import { show, threadOf } from './notifications_shown.js';
+import { show, threadActivity } from './notifications_shown.js';
 import { labelOf, titleOf } from './people.js';
 import { linkToMessage } from './places.js';
 import { panes } from './routes.js';
@@ -74,7 +74,7 @@ async function mentioning(messages) {
 async function followed(messages) {
   const replies = [];
   for (const m of messages.filter(rootOf)) {
-    const { following, read } = await threadOf(m.conversation, m.replyTo, m.seq);
+    const { following, read } = await threadActivity(m.conversation, m.replyTo, m.seq);
     if (following && m.seq > read) replies.push(m);
   }
   return replies;

@@ -59,8 +59,8 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
   closeReadSoon();
 }
 
-/** threadOf gives the activity of a thread as it was at its reply seq, or later. @param {number} conversation @param {number} root @param {number} seq */
-export async function threadOf(conversation, root, seq) {
+/** threadActivity gives the activity of a thread as it was at its reply seq, or later. @param {number} conversation @param {number} root @param {number} seq */
+export async function threadActivity(conversation, root, seq) {
   if (takeActivity({ conversation, seq: root }).lastReply < seq) {
     const reply = await ask({ history: { conversation, after: root - 1, limit: 1 } }).catch(() => null);
     for (const m of reply?.thread.messages ?? []) takeActivity(m);
@@ -73,7 +73,7 @@ async function isRead({ conversation, seq, root }) {
   const c = joined().find(({ id }) => id === conversation);
   if (!c) return false; // its summary may still be on its way
   if (!seq) return c.unread === 0;
-  const thread = root ? await threadOf(c.id, root, seq) : null;
+  const thread = root ? await threadActivity(c.id, root, seq) : null;
   return seq <= (thread?.following ? thread.read : c.read);
 }
 

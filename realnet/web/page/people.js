@@ -8,7 +8,7 @@ import { loader } from './on_demand.js';
 import { isDoubtful, skeleton } from './people_alike.js';
 import { Refusal } from './refusals.js';
 import { runNow } from './sender.js';
-import { isGroup, isRoom, on, state } from './state.js';
+import { isGroup, isRoom, knowsLevel7, on, state } from './state.js';
 
 /** @typedef {Received.Person} Person */
 
@@ -40,17 +40,14 @@ let timer = 0;
 /** @param {string} name */
 const keyOf = (name) => name.toLowerCase();
 
-// hasProfiles is false at a server of version 0.2, which must not get the calls of feature level 7.
-export const hasProfiles = () => state.hello.level >= 7;
-
-/** runNew is runNow for a command of that level. @param {Command} command */
-export const runNew = (command) => (hasProfiles() ? runNow(command) : Promise.reject(new Refusal('E_BAD_REQUEST')));
+/** runLevel7 is runNow for a command of that feature level. @param {Command} command */
+export const runLevel7 = (command) => (knowsLevel7() ? runNow(command) : Promise.reject(new Refusal('E_BAD_REQUEST')));
 
 /** oneLine takes out of a typed or pasted name what servers refuse and nobody sees. @param {string} text */
 export const oneLine = (text) => text.replace(/[\p{Bidi_C}\u00ad\u200b\u2060\ufeff]/gu, '').replace(/\s+/g, ' ').trim().normalize();
 
-// isShort says that the page has the whole directory, and that one query reads it anew.
-export const isShort = () => whole && people.size < PAGE;
+// isDirectoryShort says that the page has the whole directory, and that one query reads it anew.
+export const isDirectoryShort = () => whole && people.size < PAGE;
 
 /** @param {string} name @returns {Person | undefined} */
 export const personOf = (name) => people.get(keyOf(name));
@@ -163,7 +160,7 @@ function changed() {
 
 /** askAbout brings some people up to date. @param {string[]} names */
 export async function askAbout(names, query = ask) {
-  const keys = hasProfiles() ? names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key)) : [];
+  const keys = knowsLevel7() ? names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key)) : [];
   for (const key of keys) asked.set(key, performance.now());
   for (let i = 0; i < keys.length; i += PER_QUERY) {
     const some = keys.slice(i, i + PER_QUERY);
@@ -192,7 +189,7 @@ export async function readDirectory(query = ask) {
 
 /** updateDirectory is for a list that opens. No event tells of new accounts. @param {typeof ask} query */
 export async function updateDirectory(query) {
-  if (hasProfiles() && (isShort() || performance.now() - readAt > REREAD_MS)) await readDirectory(query);
+  if (knowsLevel7() && (isDirectoryShort() || performance.now() - readAt > REREAD_MS)) await readDirectory(query);
 }
 
 // refresh asks about the people who are shown, first about those in sight. Failures wait for the next time.
@@ -252,7 +249,7 @@ export function showFromDirectory(title, show) {
 export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loaded.showCard(name));
 
 on('online', () => {
-  if (hasProfiles()) reading ??= readDirectory().catch(() => { reading = null; });
+  if (knowsLevel7()) reading ??= readDirectory().catch(() => { reading = null; });
   bound().forEach(draw);
   refresh();
 });

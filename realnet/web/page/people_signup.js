@@ -2,10 +2,10 @@
 // form proposes an account name for it.
 
 import { el, field, textFields, toast } from './dom.js';
-import { askAbout, hasProfiles, oneLine } from './people.js';
+import { askAbout, oneLine } from './people.js';
 import { NAME_RULE } from './refusals.js';
 import { run } from './sender.js';
-import { on, state } from './state.js';
+import { knowsLevel7, on, state } from './state.js';
 
 const WISH = 'display name'; // in localStorage from the sign-up on, until a server has answered
 const SPELLED = /** @type {Record<string, string>} */ ({ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ð: 'd', þ: 'th', ı: 'i', ə: 'e', ħ: 'h' });
@@ -20,7 +20,7 @@ export function propose(name) {
 }
 
 export function signupNames() {
-  const first = field('Name', 'name', { autocomplete: 'username', maxLength: 80 }, hasProfiles() ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE);
+  const first = field('Name', 'name', { autocomplete: 'username', maxLength: 80 }, knowsLevel7() ? 'Your full name in any script, or a short one such as ada.' : NAME_RULE);
   const why = el('span');
   const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [why, NAME_RULE]);
   const [[name], [account]] = [textFields(first), textFields(second)];
@@ -30,7 +30,7 @@ export function signupNames() {
 
   function update() {
     const typed = oneLine(name.value);
-    second.hidden = account.disabled = !hasProfiles() || !typed || isAccountName(typed);
+    second.hidden = account.disabled = !knowsLevel7() || !typed || isAccountName(typed);
     name.autocomplete = second.hidden ? 'username' : 'name';
     const base = propose(typed);
     if (account.value === proposed || !account.value) account.value = proposed = base && base + (taken ? taken + 1 : '');
@@ -65,7 +65,7 @@ let isSetting = false;
 
 on('listed', async () => {
   const [name, displayName] = JSON.parse(localStorage.getItem(WISH) ?? '[]');
-  if (name !== state.me.name || isSetting || !hasProfiles()) return;
+  if (name !== state.me.name || isSetting || !knowsLevel7()) return;
   isSetting = true;
   await run({ setProfile: { parts: 1, displayName } }).catch((error) => toast(`You are ${name}. Your display name was not saved: ${error.message}`));
   localStorage.removeItem(WISH);

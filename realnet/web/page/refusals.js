@@ -1,17 +1,17 @@
 // What the codes of servers, and of outbox.js, mean to people.
 
-import { state } from './state.js';
+import { knowsLevel7, state } from './state.js';
 import { count } from './text.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
 /** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs' | 'result'>>} Details */
 
-// A server of version 0.2 knows level 6, and takes a later call for a damaged one.
-const isOlderServer = () => state.hello.level < 7;
-
-/** needsUpgrade says that an error comes from a call which the servers do not know yet. @param {unknown} error */
-export const needsUpgrade = (error) => error instanceof Refusal && (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && isOlderServer()));
+/**
+ * needsUpgrade says that an error comes from a call which the servers do not know yet. Version 0.2 takes such a call for a damaged one.
+ * @param {unknown} error
+ */
+export const needsUpgrade = (error) => error instanceof Refusal && (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && !knowsLevel7()));
 
 /** @param {Details} reply */
 const again = (reply) => (reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.');
@@ -63,7 +63,7 @@ const TEXTS = {
   E_BAD_GROUP: 'A group has 3 to 9 people, counting you. For more, create a room.',
   E_BAD_NAME: 'That name cannot be used. See the rule below it.',
   E_BAD_PASSWORD: 'That password is wrong.',
-  E_BAD_REQUEST: (reply) => (isOlderServer() ? 'This server runs an older version of Parley. This works once it is upgraded.'
+  E_BAD_REQUEST: (reply) => (!knowsLevel7() ? 'This server runs an older version of Parley. This works once it is upgraded.'
     : `The server cannot read this request${reply.why ? `: ${reply.why}` : ''}.`),
   E_BAD_TEXT: limited('The text has characters that cannot be stored.'),
   E_BLOCKED: 'You have blocked this person. Unblock them under Details.',

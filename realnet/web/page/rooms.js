@@ -1,19 +1,15 @@
 // Changing rooms, and opening the dialogs about conversations. Those are in directory_rooms.js, which is loaded on demand.
 
 import { showFromDirectory, titleOf } from './people.js';
-import { Refusal } from './refusals.js';
-import { run } from './sender.js';
+import { runNow } from './sender.js';
 import { state } from './state.js';
 
 /** @template T @typedef {T extends `ROOM_OP_${infer Op}` ? Op : never} WithoutPrefix */
 /** @typedef {WithoutPrefix<Sent.RoomOp>} Op */
 
-/** online makes an action fail at once while there is no connection. @template T @param {() => Promise<T>} action */
-export const online = (action) => () => (state.online ? action() : Promise.reject(new Refusal('E_OFFLINE')));
-
 /** @param {Op} op @param {Sent.Where} room @param {Sent.ChangeRoom} [fields] */
 export function changeRoom(op, { id, name }, fields) {
-  return online(() => run({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } }))();
+  return runNow({ changeRoom: { op: `ROOM_OP_${op}`, room: id ? { id } : { name }, ...fields } });
 }
 
 export const browseRooms = () => showFromDirectory('Rooms', (loaded) => loaded.browseRooms());

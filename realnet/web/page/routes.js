@@ -53,8 +53,8 @@ function decoded(name) {
   }
 }
 
-/** threadOf gives the root of a message that only its thread shows, or 0. @param {Conversation} c @param {number} seq */
-async function threadOf(c, seq) {
+/** findRoot gives the root of a message that only its thread shows, or 0. @param {Conversation} c @param {number} seq */
+async function findRoot(c, seq) {
   if (c.id === shown.id && timeline.held(seq)) return 0;
   const reply = await askNow({ history: { conversation: c.id, after: seq - 1, limit: 1 } }).catch(() => null); // the timeline says what is wrong
   const m = reply?.thread.messages.at(0);
@@ -67,7 +67,7 @@ async function find() {
   const c = id ? await findConversation(Number(id)) : name ? await findPerson(decoded(name)) : undefined;
   if (!c) return {};
   const seq = Number(seqText) || undefined;
-  const root = Number(rootText) || (seq ? await threadOf(c, seq) : 0);
+  const root = Number(rootText) || (seq ? await findRoot(c, seq) : 0);
   const loaded = root && await threading().catch(showError);
   if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
   const latest = joined().find((o) => o.id === c.id) ?? c; // a summary may have come meanwhile

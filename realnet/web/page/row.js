@@ -8,11 +8,11 @@ import './activity_lists.js';
 import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { avatar, el, fill, icon } from './dom.js';
-import { authorOf, avatarOf, hasAccount, hasProfiles, headingOf, labelOf, nameOf, showPerson } from './people.js';
+import { authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
 import { rootOf } from './span.js';
-import { hasBroadcasts, hasErasure, isRoom, state } from './state.js';
+import { hasBroadcasts, hasErasure, isRoom, knowsLevel7, state } from './state.js';
 import { broadcastIn, clock, count, dateAndTime, day, listed, mentions, renderExcerpt, renderText, when } from './text.js';
 import './typing.js';
 
@@ -77,7 +77,7 @@ const describeReplies = ({ replies, repliers, lastReplyDate, unread }) => ({ n: 
 function actionsFor(c, m, inThread, isPinned) {
   /** @type {Action[]} */
   const actions = [];
-  const attaches = isWritable(c) && m.body && hasProfiles();
+  const attaches = isWritable(c) && m.body && knowsLevel7();
   if (attaches) actions.push('react');
   if (attaches && !inThread && (rootOf(m) || m.seq) >= c.first) actions.push('thread');
   if (isWritable(c) && m.body && !inThread) actions.push('reply');

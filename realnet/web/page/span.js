@@ -5,7 +5,7 @@
 import { takeActivity } from './activity.js';
 import { ask } from './connection.js';
 import { threadMessages } from './conversations.js';
-import { state } from './state.js';
+import { knowsLevel7 } from './state.js';
 
 /**
  * @typedef {object} Span
@@ -32,9 +32,9 @@ export const emptySpan = (from) => ({ messages: [], from, to: from - 1 });
 
 /** @param {Conversation} c @param {number} root @param {Range} range @returns {Promise<Span>} */
 export async function fetchSpan(c, root, range) {
-  const knowsThreads = state.hello.level >= 7;
+  const knowsThreads = knowsLevel7();
   const { thread } = await ask({ history: { conversation: c.id, ...range, ...(root ? { root } : knowsThreads && { withoutReplies: true }) } });
-  if (knowsThreads !== (state.hello.level >= 7)) return fetchSpan(c, root, range); // a server of another version has answered
+  if (knowsThreads !== knowsLevel7()) return fetchSpan(c, root, range); // a server of another version has answered
   const all = threadMessages(thread);
   for (const m of all) takeActivity(m, true);
   const page = all.filter((m) => m.seq !== root);

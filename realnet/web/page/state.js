@@ -114,6 +114,9 @@ export const isRoom = (conversation) => conversation.name.startsWith('#');
 /** isGroup goes by the name, which lists the members. No other name has a comma. @param {{name: string}} conversation */
 export const isGroup = (conversation) => conversation.name.includes(',');
 
+// knowsLevel7 is false at a server of version 0.2, which must not get the calls of that feature level: profiles, groups, threads, typing.
+export const knowsLevel7 = () => state.hello.level >= 7;
+
 // hasBroadcasts says whether @channel, @here and quoted replies mention anybody. It is not enough that the server knows their level.
 export const hasBroadcasts = () => state.hello.levelInForce >= 7;
 

@@ -3,8 +3,8 @@
 import { call, send } from './connection.js';
 import { pushedMessage } from './conversations.js';
 import { el, fill } from './dom.js';
-import { hasProfiles, nameOf } from './people.js';
-import { on, state } from './state.js';
+import { nameOf } from './people.js';
+import { knowsLevel7, on, state } from './state.js';
 
 const EVERY_MS = 3000; // replica.TypingEvery
 
@@ -47,7 +47,7 @@ document.addEventListener('visibilitychange', tellScreen);
 
 on('typed', (c, root) => {
   const [place, at] = [placeOf(c.id, root), performance.now()];
-  if (!c.id || !state.online || !hasProfiles() || (told.place === place && at - told.at < EVERY_MS)) return;
+  if (!c.id || !state.online || !knowsLevel7() || (told.place === place && at - told.at < EVERY_MS)) return;
   told = { place, at };
   call({ typing: { in: { id: c.id }, root } });
 });

@@ -161,8 +161,8 @@ export class Tray {
     this.#list.lastElementChild?.scrollIntoView({ block: 'nearest' });
   }
 
-  // objects says that the draft cannot be sent as it is, and tells the user why.
-  objects() {
+  // blocksSending says that the draft cannot be sent as it is, and tells the user why.
+  blocksSending() {
     if (this.#draft.edit) return false;
     const uploads = this.#uploads();
     const refused = uploads.filter((u) => u.status.phase === 'refused').map((u) => u.attached.name);
