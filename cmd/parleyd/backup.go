@@ -464,7 +464,7 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *restoration, file string) er
 					files, err = restoreWithFiles(cmd.Context(), b, dir, h, from)
 				}
 				if err != nil {
-					return notMade(dir, err, "restore never touches existing data; nothing was changed")
+					return notMade(dir, err, "restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
 				}
 				fmt.Fprintf(io.err, "restored index %d of %s\n", b.Head.Index, file)
 				reportErasedSince(io.err, dir, b)
@@ -483,7 +483,8 @@ func restoreBackup(cmd *cobra.Command, io stdio, f *restoration, file string) er
 						"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n", defaultPeers, shell.Path(dir), f.name)
 				}
 				if f.token == "" {
-					fmt.Fprintln(io.err, "the servers have new keys: people give  parley join  what  "+dirOf(dir).command("parleyd invite --no-code")+"  prints, and stay logged in")
+					fmt.Fprintln(io.err, "the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
+						dirOf(dir).command("parleyd invite --no-code")+"  prints")
 				}
 				return nil
 			},

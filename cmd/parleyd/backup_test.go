@@ -186,7 +186,7 @@ func TestBackupRefusals(t *testing.T) {
 		says(t, exitNo, what, "backup", "verify", path)
 		says(t, exitNo, what, "backup", "restore", path, "--name", "n1", "--data", filepath.Join(dir, "home"))
 	}
-	says(t, exitConfig, "there is data already", "backup", "restore", file, "--name", "n1", "--data", s.dirs[0])
+	says(t, exitConfig, "choose another --data", "backup", "restore", file, "--name", "n1", "--data", s.dirs[0])
 	says(t, exitOK, "", "backup", "verify", file)
 
 	// A founder of one restored cluster is not made of another backup.

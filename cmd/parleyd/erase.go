@@ -146,7 +146,7 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 	}
 	rooms, _ := realnet.ReadRooms(ctx, data) // only for the remedy
 	if r, ok := overview.FindRoom(rooms, q.Name); ok && r.Archived {
-		return p, &exitError{exitNo, fmt.Errorf("%s is archived, so its name alone does not tell which room is meant", r.Name),
+		return p, &exitError{exitNo, fmt.Errorf("%s, so its name alone does not tell which room is meant", whyInactive(r)),
 			"name it with its id, such as " + shell.Word(overview.RoomName(r)) + ". " + listRoomsRemedy}
 	}
 	return p, &exitError{exitNo, fmt.Errorf("there is no room %.40q", q.Name), listRoomsRemedy}

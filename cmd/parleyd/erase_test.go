@@ -103,6 +103,14 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("room delete ops --confirm ops", exitNo, "#ops is archived")
 	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), exitOK, fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
 
+	begun, err := operateFor(patient(t), o.dir, chat.BeginImport{Source: "C1", Name: "#plans"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.sees("room delete plans --confirm plans", exitNo, "#plans is still being imported")
+	o.sees("room archive plans", exitNo, "#plans is still being imported")
+	o.sees(fmt.Sprintf("room delete plans:%d --confirm plans", begun.Conversation), exitOK, "#plans is deleted")
+
 	o.sees("user delete eve --erase --yes", exitUsage, "--confirm eve")
 	o.sees("user delete eve --erase --confirm ada", exitUsage, "is not the name")
 	o.sees("user delete eve --confirm eve", exitUsage, "need --erase")

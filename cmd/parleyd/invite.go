@@ -91,7 +91,7 @@ func tellFirstInvite(io stdio, dir string, birth *realnet.Birth) error {
 	case code != nil:
 		what += fmt.Sprintf(", a secret for %d people and %v. The first becomes administrator", chat.FirstInviteUses, realnet.Lifetime(chat.FirstInviteLifeNs))
 	case birth.Backup != "":
-		what = "people who have an account run  parley join --login  and paste this"
+		what = "to log in on another device, people run  parley join --login  and paste this"
 	case birth.Settings.ClosedRegistration:
 		return nil
 	}

@@ -34,6 +34,7 @@ func TestRefusals(t *testing.T) {
 	says(t, exitUsage, "they are n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
 	says(t, exitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
 	says(t, exitUsage, "not a cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
+	says(t, exitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
 	says(t, exitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
 	says(t, exitUsage, "is in the token already", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
 	says(t, exitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,9 +84,17 @@ func (f *roomFlags) find(ctx context.Context, name string) (chat.RoomOverview, e
 	return chat.RoomOverview{}, &exitError{exitNo, fmt.Errorf("there is no room %.40q", name), listRoomsRemedy}
 }
 
+// whyInactive describes a room that is not active. The cluster counts a room as archived until its import has finished.
+func whyInactive(r chat.RoomOverview) string {
+	return r.Name + either(r.Importing, " is still being imported", " is archived")
+}
+
 // manage gives a room an owner, or archives it if owner is empty.
 func (f *roomFlags) manage(ctx context.Context, io stdio, name, owner string) error {
 	room, err := f.find(ctx, name)
+	if room.Importing { // archiving it would succeed, and the end of the import would undo that
+		return &exitError{exitNo, errors.New(whyInactive(room)), "give this command again when the import has finished"}
+	}
 	if err == nil && owner == "" && len(room.Owners) == 0 && !room.Archived {
 		err = f.confirm(ctx, io)
 	}

@@ -101,6 +101,9 @@ func readToken(token string, io stdio) (string, error) {
 		return token, nil
 	}
 	token, err := textio.NewReader(io.in).Token(io.err, "Token: ")
+	if errors.Is(err, goio.EOF) {
+		return "", &exitError{exitNo, errors.New("read the token: the input has none"), "run this in a terminal and paste the token when it asks, or pipe the token in"}
+	}
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)
 	}
