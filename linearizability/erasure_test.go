@@ -43,6 +43,7 @@ func TestErasureAnswers(t *testing.T) {
 		{opsDeleted + "operator admin delete-room - room=13 to=#ops", "=", "! E_NO_SUCH_ROOM"},
 		{opsDeleted + "operator admin keep-forever - room=13", "! E_NO_SUCH_ROOM", "="},
 		{bothInRoom + "operator admin delete-room - room=13 to=#dev", "! E_NOT_CONFIRMED", "="},
+		{"a: d1 room create #ops; a info; d2 room create #ops ! E_NAME_TAKEN @14; operator admin delete-room - room=0 to=#dev", "! E_NO_SUCH_ROOM", "! E_NOT_CONFIRMED"},
 		{bobReports + "operator admin delete-room - room=13 to=#ops", "! E_NO_SUCH_ROOM", "="},
 
 		{bothInRoom + annErased + readOps, "= room=13 3:11:* last=3", "= room=13 3:11:m2 last=3"},

@@ -253,6 +253,9 @@ func (s *state) roomNamed(name string) *room {
 // byID finds the conversation that a step names by id. If none is known to have it, it may be one whose id no answer has shown.
 // A deleted room comes with ok false.
 func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
+	if st.roomID == 0 { // no conversation has it, but those whose id is unknown seem to
+		return room{}, false
+	}
 	var unknown []room
 	name := sp.rooms.names[st.roomID]
 	has := func(r room) bool {
