@@ -145,10 +145,15 @@ func (k *Checks) holdsLog(s *view.Server) bool {
 	return s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == "" && !k.w.Plan().Beyond && len(k.w.WrongRows()) == 0
 }
 
+// shortestSearched is the length from which a text is not met by chance, as "2" is in a row that encodes numbers.
+const shortestSearched = 4
+
 // erasedTextOn searches a server for the texts that no row has from an entry on. It says where it has found which, or nothing. A copy
 // that was set aside for a repair may keep them.
 func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
-	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool { return t.Gone > upTo || k.erasure.given[t.Text] != 1 })
+	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool {
+		return t.Gone > upTo || k.erasure.given[t.Text] != 1 || len(t.Text) < shortestSearched
+	})
 	erased := map[string]bool{}
 	for _, t := range texts {
 		erased[t.Text] = true
