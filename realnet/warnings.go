@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,7 +29,7 @@ func (w *warnings) set(topic, text string) (begins bool) {
 	if w.byTopic == nil {
 		w.byTopic = map[string]string{}
 	}
-	w.byTopic[topic] = text
+	w.byTopic[topic] = strings.ToValidUTF8(text, "?") // it may hold a path, and a status with other bytes cannot be sent
 	return !had
 }
 
