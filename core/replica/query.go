@@ -57,10 +57,11 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		m.refuse(c, string(session.NoSession), out)
 		return
 	}
+	_, history := c.Query.(History) // in old input logs "#ops" is an unknown account
 	switch uid, code := m.chat.Access(chat.DeviceID(c.Device)); {
 	case code != chat.OK:
 		m.rejectQuery(c, code, out)
-	case c.Query.level() > m.chat.Level() && m.modern():
+	case c.Query.level() > m.chat.Level() && (m.modern() || !history):
 		m.refuseBelow(c.Query.level(), c, out)
 	default:
 		c.Query.answer(m, asking{c, uid, f, out})
