@@ -108,7 +108,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 			continue
 		}
 		if c.Group && c.Archived {
-			c.Members = r.withoutOutsiders(&c, all.Accounts)
+			c.Members = r.withoutOutsiders(&c)
 		}
 		from.Conversations = append(from.Conversations, slackexport.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived, Members: c.Members, Owners: c.Owners})
@@ -122,24 +122,13 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 	return from, messages, leftOut
 }
 
-// withoutOutsiders corrects the members of an archived group, which the state finds by their names. An importer lets each living one
-// read the group. So a living account that is no member gives way to the last deleted one of its name, or else is left out.
-func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation, accounts []chat.ExportedAccount) (members []chat.UID) {
-	for _, uid := range group.Members {
-		name, deleted := r.state.Name(uid)
-		if deleted || slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool { return s.Conversation == group.ID }) {
-			members = append(members, uid)
-			continue
-		}
-		for _, a := range slices.Backward(accounts) {
-			if a.Role == chat.AsDeleted && uint64(a.UID) < uint64(group.ID) && chat.Key(a.Name) == chat.Key(name) {
-				members = append(members, a.UID)
-				break
-			}
-		}
-	}
-	slices.Sort(members)
-	return members
+// withoutOutsiders gives the people in an archived group's name, but for those who live and are no members of it. An importer
+// would let them read the group.
+func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation) []chat.UID {
+	return slices.DeleteFunc(group.Members, func(uid chat.UID) bool {
+		_, deleted := r.state.Name(uid)
+		return !deleted && !slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool { return s.Conversation == group.ID })
+	})
 }
 
 func exportedType(c *chat.ExportedConversation) slackexport.Type {
