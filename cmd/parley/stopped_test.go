@@ -125,4 +125,9 @@ func TestStoppedBySignal(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "no effect: send nobody  lost: no such user") {
 		t.Errorf("who was to get an earlier message is not there, and that is not said: %v\n%s", err, out)
 	}
+	stop(syscall.SIGTERM, stderr, nowhere, "send", "ada", "late")
+	out, err = parley(t, home, s.addresses(), "send", "ada", "last").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "an earlier message was acknowledged: number ") || !strings.Contains(string(out), " in @ada\n") {
+		t.Errorf("the conversation of an earlier message is not named: %v\n%s", err, out)
+	}
 }

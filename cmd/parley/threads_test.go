@@ -158,6 +158,39 @@ func TestGroups(t *testing.T) {
 	p.completes("ada", "react bob 1 :tad", ":tada:")
 }
 
+// A closed group is read by its plain names, shown with its address, and refuses messages as closed.
+func TestClosedGroup(t *testing.T) {
+	const closed = `the group "ada,bob,eve" is closed.*\nhint: .* parley history ada,bob,eve:\d+`
+	p := newInProcess(t)
+	p.play([]step{
+		{"eve", 0, "signup eve", ""},
+		{"eve", 0, "send ada,bob lunch", ""},
+		{"bob", 0, "pin ada,eve 1", ""},
+		{"eve", 0, "delete-account --yes", ""},
+		{"bob", 0, "history eve,ada", `R\[ada,bob,eve:\d+ eve.*lunch`},
+		{"bob", 0, "pins ada,eve", "lunch"},
+		{"bob", 0, "search lunch --in ada,eve", "lunch"},
+		{"bob", 0, "files ada,eve", "there are no files"},
+		{"bob", exit.NoSuch, "download ada,eve 1", "!is no user"},
+		{"bob", exit.NoSuch, "send ada,eve hi", closed},
+		{"bob", exit.NoSuch, "send ada,eve --file threads_test.go", closed},
+	})
+	out, _ := p.as("bob", 0, "unread ada,eve")
+	address := strings.Fields(out)[0]
+	p.types("bob", "\\thread @ada,eve 1\n", 0, "lunch")
+	p.types("bob", "\\thread @ada,eve 1 hi\n", exit.NoSuch, "is closed")
+	p.types("bob", "@"+address+" hi\n", exit.NoSuch, "is closed")
+	p.play([]step{
+		{"bob", exit.NoSuch, "send " + address + " hi", "is closed"},
+		{"eve", 0, "signup eve", ""},
+		{"eve", 0, "send ada,bob dinner", ""},
+		{"bob", 0, "history ada,eve", `\A.*R\[ada,bob,eve eve\] dinner\n\z`},
+		{"eve", 0, "delete-account --yes", ""},
+		{"bob", exit.NoSuch, "history ada,eve", closed + `, or parley history ada,bob,eve:\d+$`},
+		{"bob", 0, "history " + address, `R\[` + address + ` eve.*lunch`},
+	})
+}
+
 // A room's name may be long and in any script. Messages that waited in the inbox are found, and shown, under its new name.
 func TestRenamedRoom(t *testing.T) {
 	name := "#" + strings.Repeat("ä", 80)

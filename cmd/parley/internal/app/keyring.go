@@ -33,6 +33,12 @@ func (a *App) readKeys() (k knownKeys, err error) {
 	return k, nil
 }
 
+// StoredKeys is the content of that file, for comparing. It is nil if the file cannot be read.
+func (a *App) StoredKeys() []byte {
+	data, _ := os.ReadFile(a.keysPath())
+	return data
+}
+
 // ours says whether keys are those of the servers that are asked.
 func (a *App) ours(k trust.ClusterKeys) bool {
 	return slices.ContainsFunc(a.Settings.Servers, func(address string) bool {

@@ -30,7 +30,7 @@ func (s *Session) WholeName(name string) string {
 	return format.WholeGroup(name, s.Profile.Device.Account)
 }
 
-// Query is Ask, with the details that a refusal may name.
+// Query is Ask, with the details that a refusal may name. The plain names of a closed group read that group.
 func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details) (replica.Reply, error) {
 	reply, err := s.Ask(ctx, q)
 	if err != nil && reply.Code != "" && reply.Code != "E_NO_SESSION" { // Ask has said who ended the device
@@ -39,7 +39,15 @@ func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details)
 		}
 		err = problem.Refusal(reply.Class, reply.Code, d)
 	}
-	return reply, err
+	closed := s.closedGroups(ctx, d.Name, err)
+	if len(closed) == 0 {
+		return reply, err
+	}
+	if q = readdressed(q, closed[0]); q == nil || len(closed) > 1 {
+		return reply, problem.ClosedGroup(closed...)
+	}
+	d.Name = closed[0]
+	return s.Query(ctx, q, d)
 }
 
 // Listing asks about conversations, or about the one that is named.

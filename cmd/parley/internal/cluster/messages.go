@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,12 +40,16 @@ func (s *Session) History(ctx context.Context, q replica.History, limit int) (li
 
 // pages is Messages, and also gives the last answer.
 func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []event.Event, last replica.Thread, _ error) {
+	var closed string              // the address of a closed group, whose plain name a newer group may have
 	if format.HasMembers(q.With) { // by its id, so that all pages are of one room
 		room, err := s.Summary(ctx, q.With)
 		if err != nil || room.ID == 0 { // a group that has said nothing yet
 			return nil, last, err
 		}
 		q.With, q.Conversation = "", room.ID
+		if room.Group && room.Archived {
+			closed = room.FullName()
+		}
 	}
 	var pages [][]event.Event
 	var root []event.Event
@@ -62,6 +67,7 @@ func (s *Session) pages(ctx context.Context, q replica.History, limit int) (_ []
 			return nil, last, err
 		}
 		if reply.Thread != nil {
+			reply.Thread.Room = cmp.Or(closed, reply.Thread.Room)
 			last = *reply.Thread
 		}
 		page := s.PageEvents(reply)

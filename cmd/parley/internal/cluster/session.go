@@ -15,6 +15,7 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
@@ -103,7 +104,7 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 	switch {
 	case i >= 0 && IsReadMark(s.earlier[i]):
 	case r.Code == "" && isSend:
-		s.Note("an earlier message was acknowledged: number %d of its conversation", r.Result.Seq)
+		s.Note("an earlier message was acknowledged: number %d in %s", r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
 	case r.Code != "" && i >= 0 && !s.earlier[i].Void:
 		what, p := "an earlier command has no effect:", problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
@@ -237,7 +238,7 @@ func (s *Session) Await(ctx context.Context, r client.Request, d problem.Details
 		if o.Err == nil && o.Reply.Code == "" {
 			s.served.Store(true)
 		}
-		return o.Reply, problem.OfOutcome(o, d)
+		return o.Reply, s.ExplainClosed(ctx, d.Name, problem.OfOutcome(o, d))
 	case <-ctx.Done():
 		err := s.Stopped(ctx)
 		select {

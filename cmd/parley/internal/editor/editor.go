@@ -24,6 +24,8 @@ var (
 type Question struct {
 	Prompt string
 	Secret bool // not echoed, not in the history
+	// Private says at Enter whether the line stays out of the history. It may be nil.
+	Private func(line string) bool
 	// Vanish says at Enter whether the prompt and what was typed are taken off the screen: a message
 	// comes back as one. Nil: everything stays.
 	Vanish func(line string) bool
@@ -262,7 +264,7 @@ func (e *Editor) submit() {
 	}
 	e.line.pos = len(e.line.text)
 	e.draw()
-	if !e.question.Secret {
+	if q := e.question; !q.Secret && (q.Private == nil || !q.Private(e.line.text)) {
 		e.recall.history.Add(e.line.text)
 	}
 	e.answer(Answer{Text: e.line.text})

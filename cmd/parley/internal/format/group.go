@@ -47,3 +47,6 @@ func WithoutMe(name, me string) string {
 	}
 	return strings.Join(slices.DeleteFunc(names, func(n string) bool { return SameName(n, me) }), ",") + name[len(people):]
 }
+
+// IsClosedGroup reports whether name is the address of a group that is archived: ada,bob,cy:57.
+func IsClosedGroup(name string) bool { return chat.IsGroup(name) && chat.ParseWhere(name).ID != 0 }

@@ -112,7 +112,7 @@ func (d Dialogue) vanishes(line string) bool {
 func (m *shell) question() editor.Question {
 	d, link := m.dialogue, m.Link
 	prompt, secret := d.prompt()
-	q := editor.Question{Prompt: prompt, Secret: secret}
+	q := editor.Question{Prompt: prompt, Secret: secret, Private: d.private}
 	if !d.terminal || secret || d.me == "" {
 		return q
 	}

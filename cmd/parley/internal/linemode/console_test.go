@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/core/replica"
 	"parley/realnet/client"
+	"parley/realnet/trust"
 )
 
 // desk is line mode at a terminal of the test's own, and without servers.
@@ -152,6 +154,71 @@ func TestDetachWaitsForTheFeed(t *testing.T) {
 		m.attach()
 		if m.detach(); !link.returned {
 			t.Error("the link is still in use")
+		}
+	})
+}
+
+// Invites and reset links stay out of the history, and at the first prompt so do their pieces.
+func TestHistoryKeepsNoLinks(t *testing.T) {
+	for _, x := range []struct {
+		mode mode
+		line string
+		kept bool
+	}{
+		{atDoor, "2|ada", true},
+		{atDoor, "https://chat.example.com/reset#ada.CODE", false},
+		{atDoor, "1|parley://chat.example.com:2056/#KEYS.CODE", false},
+		{atDoor, "> EYS.CODE", false},
+		{atWork, "see https://chat.example.com/join#CODE", false},
+		{atWork, "see https://example.com/manual#join", true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := atDesk(t)
+			m.dialogue.mode = x.mode
+			m.console.ask(m.question())
+			m.press(x.line + "\r")
+			<-m.console.lines()
+			m.console.ask(m.question())
+			m.press("\x1b[A\r") // Up
+			if got := (<-m.console.lines()).Text; (got == x.line) != x.kept {
+				t.Errorf("after %q, Up recalls %q", x.line, got)
+			}
+		})
+	}
+}
+
+// When a server shows another key, or parley join stores keys during an outage, line mode says that it needs a restart.
+func TestNewKeysNeedRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := atDesk(t)
+		store := func(keys string) {
+			path := m.Dirs.File("default", "keys")
+			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(keys), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		said := func(text string) bool {
+			defer m.screen.Reset()
+			m.typed(editor.Answer{})
+			synctest.Wait()
+			return strings.Contains(strings.Join(strings.Fields(m.screen.String()), " "), text)
+		}
+		store("old")
+		m.heard(client.Note{Kind: client.ServerLost, Trying: []string{"n2"}})
+		m.heard(client.Note{Kind: client.NoMajority})
+		if said("Ctrl+D") {
+			t.Error("a plain outage asks for a restart")
+		}
+		if store("new"); !said(restartForKeys) {
+			t.Error("new keys are not told")
+		}
+		m.heard(client.Note{Kind: client.NoMajority, Cause: &trust.TLSError{Problem: trust.OtherCluster}})
+		if !said(joinForKeys) {
+			t.Error("another cluster's key gets no hint")
+		}
+		m.heard(client.Note{Kind: client.ServerBack})
+		if store("newer"); said("Ctrl+D") {
+			t.Error("a restart is asked for after the outage")
 		}
 	})
 }

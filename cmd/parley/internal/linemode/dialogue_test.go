@@ -289,3 +289,14 @@ func TestDialogueEvents(t *testing.T) {
 		{came{lost}, "-- not delivered to bob (deleted): messages 5 to 7; the account was deleted", ""},
 	})
 }
+
+// A group that closes while the prompt stands in it is called closed, and the prompt leaves it.
+func TestGroupClosesUnderThePrompt(t *testing.T) {
+	d := atTerminal()
+	d.to, d.toUID = "ada,bob,eve", 57
+	d.step(typed{"hi"})
+	got := told(d.step(sendDone{id: 1, err: no("E_NO_SUCH_USER", problem.Details{Name: d.to})}))
+	if !strings.Contains(got, "is closed") || !strings.Contains(got, "parley history ada,bob,eve:57") || d.to != "" {
+		t.Errorf("the prompt is %q after\n%s", d.to, got)
+	}
+}

@@ -79,6 +79,8 @@ func (d *Dialogue) lost(line string) []Action {
 		how = fmt.Sprintf("1|%s signs up, 2|%s logs in", line, line)
 	case strings.Contains(line, "/reset#"):
 		return append(refused, d.shellHint("that is a reset link. In a shell: parley reset")...)
+	case secretLink.MatchString(line):
+		return append(refused, d.shellHint("that is an invite. In a shell: parley join")...)
 	case cut && name != "" && (what == "1" || what == "2"):
 		how = nameRule
 	}

@@ -3,6 +3,7 @@ package linemode
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"parley/cmd/parley/internal/cluster"
@@ -35,6 +36,16 @@ func (d *Dialogue) atDoor(line string) []Action {
 	}
 	d.entering = c
 	return d.withPassword(atPassword)
+}
+
+// secretLink matches an invite or a reset link.
+var secretLink = regexp.MustCompile(`parley://|/(join|reset)(\?\S*)?#`)
+
+// private reports whether a line may hold a secret, and so stays out of the history. At the first prompt that is any line but
+// 1|NAME and 2|NAME, because a link that mail has wrapped can come in pieces.
+func (d *Dialogue) private(line string) bool {
+	what, _, _ := strings.Cut(strings.TrimSpace(line), "|")
+	return secretLink.MatchString(line) || d.mode == atDoor && what != "1" && what != "2"
 }
 
 // propose offers a name for the account of somebody who has given a display name. It may be empty.

@@ -194,6 +194,9 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	case p != nil && p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(l.to):
 		d.lose(l.to)
 		acts = d.failure(err, noRecipient)
+	case p != nil && p.Code == "E_NO_SUCH_USER" && l.uid != 0: // the group was there, and uid is its id
+		d.lose(l.to)
+		acts = d.failure(problem.ClosedGroup(fmt.Sprintf("%s:%d", chat.ParseWhere(l.to).Name, l.uid)), "")
 	case p != nil && p.Code == "E_RECREATED":
 		d.lose(l.to)
 		acts = append(d.failure(err, ""), d.hint("@%s writes to the new account", l.to)...)

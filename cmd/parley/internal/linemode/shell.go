@@ -59,6 +59,8 @@ type shell struct {
 	readBefore  readState       // at a terminal: when the feed began
 	typists     typists
 
+	keysAtOutage []byte // what the profile had stored when the last server was lost; nil while one serves
+
 	cancelTransfer context.CancelFunc // nil unless an upload or a download runs
 	progress       string             // how far it is
 }
@@ -227,6 +229,7 @@ func (m *shell) typed(line editor.Answer) {
 	case line.Err == nil:
 		if m.dialogue.terminal && m.dialogue.mode == atWork {
 			m.markShown()
+			m.tellOfNewKeys()
 		}
 		m.step(typed{line.Text})
 	case errors.Is(line.Err, editor.ErrInterrupt) && m.cancelTransfer != nil:
@@ -476,7 +479,7 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 		q.WithoutReplies = true // not at first: an older server would refuse it
 		reply, err = m.Ask(ctx, q)
 	}
-	out := met{name: name, err: err}
+	out := met{name: name, err: m.ExplainClosed(ctx, name, err)}
 	switch {
 	case err != nil:
 		if p := problem.From(err); p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(name) {
@@ -550,6 +553,9 @@ func (m *shell) heard(n client.Note) {
 		n.Trying[i] = m.called(server)
 	}
 	text, object := render.ConnectionLine(n), render.ConnectionObject(n)
+	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
+		text += "; " + hint
+	}
 	switch {
 	case n.Kind == client.FeedRefused:
 		m.FeedRefused(n)

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
 )
@@ -67,6 +68,9 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 			}
 			root := &t.Messages[0]
 			to, uid := root.Peer(), recipient(root)
+			if format.IsClosedGroup(to) {
+				return d.closedThread(t, text)
+			}
 			if format.SameName(to, d.to) && d.toUID != 0 {
 				uid = d.toUID
 			}
@@ -78,6 +82,16 @@ func (d *Dialogue) OpenThread(name, text string, placement chat.Placement, find 
 			return d.showThread(t)
 		},
 	})
+}
+
+// closedThread refuses a text for a thread of a closed group. Without a text it shows the thread, and the prompt stays out of it.
+func (d *Dialogue) closedThread(t cluster.Thread, text string) []Action {
+	address := t.Messages[0].Peer()
+	closed := problem.ClosedGroup(address).Local()
+	if text != "" {
+		return append(d.failure(closed, ""), d.unsaid(address, text)...)
+	}
+	return append(d.pastLines(t.Messages), d.hint("%s", safe.Text(closed.Text))...)
 }
 
 // recipient is Send.ToUID for the conversation of a message.

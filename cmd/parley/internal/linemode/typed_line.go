@@ -76,6 +76,9 @@ func (d *Dialogue) at(line string) []Action {
 		d.toUID = 0
 	}
 	switch {
+	case format.IsClosedGroup(to):
+		d.to = ""
+		return append(d.failure(problem.ClosedGroup(to).Local(), ""), d.unsaid(to, text)...)
 	case to != "" && !format.ValidName(to) && !format.ValidGroup(to):
 		d.to = ""
 		return d.Invalid(line, "@NAME TEXT writes to NAME. "+nameRule)
@@ -161,6 +164,8 @@ func (d *Dialogue) post(to, text string) []Action {
 	switch p := textinput.CheckBody(text); {
 	case p != nil:
 		return d.failure(p, "")
+	case format.IsClosedGroup(to):
+		return d.failure(problem.ClosedGroup(to).Local(), "")
 	case !format.ValidConversation(to):
 		return d.failure(problem.Refusal(0, "E_NO_SUCH_USER", problem.Details{Name: to}).Local(), noRecipient)
 	case format.SameName(to, d.to):

@@ -175,7 +175,9 @@ var (
 		"E_NOT_MEMBER": {exit.Refused, "you are not a member of {room}", "parley room join {conv} joins it"},
 	}
 	groupSentences = map[string]sentence{
-		"E_NO_SUCH_USER": {exit.NoSuch, "one of {name} is no user", "parley list shows all names. A cluster below feature level 7 has no groups"},
+		"E_NO_SUCH_USER": {exit.NoSuch, "one of {name} is no user",
+			"parley list shows all names. If you had this group and one of its accounts was deleted, it is closed, and can only be read. " +
+				"If all names are right, the cluster is below feature level 7, and has no groups"},
 		"E_NO_SUCH_ROOM": {exit.NoSuch, "the group {name} is closed, or is not yours", "a group closes when one of its people is gone; write to those who are left"},
 		"E_BLOCKED":      {exit.Refused, "you have blocked one of {name}", "parley block lists who is blocked"},
 		"E_NOT_ALLOWED":  {exit.Refused, "one of {name} takes no messages from you", "leave that person out, or create a room"},
@@ -277,6 +279,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if chat.IsGroup(d.Name) {
 		s = cmp.Or(groupSentences[code], s)
 	}
+	if format.IsClosedGroup(d.Name) && code == "E_NO_SUCH_USER" { // a message goes by the name, and the servers took the id for a part of it
+		s = groupSentences["E_NO_SUCH_ROOM"]
+	}
 	if d.Bot {
 		s = cmp.Or(botSentences[code], s)
 	}
@@ -328,6 +333,18 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	return &Error{Exit: s.exit, Code: code, Class: ClassName(class), Text: d.Fill(s.text), Hint: d.Fill(s.hint),
 		Where: d.Fill("{label} since {since}")}
+}
+
+// ClosedGroup is E_NO_SUCH_USER for people whose group is closed. It takes the addresses of all closed groups that they have had.
+func ClosedGroup(addresses ...string) *Error {
+	p := Refusal(session.Rejected, "E_NO_SUCH_USER", Details{})
+	p.Text = fmt.Sprintf("the group %q is closed, because one of its people is gone", chat.ParseWhere(addresses[0]).Name)
+	var commands []string
+	for _, address := range addresses {
+		commands = append(commands, fmt.Sprintf("parley history %s", shell.Word(address)))
+	}
+	p.Hint = "write to those who are left. To read it: " + strings.Join(commands, ", or ")
+	return p
 }
 
 // OfOutcome makes a problem of what was refused.

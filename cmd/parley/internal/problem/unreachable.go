@@ -121,6 +121,12 @@ func Obstacle(err error) *Error {
 	return p
 }
 
+// IsOtherKey reports whether a server has shown another key than the one that is known for it.
+func IsOtherKey(err error) bool {
+	wrong, ok := errors.AsType[*trust.TLSError](err)
+	return ok && (wrong.Problem == trust.OtherCluster || wrong.Problem == trust.ChangedKey)
+}
+
 // InvitationTo is an invite that accepts the key which a server has shown.
 func InvitationTo(e *trust.TLSError) trust.Invitation {
 	return trust.Invitation{Servers: []string{e.Server}, Keys: []trust.Key{e.Got}}

@@ -169,6 +169,9 @@ func checkRecipient(ctx context.Context, s *cluster.Session, to string) error {
 	if err == nil && chat.IsRoom(to) && !c.Member {
 		return problem.Refusal(session.Rejected, string(chat.NotMember), problem.Details{Name: to})
 	}
+	if c.Group && c.Archived {
+		return problem.ClosedGroup(c.FullName())
+	}
 	return err
 }
 
